@@ -133,7 +133,8 @@ from acemq.patterns.ordered.partition import Halt, OrderedCounters, PartitionFai
 from acemq.patterns.ordered.queue import OrderedQueue
 from acemq.patterns.outbox import BoundOutbox, BoundSyncOutbox, Outbox
 from acemq.patterns.pipeline import Pipeline, PipelineCounters, RunningPipeline, SlipForm, StepOptions
-from acemq.patterns.relay import OutboxRelay, RelayCounters, RelayState, RelaySweep
+from acemq.patterns.relay import OutboxRelay, RelayState
+from acemq.patterns.relay_publisher import RelayCounters, RelaySweep
 from acemq.patterns.replay import Replay, ReplayResult, ReplayStopReason
 from acemq.patterns.request_reply import RequestCounters, RequestHandler, RequestOptions, Responder
 from acemq.patterns.saga import Saga, SagaResult, SagaStep

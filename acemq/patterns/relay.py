@@ -1,4 +1,7 @@
-"""Publishes the records of an outbox: fetches them, publishes them outside of any transaction, and marks them."""
+"""The relay of an outbox: decides when to fetch records, purges published ones, and reports its health.
+
+`relay_publisher.py` publishes each batch, and says what becomes of a record that fails.
+"""
 
 from __future__ import annotations
 
@@ -12,31 +15,21 @@ from enum import StrEnum
 from functools import partial
 from typing import Any, Self, TypeAlias, TypeVar
 
-import msgspec
-from msgspec.structs import replace
-from opentelemetry.trace import Span
-
-from acemq._util.aio import Closable, Pauses, TaskSet, mark_as_read, shielded
+from acemq._util.aio import Closable, Pauses, TaskSet, shielded
 from acemq._util.aio.deadline import Deadline
 from acemq._util.inspection import implements
-from acemq.core import headers as h
 from acemq.core.clock import Duration, optional_duration, sleep, waits_for_clock
-from acemq.core.connection import Connection, HealthPart, Runtime, runtime_of
-from acemq.core.consuming import DrainResult, ShutdownOnce, is_transient
-from acemq.core.publishing import publish_error
-from acemq.core.telemetry import OUTBOX_FAILED, OUTBOX_RETIRED, OUTBOX_RETRYING, Diagnostic
-from acemq.core.transport import MessageRefused, Outgoing, Phase, Published, PublishResult
-from acemq.errors import AcemqError, PublishRefusedError
-from acemq.patterns.relay_targets import RelayTargets
+from acemq.core.connection import Connection, HealthPart, runtime_of
+from acemq.core.consuming import DrainResult, ShutdownOnce
+from acemq.core.telemetry import OUTBOX_FAILED, Diagnostic
+from acemq.core.transport import Phase
+from acemq.patterns.relay_publisher import OutboxPublisher, RelayCounters, RelaySweep, call_store
 from acemq.stores import (
     OutboxBatch,
-    OutboxDelaying,
     OutboxDiagnosing,
-    OutboxFailingMany,
     OutboxKeeper,
     OutboxListening,
     OutboxRecord,
-    OutboxRetiring,
     OutboxStore,
 )
 from acemq.stores.outbox import describe_target
@@ -48,41 +41,15 @@ T = TypeVar("T")
 Pace: TypeAlias = Callable[[OutboxStore, float, OutboxBatch], Awaitable[float]]
 """Returns the seconds until the next fetch, given the store, the relay's interval and the last batch."""
 
-MAX_STORE_CALL_SECONDS = 60.0
-"""Time limit of a call to the store. A connection to a server that has vanished may never report an error."""
-MAX_RECORDS_PER_PUBLISH = 100
-"""Records published at a time. The lease is checked before each such part."""
 MAX_CONCURRENT_PASSES = 3
 """Passes at the same time: one fetches records while others wait for confirms and marks."""
 BLOCKED_POLL_SECONDS = 0.2
 """Time after which a relay that cannot publish checks the connection again. That needs no query and no I/O."""
-DUE_CHECK_SECONDS = 0.9
-"""Time between two searches for delayed records: each poll at the default interval, not each fetch of a busy relay."""
 MAINTENANCE_INTERVAL = timedelta(seconds=15)
 """Time between two purges. The age of the oldest record is measured, too."""
 PURGE_BATCH_SIZE = 1_000
 OLD_RECORD_AGE = timedelta(seconds=60)
 """Age of a waiting record from which the health is degraded."""
-
-
-class RelaySweep(msgspec.Struct, frozen=True):
-    """Result of one pass, or of `Outbox.sweep`."""
-
-    published: int = 0
-    failed: int = 0
-    """Records with one more attempt, and retired ones."""
-    given_back: int = 0
-    """Records that were not tried or not written. They used no attempt."""
-    errors: tuple[BaseException, ...] = ()
-    """Errors of the failed records, and of the store while it marked records."""
-
-    def __add__(self, other: RelaySweep) -> RelaySweep:
-        return RelaySweep(
-            self.published + other.published,
-            self.failed + other.failed,
-            self.given_back + other.given_back,
-            self.errors + other.errors,
-        )
 
 
 class RelayState(StrEnum):
@@ -96,239 +63,6 @@ class RelayState(StrEnum):
     CLOSED = "closed"
 
 
-class RelayCounters(msgspec.Struct):
-    """Numbers of a relay since it was created."""
-
-    published: int = 0
-    failed: int = 0
-    given_back: int = 0
-    sweeps: int = 0
-    lease_lost: int = 0
-    """Records that were marked too late. Another relay had fetched them, and publishes them again."""
-
-
-class OutboxPublisher:
-    """Publishes records in passes. Several may run side by side, as they never fetch the same records."""
-
-    def __init__(self, runtime: Runtime, store: OutboxStore, interval: float = 1.0) -> None:
-        self._runtime, self._store = runtime, store
-        self._producer, self._telemetry, self._clock = runtime.producer, runtime.telemetry, runtime.clock
-        self._targets = RelayTargets(runtime)
-        self._delaying = store if implements(store, OutboxDelaying) else None
-        self._next_due_check, self._due_check = self._clock.monotonic(), DUE_CHECK_SECONDS * min(interval, 1.0)
-        self.limits_due_checks = True
-        self.counters = RelayCounters()
-
-    async def sweep(self, most: int) -> RelaySweep:
-        """Make passes until one publishes nothing, since each has one record of a key. No record is tried twice."""
-        total, seen = RelaySweep(), set[str]()
-        if not self._runtime.scope_rules.may_use(OutboxStore, self._store):
-            return total
-        while (room := most - len(seen)) > 0:
-            # A store without backoff offers the failed records again.
-            batch, lease_until = await self.fetch(room + total.failed)
-            new = [record for record in batch.records if record.id not in seen][:room]
-            if others := {record.id for record in batch.records}.difference(record.id for record in new):
-                await _answer_of(self._store.give_back(sorted(others), batch.token))
-            seen.update(record.id for record in (*new, *batch.unreadable))
-            done = await self.publish_and_mark(replace(batch, records=new), lease_until)
-            total += done
-            if not done.published:
-                break
-        return total
-
-    async def fetch(self, most: int) -> tuple[OutboxBatch, float]:
-        """Fetch a batch. Return it with the end of its lease."""
-        has_records = await self._release_due(most)
-        asked = self._clock.monotonic()  # before the call, because its duration counts towards the lease
-        batch = await _answer_of(self._store.claim(most)) if has_records else OutboxBatch()
-        self.counters.sweeps += 1
-        return batch, asked + batch.lease.total_seconds()
-
-    async def _release_due(self, most: int) -> bool:
-        """Release the delayed records that are due. Return False if that has shown the outbox to be idle."""
-        began = self._clock.monotonic()
-        if self._delaying is None or (self.limits_due_checks and began < self._next_due_check):
-            return True
-        released = await _answer_of(self._delaying.release_due(self._clock.now(), most))
-        if released != most:
-            self._next_due_check = began + self._due_check
-        return released is not None
-
-    async def publish_and_mark(self, batch: OutboxBatch, lease_until: float) -> RelaySweep:
-        """Publish a batch and mark it. If the store fails to mark, that is tried again while the lease runs."""
-        ready, refused = await self._targets.check(batch.records, self._limit)
-        results = [self._refusal(record, error) for record, error in refused]
-        records = [*(record for record, _ in refused), *ready]
-        messages = [_outgoing(record) for record in records]
-        while len(results) < len(messages):
-            left = lease_until - self._clock.monotonic()
-            if left <= 0:
-                break  # another relay may have them by now
-            window = messages[len(results) : len(results) + MAX_RECORDS_PER_PUBLISH]
-            results += await self._publish(window, records[len(results) :], min(left, self._limit))
-        return await self._mark(replace(batch, records=records), results, lease_until)
-
-    def _refusal(self, record: OutboxRecord, error: AcemqError) -> PublishResult:
-        result = PublishResult(Published.REFUSED, error)
-        if not is_transient(result):
-            self._telemetry.relayed(record.exchange, record.routing_key, None, None, error)
-        return result
-
-    @property
-    def _limit(self) -> float:
-        return self._producer.timeout.total_seconds()
-
-    async def _publish(
-        self, window: Sequence[Outgoing], records: Sequence[OutboxRecord], within: float
-    ) -> Sequence[PublishResult]:
-        telemetry = self._telemetry
-        spans: Sequence[Span | None] = [None] * len(window)
-        if telemetry.tracing:
-            spans = [telemetry.relay_span(each.exchange, each.routing_key, each.headers) for each in window]
-        results = await self._producer.publish_copies(window, timedelta(seconds=within))
-        if telemetry.tracing or telemetry.metering:
-            now = self._clock.now()
-            for outgoing, record, span, result in zip(window, records, spans, results, strict=False):
-                lag = (now - record.created_at).total_seconds() if result.outcome is Published.ROUTED else None
-                if not is_transient(result):
-                    telemetry.relayed(outgoing.exchange, outgoing.routing_key, lag, span, result.error)
-                elif span is not None:
-                    span.end()
-        for span in spans[len(results) :]:
-            if span is not None:
-                span.end()  # not published in this part; the next one opens it again
-        return results
-
-    async def _mark(self, batch: OutboxBatch, results: Sequence[PublishResult], lease_until: float) -> RelaySweep:
-        store, token, errors = self._store, batch.token, list[BaseException]()
-        keeper = store if implements(store, OutboxKeeper) else None
-        retiring = store if implements(store, OutboxRetiring) else None
-        out = [record.id for record, result in zip(batch.records, results, strict=False) if _is_published(result)]
-        failures = [
-            (record, result)
-            for record, result in zip(batch.records, results, strict=False)
-            if not _is_published(result) and not is_transient(result)
-        ]
-        tried = {*out, *(record.id for record, _ in failures)}
-        back = [record.id for record in batch.records if record.id not in tried]
-
-        async def mark(call: Callable[[], Awaitable[int]], count: int) -> int:
-            changed = await self._mark_with_retry(call, lease_until, errors)
-            if changed is None:
-                return 0
-            self.counters.lease_lost += count - changed
-            return changed
-
-        if out:
-            self.counters.published += len(out)
-            await mark(lambda: store.published(out, token), len(out))
-        to_retry: list[tuple[OutboxRecord, BaseException]] = []
-        refusals = [publish_error(result, _outgoing(record)) for record, result in failures]
-        await self._producer.missing_queues.explain(refusals)
-        for (record, result), error in zip(failures, refusals, strict=True):
-            errors.append(error)
-            self.counters.failed += 1
-            if retiring is not None and isinstance(result.error, MessageRefused):
-                if await mark(partial(retiring.retire, record.id, str(error), token), 1):
-                    self._report_retired(record, "cannot be published", error)
-            elif keeper is not None and record.attempts + 1 >= keeper.max_attempts:
-                if await mark(partial(store.failed, record.id, str(error), token), 1):
-                    self._report_retired(record, f"failed {keeper.max_attempts} times", error)
-            else:
-                to_retry.append((record, error))
-        self._report_first_failures(to_retry)
-        texts = {record.id: str(error) for record, error in to_retry}
-        if len(texts) > 1 and implements(store, OutboxFailingMany):
-            await mark(partial(store.failed_many, texts, token), len(texts))
-        else:
-            for id, text in texts.items():
-                await mark(partial(store.failed, id, text, token), 1)
-        if back:
-            self.counters.given_back += await mark(lambda: store.give_back(back, token), len(back))
-        for record in batch.unreadable:
-            errors.append(self._unreadable(record))
-        return RelaySweep(len(out), len(failures) + len(batch.unreadable), len(back), tuple(errors))
-
-    def _unreadable(self, record: OutboxRecord) -> PublishRefusedError:
-        exchange, key = record.exchange, record.routing_key
-        error = PublishRefusedError(record.last_error or "", exchange=exchange, routing_key=key, message_id=record.id)
-        self.counters.failed += 1
-        self._telemetry.relayed(exchange, key, None, None, error)
-        self._report_retired(record, "cannot be read", error)
-        return error
-
-    async def _mark_with_retry(
-        self, call: Callable[[], Awaitable[int]], lease_until: float, errors: list[BaseException]
-    ) -> int | None:
-        """Return how many records changed. `None`: it failed until the lease ended; they are fetched again."""
-        wait = 0.05
-        while True:
-            try:
-                return await _answer_of(call())
-            except Exception as error:
-                if self._clock.monotonic() + wait >= lease_until:
-                    errors.append(error)
-                    return None
-            await sleep(self._clock, wait)
-            wait = min(2 * wait, 1.0)
-
-    def _report_first_failures(self, failures: Sequence[tuple[OutboxRecord, BaseException]]) -> None:
-        """Report once for each destination: one missing queue may fail thousands of records."""
-        by_destination: dict[str, list[tuple[OutboxRecord, BaseException]]] = {}
-        for record, error in failures:
-            if not record.attempts:
-                by_destination.setdefault(record.exchange or record.routing_key, []).append((record, error))
-        for where, ((record, error), *others) in by_destination.items():
-            more = f", as are {len(others)} more" if others else ""
-            text = f"record {record.id} to {where!r} failed and is tried again{more}: {error}"
-            self._runtime.report(
-                Diagnostic(OUTBOX_RETRYING, "warning", text, destination=where, message_id=record.id, failure=error)
-            )
-
-    def _report_retired(self, record: OutboxRecord, why: str, error: BaseException) -> None:
-        where = record.exchange or record.routing_key
-        text = f"record {record.id} to {where!r} {why} and is retired; release or discard it: {error}"
-        self._runtime.report(
-            Diagnostic(OUTBOX_RETIRED, "error", text, destination=where, message_id=record.id, failure=error)
-        )
-
-
-async def _answer_of(call: Awaitable[T]) -> T:
-    """Await a call to the store. It has a task of its own, as a driver that hangs may also ignore a cancellation."""
-    asked = asyncio.ensure_future(call)
-    asked.add_done_callback(mark_as_read)
-    try:
-        await asyncio.wait({asked}, timeout=MAX_STORE_CALL_SECONDS)
-    finally:
-        if is_late := asked.cancel():
-            await asyncio.wait({asked}, timeout=1)
-    if is_late:
-        raise TimeoutError(f"no answer within {MAX_STORE_CALL_SECONDS:g} s")
-    if asked.cancelled():
-        raise AcemqError("the call was cancelled, but not by the relay")
-    return asked.result()
-
-
-def _is_published(result: PublishResult) -> bool:
-    return result.outcome is Published.ROUTED
-
-
-def _outgoing(record: OutboxRecord) -> Outgoing:
-    headers = h.without_broker_headers(record.headers)  # copied from the message that was being handled
-    headers.pop(h.TARGET, None)
-    mandatory = headers.pop(h.MANDATORY, True) is not False
-    return Outgoing(
-        exchange=record.exchange,
-        routing_key=record.routing_key,
-        body=record.body,
-        headers=headers,
-        message_id=record.id,
-        content_type=record.content_type,
-        mandatory=mandatory,
-    )
-
-
 class OutboxRelay(Closable):
     """Publishes committed records of an outbox. Made by `Outbox.relay`; the end of its block closes it."""
 
@@ -336,7 +70,7 @@ class OutboxRelay(Closable):
         self._runtime, self._store = runtime_of(connection), store
         self._interval, self._batch = interval.total_seconds(), batch
         self._publisher = OutboxPublisher(self._runtime, store, self._interval)
-        self.counters = self._publisher.counters
+        self.counters: RelayCounters = self._publisher.counters
         self.state = RelayState.RUNNING
         self.last_error: str | None = None
         self.name = f"outbox {getattr(store, 'name', 'relay')}"
@@ -443,8 +177,10 @@ class OutboxRelay(Closable):
             if batch.records or batch.unreadable:
                 self._start_pass(batch, lease_until)
             if len(batch.records) < self._batch:
-                pace = self._pace
-                await self._wait(self._interval if pace is None else await pace(self._store, self._interval, batch))
+                pause = self._interval
+                if self._pace is not None:
+                    pause = await self._pace(self._store, self._interval, batch)
+                await self._wait(pause)
         if self._passes:
             await asyncio.wait(self._passes)
 
@@ -495,15 +231,17 @@ class OutboxRelay(Closable):
 
     async def _listen(self, store: OutboxListening) -> None:
         """Listen for commits, and reconnect after a failure. The relay also fetches at its interval."""
-        pause = 0.5
+        pauses = Pauses(1.0, 5.0)
         while True:
             began = time.monotonic()
             try:
                 await store.listen(self.wake)
             except Exception as error:
                 self.last_error = f"not woken: {type(error).__name__}: {error}"
-            pause = 0.5 if time.monotonic() - began > 30 else min(2 * pause, 5.0)
-            await asyncio.sleep(pause)
+            has_worked = time.monotonic() - began > 30
+            if has_worked:
+                pauses = Pauses(0.5, 5.0)
+            await asyncio.sleep(pauses.next())
 
     async def _maintain(self, store: OutboxKeeper) -> None:
         """Purge records that were kept long enough, and measure the age of the oldest one if metrics are on."""
@@ -529,7 +267,7 @@ class OutboxRelay(Closable):
 
     async def _maintained(self, call: Awaitable[T]) -> T:
         """Await a call of the store that a close lets end. Cancelled while it connects, aiosqlite leaks the file."""
-        task = self._maintenance.start(_answer_of(call))
+        task = self._maintenance.start(call_store(call))
         return await shielded(task, expected=Exception)
 
     async def _health(self) -> HealthPart:
@@ -544,7 +282,8 @@ class OutboxRelay(Closable):
                 return HealthPart("", "degraded", f"{status.retired} records are retired; see `{command}`")
             if status.oldest is not None and status.oldest > OLD_RECORD_AGE:
                 detail = f"the oldest record waits for {status.oldest.total_seconds():.0f} s"
-                for record in await self._store.failing(1) if implements(self._store, OutboxDiagnosing) else ():
+                failing = await self._store.failing(1) if implements(self._store, OutboxDiagnosing) else ()
+                for record in failing:
                     detail += f"; record {record.id} to {describe_target(record.exchange, record.routing_key)} fails"
                 return HealthPart("", "degraded", detail)
         return HealthPart("", "up", "nothing is relayed now" if self.state is RelayState.HELD_UP else "")

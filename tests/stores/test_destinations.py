@@ -22,7 +22,7 @@ from acemq import (
 )
 from acemq.core.clock import MovableClock
 from acemq.core.connection import runtime_of
-from acemq.patterns.relay import OutboxPublisher
+from acemq.patterns.relay_publisher import OutboxPublisher
 from tests.waiting import LIMIT
 
 SQLITE = pytest.mark.parametrize("place", ["sqlite"], indirect=True)

@@ -169,7 +169,10 @@ async def drain(given: Values) -> Values:
         if given.get("mark_published") == "raises":
             store.published = _raises(store.published, times=2)
         published = failed = 0
-        with patch.object(Telemetry, "relayed", tell), patch("acemq.patterns.relay.sleep", _until_the_lease_is_over):
+        with (
+            patch.object(Telemetry, "relayed", tell),
+            patch("acemq.patterns.relay_publisher.sleep", _until_the_lease_is_over),
+        ):
             for _ in range(given.get("passes", 1)):
                 sweep = await outbox.sweep()
                 published, failed = published + sweep.published, failed + sweep.failed

@@ -1,0 +1,377 @@
+"""One pass of a relay: fetches records of an outbox, publishes them outside of any transaction, and marks them.
+
+A fetch leases the records. The result of its publish then decides how each record is marked in the store:
+
+- The broker has confirmed it: the record is published.
+- Nothing was written, because the broker is away or blocked, or the time ran out: the record is given back. It uses no
+  attempt, and can be fetched again at once.
+- The broker can never accept its content (`MessageRefused`): the record is retired at once, if the store can do that.
+- It has failed otherwise, such as by a missing queue or a missing confirm: the record uses one attempt. The store
+  offers it again, after a backoff if it has one. When the attempts reach the store's `max_attempts`, it is retired.
+
+A retired record stays in the store, but no relay fetches it. An operator releases or discards it. Later records with
+the same key wait behind a failed or retired record; all others go on.
+
+A record that is not marked before its lease ends is fetched again. So a record can be published twice, but is not lost.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Sequence
+from datetime import timedelta
+from functools import partial
+from typing import TypeVar
+
+import msgspec
+from msgspec.structs import replace
+from opentelemetry.trace import Span
+
+from acemq._util.aio import Pauses, mark_as_read
+from acemq._util.inspection import implements
+from acemq.core import headers as h
+from acemq.core.clock import sleep
+from acemq.core.connection import Runtime
+from acemq.core.consuming import is_transient
+from acemq.core.publishing import publish_error
+from acemq.core.telemetry import OUTBOX_RETIRED, OUTBOX_RETRYING, Diagnostic
+from acemq.core.transport import MessageRefused, Outgoing, Published, PublishResult
+from acemq.errors import AcemqError, PublishRefusedError
+from acemq.patterns.relay_targets import RelayTargets
+from acemq.stores import (
+    OutboxBatch,
+    OutboxDelaying,
+    OutboxFailingMany,
+    OutboxKeeper,
+    OutboxRecord,
+    OutboxRetiring,
+    OutboxStore,
+)
+
+T = TypeVar("T")
+
+MAX_STORE_CALL_SECONDS = 60.0
+"""Time limit of a call to the store. A connection to a server that has vanished may never report an error."""
+MAX_RECORDS_PER_PUBLISH = 100
+"""Records published at a time. The lease is checked before each such part."""
+DUE_CHECK_SECONDS = 0.9
+"""Time between two searches for delayed records: each poll at the default interval, not each fetch of a busy relay."""
+
+
+class RelaySweep(msgspec.Struct, frozen=True):
+    """Result of one pass, or of `Outbox.sweep`."""
+
+    published: int = 0
+    failed: int = 0
+    """Records with one more attempt, and retired ones."""
+    given_back: int = 0
+    """Records that were not tried or not written. They used no attempt."""
+    errors: tuple[BaseException, ...] = ()
+    """Errors of the failed records, and of the store while it marked records."""
+
+    def __add__(self, other: RelaySweep) -> RelaySweep:
+        return RelaySweep(
+            self.published + other.published,
+            self.failed + other.failed,
+            self.given_back + other.given_back,
+            self.errors + other.errors,
+        )
+
+
+class RelayCounters(msgspec.Struct):
+    """Numbers of a relay since it was created."""
+
+    published: int = 0
+    failed: int = 0
+    given_back: int = 0
+    sweeps: int = 0
+    lease_lost: int = 0
+    """Records that were marked too late. Another relay had fetched them, and publishes them again."""
+
+
+class _Failure(msgspec.Struct, frozen=True):
+    """A record whose publish has failed."""
+
+    record: OutboxRecord
+    error: BaseException
+    is_permanent: bool
+    """The broker or transport refuses the message for its content, so another attempt would fail, too."""
+
+
+class _Marking(msgspec.Struct, frozen=True):
+    """The lease under which one batch is marked, and the errors that its pass will return."""
+
+    token: int
+    lease_until: float
+    errors: list[BaseException]
+
+
+class OutboxPublisher:
+    """Publishes records in passes. Several may run side by side, as they never fetch the same records."""
+
+    def __init__(self, runtime: Runtime, store: OutboxStore, interval: float = 1.0) -> None:
+        self._runtime, self._store = runtime, store
+        self._producer, self._telemetry, self._clock = runtime.producer, runtime.telemetry, runtime.clock
+        self._targets = RelayTargets(runtime)
+        self._delaying = store if implements(store, OutboxDelaying) else None
+        self._next_due_check, self._due_check = self._clock.monotonic(), DUE_CHECK_SECONDS * min(interval, 1.0)
+        self.limits_due_checks = True
+        self.counters = RelayCounters()
+
+    async def sweep(self, most: int) -> RelaySweep:
+        """Make passes until one publishes nothing, since each has one record of a key. No record is tried twice."""
+        total, seen = RelaySweep(), set[str]()
+        if not self._runtime.scope_rules.may_use(OutboxStore, self._store):
+            return total
+        while (room := most - len(seen)) > 0:
+            # A store without backoff offers the failed records again.
+            batch, lease_until = await self.fetch(room + total.failed)
+            new = [record for record in batch.records if record.id not in seen][:room]
+            if others := {record.id for record in batch.records}.difference(record.id for record in new):
+                await call_store(self._store.give_back(sorted(others), batch.token))
+            seen.update(record.id for record in (*new, *batch.unreadable))
+            done = await self.publish_and_mark(replace(batch, records=new), lease_until)
+            total += done
+            if not done.published:
+                break
+        return total
+
+    async def fetch(self, most: int) -> tuple[OutboxBatch, float]:
+        """Fetch a batch. Return it with the end of its lease."""
+        has_records = await self._release_due(most)
+        asked = self._clock.monotonic()  # before the call, because its duration counts towards the lease
+        batch = await call_store(self._store.claim(most)) if has_records else OutboxBatch()
+        self.counters.sweeps += 1
+        return batch, asked + batch.lease.total_seconds()
+
+    async def _release_due(self, most: int) -> bool:
+        """Release the delayed records that are due. Return False if that has shown the outbox to be idle."""
+        began = self._clock.monotonic()
+        if self._delaying is None or (self.limits_due_checks and began < self._next_due_check):
+            return True
+        released = await call_store(self._delaying.release_due(self._clock.now(), most))
+        if released != most:
+            self._next_due_check = began + self._due_check
+        return released is not None
+
+    async def publish_and_mark(self, batch: OutboxBatch, lease_until: float) -> RelaySweep:
+        """Publish a batch and mark it. If the store fails to mark, that is tried again while the lease runs."""
+        ready, refused = await self._targets.check(batch.records, self._limit)
+        results = [self._refusal(record, error) for record, error in refused]
+        records = [*(record for record, _ in refused), *ready]
+        messages = [_outgoing(record) for record in records]
+        while len(results) < len(messages):
+            left = lease_until - self._clock.monotonic()
+            if left <= 0:
+                break  # another relay may have them by now
+            window = messages[len(results) : len(results) + MAX_RECORDS_PER_PUBLISH]
+            results += await self._publish(window, records[len(results) :], min(left, self._limit))
+        return await self._mark(replace(batch, records=records), results, lease_until)
+
+    def _refusal(self, record: OutboxRecord, error: AcemqError) -> PublishResult:
+        result = PublishResult(Published.REFUSED, error)
+        if not is_transient(result):
+            self._telemetry.relayed(record.exchange, record.routing_key, None, None, error)
+        return result
+
+    @property
+    def _limit(self) -> float:
+        return self._producer.timeout.total_seconds()
+
+    async def _publish(
+        self, window: Sequence[Outgoing], records: Sequence[OutboxRecord], within: float
+    ) -> Sequence[PublishResult]:
+        telemetry = self._telemetry
+        spans: Sequence[Span | None] = [None] * len(window)
+        if telemetry.tracing:
+            spans = [telemetry.relay_span(each.exchange, each.routing_key, each.headers) for each in window]
+        results = await self._producer.publish_copies(window, timedelta(seconds=within))
+        if telemetry.tracing or telemetry.metering:
+            now = self._clock.now()
+            for outgoing, record, span, result in zip(window, records, spans, results, strict=False):
+                lag = (now - record.created_at).total_seconds() if result.outcome is Published.ROUTED else None
+                if not is_transient(result):
+                    telemetry.relayed(outgoing.exchange, outgoing.routing_key, lag, span, result.error)
+                elif span is not None:
+                    span.end()
+        for span in spans[len(results) :]:
+            if span is not None:
+                span.end()  # not published in this part; the next one opens it again
+        return results
+
+    # Marking
+
+    async def _mark(self, batch: OutboxBatch, results: Sequence[PublishResult], lease_until: float) -> RelaySweep:
+        """Write the result of each record to the store. The records beyond the last result were not tried."""
+        marking = _Marking(batch.token, lease_until, errors=[])
+        published, failed, unwritten = _group_by_result(batch.records, results)
+
+        await self._mark_published(published, marking)
+        await self._retire_or_retry(await self._explain(failed), marking)
+        await self._give_back(unwritten, marking)
+        self._report_unreadable(batch.unreadable, marking)
+
+        return RelaySweep(
+            published=len(published),
+            failed=len(failed) + len(batch.unreadable),
+            given_back=len(unwritten),
+            errors=tuple(marking.errors),
+        )
+
+    async def _mark_published(self, ids: Sequence[str], marking: _Marking) -> None:
+        if ids:
+            self.counters.published += len(ids)
+            await self._write(partial(self._store.published, ids), len(ids), marking)
+
+    async def _explain(self, failed: Sequence[tuple[OutboxRecord, PublishResult]]) -> list[_Failure]:
+        """Give each failed record the error that a direct publish would have raised."""
+        errors = [publish_error(result, _outgoing(record)) for record, result in failed]
+        await self._producer.missing_queues.explain(errors)
+        return [
+            _Failure(record, error, is_permanent=isinstance(result.error, MessageRefused))
+            for (record, result), error in zip(failed, errors, strict=True)
+        ]
+
+    async def _retire_or_retry(self, failures: Sequence[_Failure], marking: _Marking) -> None:
+        store = self._store
+        to_retry: list[_Failure] = []
+        for failure in failures:
+            self.counters.failed += 1
+            marking.errors.append(failure.error)
+            if failure.is_permanent and implements(store, OutboxRetiring):
+                await self._retire_at_once(store, failure, marking)
+            elif implements(store, OutboxKeeper) and failure.record.attempts + 1 >= store.max_attempts:
+                await self._retire_after_last_attempt(failure, store.max_attempts, marking)
+            else:
+                to_retry.append(failure)
+        self._report_first_failures(to_retry)
+        await self._mark_for_retry(to_retry, marking)
+
+    async def _retire_at_once(self, store: OutboxRetiring, failure: _Failure, marking: _Marking) -> None:
+        if await self._write(partial(store.retire, failure.record.id, str(failure.error)), 1, marking):
+            self._report_retired(failure.record, "cannot be published", failure.error)
+
+    async def _retire_after_last_attempt(self, failure: _Failure, max_attempts: int, marking: _Marking) -> None:
+        """Count the attempt. That retires the record, because the store offers none that has used all its attempts."""
+        if await self._write(partial(self._store.failed, failure.record.id, str(failure.error)), 1, marking):
+            self._report_retired(failure.record, f"failed {max_attempts} times", failure.error)
+
+    async def _mark_for_retry(self, failures: Sequence[_Failure], marking: _Marking) -> None:
+        """Count an attempt of each record, and end its lease. The store decides when it offers the record again."""
+        store = self._store
+        texts = {failure.record.id: str(failure.error) for failure in failures}
+        if len(texts) > 1 and implements(store, OutboxFailingMany):
+            await self._write(partial(store.failed_many, texts), len(texts), marking)
+            return
+        for id, text in texts.items():
+            await self._write(partial(store.failed, id, text), 1, marking)
+
+    async def _give_back(self, ids: Sequence[str], marking: _Marking) -> None:
+        """End the lease of these records without counting an attempt."""
+        if ids:
+            self.counters.given_back += await self._write(partial(self._store.give_back, ids), len(ids), marking)
+
+    async def _write(self, mark: Callable[[int], Awaitable[int]], count: int, marking: _Marking) -> int:
+        """Call `mark` with the fencing token, and return how many of its `count` records the store has changed.
+
+        The store leaves a record unchanged if another relay has fetched it since. A call that raises is repeated while
+        the lease runs. After that, the result is 0, and a later pass fetches the records again.
+        """
+        pauses = Pauses(0.05, 1.0)
+        while True:
+            try:
+                changed = await call_store(mark(marking.token))
+            except Exception as error:
+                pause = pauses.next()
+                if self._clock.monotonic() + pause >= marking.lease_until:
+                    marking.errors.append(error)
+                    return 0
+            else:
+                self.counters.lease_lost += count - changed
+                return changed
+            await sleep(self._clock, pause)
+
+    # Reporting
+
+    def _report_unreadable(self, records: Sequence[OutboxRecord], marking: _Marking) -> None:
+        """Report records that the store could not read. They need no mark: the fetch has retired them."""
+        for record in records:
+            error = PublishRefusedError(
+                record.last_error or "", exchange=record.exchange, routing_key=record.routing_key, message_id=record.id
+            )
+            self.counters.failed += 1
+            marking.errors.append(error)
+            self._telemetry.relayed(record.exchange, record.routing_key, None, None, error)
+            self._report_retired(record, "cannot be read", error)
+
+    def _report_first_failures(self, failures: Sequence[_Failure]) -> None:
+        """Report once for each destination: one missing queue may fail thousands of records."""
+        by_destination: dict[str, list[_Failure]] = {}
+        for failure in failures:
+            record = failure.record
+            if not record.attempts:
+                by_destination.setdefault(record.exchange or record.routing_key, []).append(failure)
+        for where, (first, *others) in by_destination.items():
+            record = first.record
+            error = first.error
+            more = f", as are {len(others)} more" if others else ""
+            text = f"record {record.id} to {where!r} failed and is tried again{more}: {error}"
+            self._runtime.report(
+                Diagnostic(OUTBOX_RETRYING, "warning", text, destination=where, message_id=record.id, failure=error)
+            )
+
+    def _report_retired(self, record: OutboxRecord, why: str, error: BaseException) -> None:
+        where = record.exchange or record.routing_key
+        text = f"record {record.id} to {where!r} {why} and is retired; release or discard it: {error}"
+        self._runtime.report(
+            Diagnostic(OUTBOX_RETIRED, "error", text, destination=where, message_id=record.id, failure=error)
+        )
+
+
+async def call_store(call: Awaitable[T]) -> T:
+    """Await a call to the store. It has a task of its own, as a driver that hangs may also ignore a cancellation."""
+    asked = asyncio.ensure_future(call)
+    asked.add_done_callback(mark_as_read)
+    try:
+        await asyncio.wait({asked}, timeout=MAX_STORE_CALL_SECONDS)
+    finally:
+        if is_late := asked.cancel():
+            await asyncio.wait({asked}, timeout=1)
+    if is_late:
+        raise TimeoutError(f"no answer within {MAX_STORE_CALL_SECONDS:g} s")
+    if asked.cancelled():
+        raise AcemqError("the call was cancelled, but not by the relay")
+    return asked.result()
+
+
+def _group_by_result(
+    records: Sequence[OutboxRecord], results: Sequence[PublishResult]
+) -> tuple[list[str], list[tuple[OutboxRecord, PublishResult]], list[str]]:
+    """Return the ids of the published records, the failed records with their results, and the ids of unwritten ones."""
+    published: list[str] = []
+    failed: list[tuple[OutboxRecord, PublishResult]] = []
+    unwritten: list[str] = []
+    for record, result in zip(records, results, strict=False):
+        if result.outcome is Published.ROUTED:
+            published.append(record.id)
+        elif is_transient(result):
+            unwritten.append(record.id)
+        else:
+            failed.append((record, result))
+    unwritten += [record.id for record in records[len(results) :]]
+    return published, failed, unwritten
+
+
+def _outgoing(record: OutboxRecord) -> Outgoing:
+    headers = h.without_broker_headers(record.headers)  # copied from the message that was being handled
+    headers.pop(h.TARGET, None)
+    mandatory = headers.pop(h.MANDATORY, True) is not False
+    return Outgoing(
+        exchange=record.exchange,
+        routing_key=record.routing_key,
+        body=record.body,
+        headers=headers,
+        message_id=record.id,
+        content_type=record.content_type,
+        mandatory=mandatory,
+    )
