@@ -5,18 +5,33 @@ One process at a time cleans up, with a limited number of statements.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import asyncio
+import logging
+import random
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import suppress
 from datetime import timedelta
-from typing import TypeVar
+from math import inf
+from typing import Concatenate, ParamSpec, TypeVar
 
 import sqlalchemy as sa
 
 from acemq._drivers.sql.statements import Statements, decode_text
+from acemq.core.transport import (
+    TransportError,
+)
 
+from .declarations import SqlTopology
 from .exclusive import acquire_lease
+from .reconnector import Reconnector
 from .routes import RoutingTable, load_routes
-from .topology import MAX_ROWS_PER_DELETE, TopologyContext, remove_queues
+from .topology import MAX_ROWS_PER_DELETE, OWNER_LEASE, TopologyContext, remove_old_markers, remove_queues, renew_owner
+from .wake_ups import WakeUps
 
+log = logging.getLogger("acemq.sql")
+
+
+P = ParamSpec("P")
 T = TypeVar("T")
 
 CLEANUP_INTERVAL_SECONDS = (15.0, 45.0)
@@ -115,3 +130,108 @@ def oldest_snapshot_age(connection: sa.Connection, statements: Statements) -> ti
     only."""
     seconds: int | None = connection.execute(statements["oldest_snapshot"]).scalar()
     return timedelta(seconds=seconds or 0)
+
+
+class SqlCleaner:
+    """Runs the cleanups of one transport, in a task of its own."""
+
+    def __init__(self, reconnector: Reconnector, topology: SqlTopology, wake_ups: WakeUps, cleaner_id: str) -> None:
+        self._reconnector = reconnector
+        self._database = reconnector.database
+        self._topology = topology
+        self._wake_ups = wake_ups
+        self._id = cleaner_id
+        self._task: asyncio.Task[None] | None = None
+        self._requested = asyncio.Event()
+        self._has_warned_of_snapshot = False
+
+    @property
+    def was_started(self) -> bool:
+        return self._task is not None
+
+    def start(self) -> None:
+        self._task = asyncio.create_task(self._cleanup_loop(), name="acemq cleans up a database")
+
+    def stop(self) -> None:
+        if self._task is not None:
+            self._task.cancel()
+
+    def request_cleanup(self) -> None:
+        self._requested.set()
+
+    async def _cleanup_loop(self) -> None:
+        while True:
+            pause = 1.0 if self._topology.is_being_restored else random.uniform(*CLEANUP_INTERVAL_SECONDS)
+            with suppress(TimeoutError):
+                async with asyncio.timeout(pause):
+                    await self._requested.wait()
+            self._requested.clear()
+            try:
+                if self._topology.is_being_restored:
+                    await self._topology.refresh()
+                await self._clean_up()
+            except TransportError as error:
+                log.debug("cleaning up has failed, and is tried again later: %s", error)
+            except Exception:
+                log.exception("cleaning up has failed by a bug in acemq")
+
+    async def _clean_up(self) -> None:
+        await self._reconnector.wait_connected(inf)
+        if self._wake_ups.has_lost_listener:
+            await self._wake_ups.restart_listener()
+        await self._run(renew_owner, self._topology.context)
+        await self._topology.renew_marker()
+        if not await self._run(acquire_cleanup, self._database.statements, self._id):
+            return
+        await self._remove_ownerless_queues()
+        is_finished = await self._remove_rows()
+        if self._database.dialect.name == "postgresql":
+            await self._warn_of_old_snapshot()
+        if not is_finished:
+            self.request_cleanup()
+
+    async def _run(self, work: Callable[Concatenate[sa.Connection, int, P], T], *args: P.args, **kwargs: P.kwargs) -> T:
+        """Run `work` in a transaction of its own, with the connection and the time before the other arguments."""
+        return await self._reconnector.run_now(
+            lambda connection: work(connection, self._database.now(), *args, **kwargs)
+        )
+
+    async def _remove_ownerless_queues(self) -> None:
+        # After an outage of the database, every owner has had time to renew its queues.
+        is_settled = self._database.options.clock.now() - self._reconnector.since >= OWNER_LEASE
+        if is_settled and await self._run(remove_ownerless_queues, self._topology.context):
+            self._wake_ups.notify_topology_changed()
+            await self._topology.refresh()
+
+    async def _remove_rows(self) -> bool:
+        """Remove old messages and markers. Returns False if that has used all statements of this cleanup."""
+        context = self._topology.context
+        removals: list[Callable[[], Awaitable[int]]] = [
+            lambda: self._run(remove_expired, context, self._topology.routes),
+            lambda: self._run(remove_messages_of_deleted_queues, context),
+            lambda: self._run(remove_old_markers, context),
+        ]
+        kept = self._database.options.keep_dead_letters
+        if kept is not None:
+            removals.append(lambda: self._run(remove_old_dead_letters, context, self._topology.routes, kept))
+        left = MAX_STATEMENTS_PER_CLEANUP
+        for remove_some in removals:
+            while left and await remove_some():
+                left -= 1
+        return left > 0
+
+    async def _warn_of_old_snapshot(self) -> None:
+        snapshot = await self._reconnector.run_now(
+            lambda connection: oldest_snapshot_age(connection, self._database.statements),
+            autocommit=True,
+            read_only=True,
+        )
+        is_old = snapshot >= OLD_SNAPSHOT_AGE
+        if is_old and not self._has_warned_of_snapshot:
+            log.warning(
+                "%s: a transaction has held its snapshot for %d s; until it ends, the rows of handled messages are not "
+                "removed, and fetching slows down. It is in pg_stat_activity, with the oldest xact_start",
+                self._database.address.endpoint,
+                snapshot.total_seconds(),
+            )
+        self._has_warned_of_snapshot = is_old

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import os
 import sqlite3
+import time
 from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Callable, Generator
@@ -31,6 +32,7 @@ from acemq._drivers.sql.server import ServerInfo, read_server_info
 from acemq._drivers.sql.sqlite_file import FileThread, SqliteFile
 from acemq._drivers.sql.statements import Statements, TableNames
 from acemq._util.aio import shielded
+from acemq.core.clock import SYSTEM
 from acemq.core.security.handshake import handshake_error
 from acemq.core.transport import AccessDenied, MessageRefused, NotConnected, SchemaMissing, TransportError
 from acemq.errors import AcemqError, ConfigurationError
@@ -63,6 +65,13 @@ class Database(ABC):
         self.tables = TableNames.of(self.dialect.name, options.prefix, options.schema)
         self.statements = Statements("acemq.transports.sql", address.dialect, self.tables)
         self.server_info: ServerInfo | None = None
+
+    def now(self) -> int:
+        """Return the host's time in microseconds. Only SQLite uses it; servers use their own clock."""
+        clock = self.options.clock
+        if clock is SYSTEM:
+            return time.time_ns() // 1_000
+        return int(clock.now().timestamp() * 1_000_000)
 
     @abstractmethod
     async def connect(self) -> None:

@@ -17,7 +17,7 @@ from acemq._util.aio import shielded
 from acemq.core.transport import TransportError
 
 if TYPE_CHECKING:
-    from .operations import SqlOperations
+    from .parts import SqlParts
     from .subscription import Subscription
 
 EXCLUSIVE_LEASE_SECONDS = 15.0
@@ -72,15 +72,15 @@ def lease_holder(connection: sa.Connection, now: int, statements: Statements, qu
     return None if holder is None else decode_text(holder)
 
 
-async def keep_queues_apart(operations: SqlOperations, since: float) -> list[str]:
+async def keep_queues_apart(parts: SqlParts, since: float) -> list[str]:
     """See `KeepsQueuesApart`."""
-    overdue = [each for each in operations.subscriptions.copy() if each.needs_keeping(since, EXCLUSIVE_LEASE_SECONDS)]
+    overdue = [each for each in parts.subscriptions.copy() if each.needs_keeping(since, EXCLUSIVE_LEASE_SECONDS)]
     until = since + EXCLUSIVE_LEASE_SECONDS
 
     def keep(connection: sa.Connection) -> list[Subscription]:
         return [each for each in overdue if each.exclusive and each.exclusive.extend(connection, each.queue_id, until)]
 
-    kept = await operations.database.run_apart(with_idle_limit(keep)) if overdue else []
+    kept = await parts.database.run_apart(with_idle_limit(keep)) if overdue else []
     for each in kept:
         each.kept_until = until
     return [each.queue for each in kept]
@@ -89,9 +89,9 @@ async def keep_queues_apart(operations: SqlOperations, since: float) -> list[str
 class ExclusiveLease:
     """The lease of one subscription, or its attempts to get it."""
 
-    def __init__(self, operations: SqlOperations) -> None:
-        self._operations = operations
-        self.consumer_id = operations.next_id()
+    def __init__(self, parts: SqlParts) -> None:
+        self._parts = parts
+        self.consumer_id = parts.next_id()
         self.fence: int | None = None
         self._revoked: int | None = None
         self._renew_at = self._ends_at = 0.0
@@ -129,32 +129,32 @@ class ExclusiveLease:
         loop = asyncio.get_running_loop()
         if self.fence is not None and loop.time() < self._renew_at:
             return
-        reconnector = self._operations.reconnector
+        reconnector = self._parts.reconnector
         await reconnector.wait_connected(loop.time() + 10)
         if not self._is_released:
             self._asking = reconnector.track(self._ask(queue))
             await shielded(self._asking)
 
     async def _ask(self, queue: int) -> None:
-        operations, is_standby = self._operations, self.fence is None
-        began, ends_at = operations.loop.time(), operations.options.clock.monotonic() + EXCLUSIVE_LEASE_SECONDS
+        parts, is_standby = self._parts, self.fence is None
+        began, ends_at = parts.loop.time(), parts.options.clock.monotonic() + EXCLUSIVE_LEASE_SECONDS
 
         def is_taken(connection: sa.Connection) -> bool:
-            holder = lease_holder(connection, operations.now(), operations.statements, queue)
+            holder = lease_holder(connection, parts.database.now(), parts.statements, queue)
             return holder not in (None, self.consumer_id)
 
         def acquire(connection: sa.Connection) -> int | None:
-            now, statements, lease = operations.now(), operations.statements, EXCLUSIVE_LEASE_SECONDS
+            now, statements, lease = parts.database.now(), parts.statements, EXCLUSIVE_LEASE_SECONDS
             return acquire_lease(connection, now, statements, queue, self.consumer_id, lease, self._revoked, is_standby)
 
         # A standby that locked the row would delay the fetches of the active consumer.
-        if is_standby and await operations.reconnector.run_now(is_taken, autocommit=True, read_only=True):
+        if is_standby and await parts.reconnector.run_now(is_taken, autocommit=True, read_only=True):
             self._may_be_held = False
             return
         self._may_be_held = True
         for _ in range(3):
             try:
-                self.fence = await operations.reconnector.run_now(with_idle_limit(acquire))
+                self.fence = await parts.reconnector.run_now(with_idle_limit(acquire))
                 self._may_be_held = self.is_held
                 break
             except TransportError as error:
@@ -166,9 +166,9 @@ class ExclusiveLease:
 
     def extend(self, connection: sa.Connection, queue: int | None, until: float) -> bool:
         """Let a lease that is still held last at least until then. It waits for no lock, and suits any thread."""
-        operations, statements = self._operations, self._operations.statements
-        lease = int((until - operations.options.clock.monotonic()) * 1_000_000)
-        parameters = {"queue": queue, "holder": self.consumer_id, "lease": lease, "now": operations.now()}
+        parts, statements = self._parts, self._parts.statements
+        lease = int((until - parts.options.clock.monotonic()) * 1_000_000)
+        parameters = {"queue": queue, "holder": self.consumer_id, "lease": lease, "now": parts.database.now()}
         row = connection.execute(statements["exclusive_unless_locked"], parameters).first()
         if row is None or (decode_text(row[0]), int(row[1])) != (self.consumer_id, self.fence):
             return False
@@ -181,13 +181,13 @@ class ExclusiveLease:
         self._is_released = True
         if self._asking is not None and not self._asking.done():
             await asyncio.wait({self._asking})  # otherwise it could take effect after the release
-        may_be_held, operations = self._may_be_held, self._operations
+        may_be_held, parts = self._may_be_held, self._parts
         self.fence, self._may_be_held = None, False
         if not may_be_held:
             return
         parameters = {"queue": queue, "holder": self.consumer_id}
-        release = operations.statements["release_exclusive"]
+        release = parts.statements["release_exclusive"]
         with suppress(TransportError):
-            await operations.reconnector.run(
+            await parts.reconnector.run(
                 with_idle_limit(lambda connection: connection.execute(release, parameters)), within=1
             )

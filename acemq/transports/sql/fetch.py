@@ -2,22 +2,32 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from operator import itemgetter
+from typing import Any
 
 import msgspec
 import sqlalchemy as sa
+from msgspec.structs import replace
 
 from acemq._drivers.sql.dialects import Dialect
+from acemq._drivers.sql.idle_limit import with_idle_limit
 from acemq._drivers.sql.statements import Row, Statements, decode_text
 from acemq.core.headers import ID, NONE, Headers, from_text
-from acemq.core.transport import Delivery
+from acemq.core.transport import (
+    Delivery,
+)
+from acemq.errors import AcemqError
 from acemq.transports.base.leases import LeaseHolder
 
+from .declarations import SqlTopology
 from .publish import StoredProperties, decode_properties
+from .reconnector import Reconnector
 from .routes import NO_TOPOLOGY
-from .settle import DeliveryHandle, SettleCommand, renew
+from .settle import DeliveryHandle, SettleCommand, SqlSettler, renew
+from .wake_ups import WakeUps
 
 MAX_EXPIRY_ROUNDS = 5
 """How often a fetch that finds expired messages looks for others."""
@@ -27,6 +37,13 @@ _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _queue_order = itemgetter(9, 0)
 """Sorts fetched rows by rank and number. Their columns: seq, token, expires_at, enqueued_at, exchange, routing_key,
 headers, properties, body, rank_key."""
+UNDO_TIMEOUT_SECONDS = 2.0
+"""How long a stop waits for the undo of a fetch. After that, its messages are requeued with their count."""
+_MICROSECONDS_PER_SECOND = 1_000_000
+LOCKED_RETRY_SECONDS = 0.01
+"""Pause before the next look at messages that other consumers have locked."""
+COMPLETE_FETCH_SECONDS = 0.25
+"""How often a busy consumer also looks for messages that are due or were requeued, besides new ones."""
 
 
 class FetchRequest(msgspec.Struct, frozen=True, kw_only=True):
@@ -279,3 +296,154 @@ def _to_delivery(row: Row, queue: str, handle: DeliveryHandle) -> Delivery:
         fault=fault,
         receipt=handle,
     )
+
+
+class LastFetch(msgspec.Struct):
+    """What the next fetch of a queue needs to know of earlier ones."""
+
+    first_seq: int | None = None
+    """First row of the last fetch that found messages. Only for queues without priorities, where a fetch is one
+    statement."""
+    complete_at: float = 0.0
+    """When a fetch last looked for all messages, by the event loop's clock."""
+
+
+class SqlFetcher:
+    """Fetches for all consumers of a transport, and remembers where the last fetch of each queue began."""
+
+    def __init__(self, reconnector: Reconnector, topology: SqlTopology, wake_ups: WakeUps, settler: SqlSettler) -> None:
+        self._reconnector = reconnector
+        self._database = reconnector.database
+        self._loop = asyncio.get_running_loop()
+        self._topology = topology
+        self._wake_ups = wake_ups
+        self._settler = settler
+        self._last_fetches: dict[int, LastFetch] = {}
+        """The key is the id of the queue."""
+
+    async def fetch(
+        self,
+        queue: str,
+        queue_id: int,
+        most: int,
+        lease: float,
+        *,
+        fetch_id: str,
+        is_retry: bool = False,
+        fence: int | None = None,
+        consumer_id: str = "",
+        expects_messages: bool = False,
+    ) -> FetchResult:
+        """Fetch messages once, without waiting.
+
+        After `NotConnected`, messages may have been taken. To get them, fetch again with the same `fetch_id` and
+        `is_retry`.
+        """
+        dialect, statements = self._database.dialect, self._database.statements
+        if not dialect.array_statements and not expects_messages and not is_retry:
+            # Peeking takes no lock, and most times the queue is empty.
+            seen = await self._reconnector.run_now(
+                lambda connection: peek(connection, self._database.now(), statements, queue_id), read_only=True
+            )
+            if seen is not None:
+                self._topology.note_version(seen.topology_version)
+                return seen
+        known = self._topology.routes.queues.get(queue)
+        last, now = self._last_fetches.setdefault(queue_id, LastFetch()), self._loop.time()
+        first_seq = last.first_seq if fence is None else None
+        # Some fetches look for all messages. Those in between look only for new ones, from the first row of the last
+        # fetch on.
+        is_complete = is_retry or now - last.complete_at >= COMPLETE_FETCH_SECONDS
+        is_complete = is_complete or (first_seq is None if dialect.array_statements else not expects_messages)
+        if is_complete:
+            last.complete_at, first_seq = now, None
+        request = FetchRequest(
+            queue=queue_id,
+            limit=most,
+            lease_microseconds=int(lease * _MICROSECONDS_PER_SECOND),
+            fetch_id=fetch_id,
+            is_retry=is_retry,
+            consumer_id=consumer_id,
+            fence=fence,
+            include_due=is_complete,
+            first_seq=first_seq or 0,
+            dead_letter_queue_id=self._topology.routes.dead_letter_queue_of(queue),
+        )
+
+        def work(connection: Any) -> FetchResult:
+            nonlocal request
+            # A second attempt must also return the messages that the first one has taken.
+            this_request, request = request, replace(request, is_retry=True)
+            return fetch_messages(connection, self._database.now(), dialect, statements, this_request)
+
+        taken = await self._reconnector.run_now(with_idle_limit(work), autocommit=not is_retry)
+        if is_complete:
+            # Beside an old snapshot, it can take longer than the interval. Then each fetch would be a complete one.
+            last.complete_at = self._loop.time()
+        if taken.rows and dialect.array_statements and known is not None and not known.levels:
+            # There may be more due messages, which come before new ones.
+            last.first_seq = None if taken.due_count else taken.rows[0][0]
+        if taken.due_count and len(taken.rows) == most:
+            # This fetch has also locked messages that it did not take. Other consumers have skipped them, and may have
+            # found nothing.
+            self._wake_ups.announce({queue_id})
+        if taken.rows and taken.topology_version != self._topology.routes.version:
+            await self._topology.refresh()
+        elif taken.topology_version:
+            self._topology.note_version(taken.topology_version)
+        here = self._topology.routes.queues.get(queue)
+        if taken.rows and (here is None or here.id != queue_id):
+            # After a restore, this id may belong to another queue.
+            await self._settler.requeue([SettleCommand(row[0], fetch_id, queue_id, 0) for row in taken.rows])
+            taken.rows = []
+        if first_seq is not None and len(taken.rows) < most:
+            if not taken.rows:
+                last.first_seq = None
+                return await self.fetch(
+                    queue,
+                    queue_id,
+                    most,
+                    lease,
+                    fetch_id=fetch_id,
+                    consumer_id=consumer_id,
+                    expects_messages=expects_messages,
+                )
+            # There may be messages before `first_seq`.
+            taken.next_due_seconds = max(last.complete_at + COMPLETE_FETCH_SECONDS - now, 0.0)
+        if not (taken.rows or self._wake_ups.is_notified) and dialect.array_statements and fence is None:
+            # Another consumer may have locked messages that it did not take, and sends no notification when they are
+            # free again.
+            seen = await self._reconnector.run_now(
+                lambda connection: peek(connection, self._database.now(), statements, queue_id), read_only=True
+            )
+            if seen is None:
+                taken.next_due_seconds = LOCKED_RETRY_SECONDS
+        return taken
+
+    async def undo_fetch(self, queue_id: int, fetch_id: str, seqs: list[int]) -> bool:
+        """Requeue messages that no consumer has seen, and take back their count. Returns whether it had an answer."""
+
+        def work(connection: Any) -> None:
+            connection.execute(
+                self._database.statements["undo_fetch"],
+                {"seqs": seqs, "fetch_id": fetch_id, "now": self._database.now()},
+            )
+
+        try:
+            async with asyncio.timeout(UNDO_TIMEOUT_SECONDS):
+                await self._reconnector.run_now(with_idle_limit(work), autocommit=True)
+        except (AcemqError, TimeoutError):
+            return False
+        self.note_requeued({queue_id})
+        return True
+
+    def note_requeued(self, queue_ids: set[int]) -> None:
+        """Wake the consumers of queues that have requeued messages."""
+        for queue_id in queue_ids:
+            # Removed instead of changed, because a running fetch may still write to it.
+            self._last_fetches.pop(queue_id, None)
+        self._wake_ups.announce(queue_ids)
+
+    def forget_deleted_queues(self) -> None:
+        existing = self._topology.routes.by_id
+        self._last_fetches = {queue: last for queue, last in self._last_fetches.items() if queue in existing}

@@ -12,6 +12,8 @@ from hashlib import sha256
 from math import inf
 from typing import Protocol
 
+import msgspec
+
 from acemq._drivers.sql.errors import error_text
 from acemq._drivers.sql.notifications import PostgresListener
 from acemq._drivers.sql.sqlite_file import SqliteFile
@@ -30,6 +32,16 @@ NOTIFIED_POLL_SECONDS = 5.0
 """Pause between two fetches of an idle consumer that is notified of new messages."""
 TOPOLOGY_CHANGED = "t"
 """Payload of a notification that the topology has changed."""
+
+
+class Notification(msgspec.Struct, frozen=True):
+    """How to notify other processes, where the database can do that."""
+
+    channel: str
+    sender: str
+    """The process that needs no notification. Empty if it does, because it does not see the commit."""
+    recent: frozenset[int] = frozenset()
+    """Queues that had a notification a moment ago."""
 
 
 class Notifier(Protocol):

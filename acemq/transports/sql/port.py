@@ -7,8 +7,7 @@ import logging
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from datetime import timedelta
-from math import ceil, inf
-from typing import Any
+from math import ceil
 
 from msgspec.structs import replace
 
@@ -16,7 +15,7 @@ from acemq._drivers.sql.address import Address
 from acemq._drivers.sql.asyncmy_driver import sendable_bytes
 from acemq._util.aio import shielded
 from acemq.core.security.exposure import exposure_notes
-from acemq.core.topology import Topology, without
+from acemq.core.topology import Topology
 from acemq.core.transport import (
     FOREVER,
     ApplyMode,
@@ -28,18 +27,15 @@ from acemq.core.transport import (
     NotConnected,
     Outgoing,
     Phase,
-    Published,
     PublishResult,
-    QueueMissing,
     Renewal,
     Settled,
     Settlement,
     Sink,
-    TimedOut,
     TransportError,
     TransportState,
 )
-from acemq.errors import AcemqError, ClosedError, ConfigurationError
+from acemq.errors import ClosedError, ConfigurationError
 from acemq.transports.base.arguments import check_mode, check_pull, check_subscription
 from acemq.transports.base.events import TimedEvent
 from acemq.transports.base.leases import renew_held, report_stale
@@ -52,9 +48,10 @@ from .database import Database, database_of
 from .exclusive import keep_queues_apart, lease_holder
 from .fetch import to_deliveries
 from .message_tables import MessageTables
-from .operations import ANSWER_TIMEOUT_SECONDS, SqlOperations
 from .options import MAX_MESSAGE_BYTES, DatabaseOptions
+from .parts import SqlParts
 from .publish import PreparedMessage, prepare
+from .reconnector import ANSWER_TIMEOUT_SECONDS
 from .settle import DeliveryHandle, SettleCommand, settle_command
 from .subscription import Subscription
 from .transaction import publish_in_transaction
@@ -98,7 +95,7 @@ def _notes(address: Address, options: DatabaseOptions) -> tuple[str, ...]:
     return (*notes, *exposure_notes(options.tls))
 
 
-class SqlTransport(LifeCycle[SqlOperations]):
+class SqlTransport(LifeCycle[SqlParts]):
     """A `Transport` on SQLite, PostgreSQL, MariaDB or MySQL."""
 
     def __init__(self, address: Address, options: DatabaseOptions) -> None:
@@ -133,7 +130,7 @@ class SqlTransport(LifeCycle[SqlOperations]):
         return self._capabilities
 
     def capabilities_of(self, kind: Kind, name: str, /) -> Capabilities:
-        row = self._parts.routes.queues.get(name) if kind == "queue" and self._parts is not None else None
+        row = self._parts.topology.routes.queues.get(name) if kind == "queue" and self._parts is not None else None
         if row is None:
             return self._capabilities
         return replace(self._capabilities, priorities=row.levels)
@@ -150,7 +147,7 @@ class SqlTransport(LifeCycle[SqlOperations]):
             terminal=reconnector is not None and reconnector.has_failed_permanently,
             dials=reconnector.attempts if reconnector is not None else 0,
             generation=reconnector.generation if reconnector is not None else 0,
-            outstanding=self._parts.publishing.outstanding if self._parts is not None else 0,
+            outstanding=self._parts.publisher.batches.outstanding if self._parts is not None else 0,
             restores=reconnector.restores if reconnector is not None else 0,
         )
 
@@ -160,11 +157,11 @@ class SqlTransport(LifeCycle[SqlOperations]):
 
     # Opening
 
-    def _make_parts(self) -> SqlOperations:
+    def _make_parts(self) -> SqlParts:
         database = database_of(self._address, self._options)
-        return SqlOperations(database, lambda: self._update_capabilities(database), self._on_connection_change)
+        return SqlParts(database, lambda: self._update_capabilities(database), self._on_connection_change)
 
-    def _not_reached(self, parts: SqlOperations, seconds: float) -> NotConnected:
+    def _not_reached(self, parts: SqlParts, seconds: float) -> NotConnected:
         where, last = self._address.endpoint, parts.reconnector.last_error or "no answer"
         text = f"no database reached at {where} within {seconds:g} s. Is it running there? Last: {last}"
         return NotConnected(text, hosts=(where,), last=last)
@@ -188,36 +185,30 @@ class SqlTransport(LifeCycle[SqlOperations]):
     # Topology
 
     async def apply(self, topology: Topology, mode: ApplyMode) -> Sequence[Finding]:
-        operations = self._require_open()
+        parts = self._require_open()
         check_mode(mode)
         check_supported(topology, self._capabilities)
-        return await shielded(operations.reconnector.track(operations.apply(with_dead_letter_queues(topology), mode)))
+        return await shielded(parts.reconnector.track(parts.topology.apply(with_dead_letter_queues(topology), mode)))
 
     async def depth(self, queue: str) -> Depth:
-        operations = self._require_open()
-        (counts,) = await operations.counting.submit([queue], inf).future
-        if counts is None and any(each.name == queue for each in operations.applied.queues):
-            await operations.refresh_topology()  # declares again what the database has lost
-            (counts,) = await operations.counting.submit([queue], inf).future
-        if counts is None:
-            raise QueueMissing(f"there is no queue {queue!r}")
+        counts = await self._require_open().topology.depth(queue)
         return Depth(
             ready=counts.ready, held=counts.held, delayed=counts.delayed, exact=counts.exact, at=self._clock.now()
         )
 
     async def exists(self, name: str, kind: Kind = "queue") -> bool:
-        operations = self._require_open()
-        await operations.refresh_topology()
-        return name in (operations.routes.queues if kind == "queue" else operations.routes.exchanges)
+        parts = self._require_open()
+        await parts.topology.refresh()
+        return name in (parts.topology.routes.queues if kind == "queue" else parts.topology.routes.exchanges)
 
     def count_bound(self, exchange: str, key: str) -> int:
-        return len(self._require_open().routes.queues_for(exchange, key) or ())
+        return len(self._require_open().topology.routes.queues_for(exchange, key) or ())
 
     async def is_claimed(self, queue: str) -> bool:
-        operations = self._require_open()
-        queue_id = await operations.find_queue(queue)
-        holder = await operations.reconnector.run(
-            lambda connection: lease_holder(connection, operations.now(), operations.statements, queue_id),
+        parts = self._require_open()
+        queue_id = await parts.topology.find_queue(queue)
+        holder = await parts.reconnector.run(
+            lambda connection: lease_holder(connection, parts.database.now(), parts.statements, queue_id),
             within=ANSWER_TIMEOUT_SECONDS,
             autocommit=True,
             read_only=True,
@@ -225,35 +216,16 @@ class SqlTransport(LifeCycle[SqlOperations]):
         return holder is not None
 
     async def delete(self, name: str, kind: Kind = "queue", *, only_if_empty: bool = False) -> bool:
-        operations = self._require_open()
-        return await shielded(operations.reconnector.track(self._delete(operations, name, kind, only_if_empty)))
-
-    async def _delete(self, operations: SqlOperations, name: str, kind: Kind, only_if_empty: bool) -> bool:
-        def work(connection: Any) -> bool:
-            if kind == "exchange":
-                return tables.delete_exchange(connection, operations.context, name)
-            return tables.delete_queue(
-                connection, operations.now(), operations.context, operations.routes, name, only_if_empty
-            )
-
-        await operations.reconnector.wait_connected(operations.loop.time() + ANSWER_TIMEOUT_SECONDS)
-        async with operations.topology_lock:
-            deleted = await operations.reconnector.run_now(work)
-            if deleted:
-                operations.applied = without(operations.applied, kind, name)
-        if deleted:
-            operations.notify_topology_changed()
-            operations.request_cleanup()
-            await operations.refresh_topology()
-        return deleted
+        parts = self._require_open()
+        return await shielded(parts.reconnector.track(parts.topology.delete(name, kind, only_if_empty)))
 
     async def purge(self, queue: str) -> int | None:
-        operations = self._require_open()
-        queue_id = await operations.find_queue(queue)
+        parts = self._require_open()
+        queue_id = await parts.topology.find_queue(queue)
         purged = 0
         # In parts, because a transaction that deletes a million rows would block every consumer.
-        while some := await operations.reconnector.run(
-            lambda connection: tables.purge_some(connection, operations.now(), operations.context, queue_id),
+        while some := await parts.reconnector.run(
+            lambda connection: tables.purge_some(connection, parts.database.now(), parts.topology.context, queue_id),
             within=ANSWER_TIMEOUT_SECONDS,
         ):
             purged += some
@@ -264,41 +236,20 @@ class SqlTransport(LifeCycle[SqlOperations]):
     async def publish(
         self, batch: Sequence[Outgoing], *, within: timedelta, transaction: object | None = None
     ) -> Sequence[PublishResult]:
-        operations = self._require_open()
+        parts = self._require_open()
         limit = self._capabilities.max_message or 0
         answers = [prepare(message, limit, self._max_packet_bytes) for message in batch]
         ready = [each for each in answers if isinstance(each, PreparedMessage)]
         if not ready:
             return [each for each in answers if isinstance(each, PublishResult)]
         if transaction is not None:
-            results = await publish_in_transaction(transaction, operations, ready, within.total_seconds())
+            results = await publish_in_transaction(transaction, parts, ready, within.total_seconds())
         else:
-            results = await self._publish(operations, ready, operations.loop.time() + within.total_seconds())
+            results = await parts.publisher.publish(ready, within.total_seconds())
         if len(ready) == len(answers):
             return results
         remaining = iter(results)
         return [next(remaining) if isinstance(each, PreparedMessage) else each for each in answers]
-
-    async def _publish(
-        self, operations: SqlOperations, ready: Sequence[PreparedMessage], until: float
-    ) -> Sequence[PublishResult]:
-        if not operations.reconnector.is_connected:
-            try:
-                await operations.reconnector.wait_connected(until)
-            except (NotConnected, ClosedError) as error:
-                return _same_result(ready, Published.REFUSED, NotConnected(str(error)))
-        request = operations.publishing.submit(ready, max(until - operations.loop.time(), 0.0))
-        try:
-            return await request.future
-        except TimeoutError:
-            if operations.publishing.withdraw(request):
-                return _same_result(ready, Published.REFUSED, TimedOut("nothing was written within the time"))
-            return _same_result(ready, Published.FAILED, TimedOut("no answer within the time"))
-        except asyncio.CancelledError:
-            operations.publishing.withdraw(request)
-            raise
-        except AcemqError as error:
-            return _same_result(ready, Published.FAILED, error)
 
     # Receiving
 
@@ -312,30 +263,30 @@ class SqlTransport(LifeCycle[SqlOperations]):
         lease: timedelta | None = None,
         options: Mapping[str, object] | None = None,
     ) -> Subscription:
-        operations = self._require_open()
+        parts = self._require_open()
         check_subscription("sql", prefetch, options)
         if lease is not None:
             lease = check_lease("lease", lease)
-        await operations.refresh_topology()
-        length = self._lease(operations, queue, lease)
-        subscription = Subscription(operations, queue, sink, prefetch=prefetch, lease=length, exclusive=exclusive)
-        operations.subscriptions.add(subscription)
-        starting = operations.reconnector.track(subscription.start())
+        await parts.topology.refresh()
+        length = self._lease(parts, queue, lease)
+        subscription = Subscription(parts, queue, sink, prefetch=prefetch, lease=length, exclusive=exclusive)
+        parts.subscriptions.add(subscription)
+        starting = parts.reconnector.track(subscription.start())
         try:
             await shielded(starting)
         except asyncio.CancelledError:
             # The database may still give it the lease of an exclusive queue. Others would wait until that ends.
             subscription.stop_fetching()
-            operations.reconnector.track(_close_when_started(subscription, starting))
+            parts.reconnector.track(_close_when_started(subscription, starting))
             raise
         except BaseException:
             subscription.discard()
             raise
         return subscription
 
-    def _lease(self, operations: SqlOperations, queue: str, lease: timedelta | None) -> float:
+    def _lease(self, parts: SqlParts, queue: str, lease: timedelta | None) -> float:
         """Return the lease in seconds, rounded up to the millisecond."""
-        row = operations.routes.queues.get(queue)
+        row = parts.topology.routes.queues.get(queue)
         own = None if row is None else row.queue.lease
         length = lease or own or self._options.lease
         return ceil(length / timedelta(milliseconds=1)) / 1000
@@ -343,24 +294,24 @@ class SqlTransport(LifeCycle[SqlOperations]):
     async def pull(
         self, queue: str, *, most: int, wait: timedelta, lease: timedelta | None = None
     ) -> Sequence[Delivery]:
-        operations = self._require_open()
-        operations.pulled.prune(self._clock.monotonic())
+        parts = self._require_open()
+        parts.pulled.prune(self._clock.monotonic())
         wait, lease = check_pull(most, wait, lease)
-        until = operations.loop.time() + wait.total_seconds()
+        until = parts.loop.time() + wait.total_seconds()
         wake_up, is_cancelled = TimedEvent(), asyncio.Event()
-        pulling = operations.reconnector.track(self._pull(operations, queue, most, until, lease, wake_up, is_cancelled))
+        pulling = parts.reconnector.track(self._pull(parts, queue, most, until, lease, wake_up, is_cancelled))
         try:
             return list((await shielded(pulling)).values())
         except asyncio.CancelledError:
             # The pull ends after its current fetch, and returns the messages that it got.
             is_cancelled.set()
             wake_up.set()
-            pulling.add_done_callback(lambda done: _give_back(operations, done))
+            pulling.add_done_callback(lambda done: _give_back(parts, done))
             raise
 
     async def _pull(
         self,
-        operations: SqlOperations,
+        parts: SqlParts,
         queue: str,
         most: int,
         until: float,
@@ -368,25 +319,25 @@ class SqlTransport(LifeCycle[SqlOperations]):
         wake_up: TimedEvent,
         is_cancelled: asyncio.Event,
     ) -> dict[DeliveryHandle, Delivery]:
-        loop = operations.loop
+        loop = parts.loop
         unanswered: str | None = None
-        queue_id = await self._find(operations, queue, until)
-        length = self._lease(operations, queue, lease)
-        operations.add_waiter(queue_id, wake_up)
+        queue_id = await self._find(parts, queue, until)
+        length = self._lease(parts, queue, lease)
+        parts.wake_ups.add_waiter(queue_id, wake_up)
         pause = 0.05
         try:
             while True:
                 wake_up.clear()
-                here = operations.routes.queues.get(queue)
+                here = parts.topology.routes.queues.get(queue)
                 if here is not None and here.id != queue_id:  # the queue was deleted and declared again
-                    operations.remove_waiter(queue_id, wake_up)
+                    parts.wake_ups.remove_waiter(queue_id, wake_up)
                     queue_id = here.id
-                    operations.add_waiter(queue_id, wake_up)
-                fetch_id = unanswered or operations.next_id()
+                    parts.wake_ups.add_waiter(queue_id, wake_up)
+                fetch_id = unanswered or parts.next_id()
                 began = self._clock.monotonic()
                 try:
-                    await operations.reconnector.wait_connected(max(until, loop.time() + 0.001))
-                    taken = await operations.fetch(
+                    await parts.reconnector.wait_connected(max(until, loop.time() + 0.001))
+                    taken = await parts.fetcher.fetch(
                         queue, queue_id, most, length, fetch_id=fetch_id, is_retry=fetch_id == unanswered
                     )
                     unanswered = None
@@ -396,37 +347,37 @@ class SqlTransport(LifeCycle[SqlOperations]):
                         raise
                     continue
                 if taken.rows:
-                    fetched = to_deliveries(taken.rows, queue, queue_id, fetch_id, operations.pulled, began + length)
-                    operations.pulled.held.update(fetched)
+                    fetched = to_deliveries(taken.rows, queue, queue_id, fetch_id, parts.pulled, began + length)
+                    parts.pulled.held.update(fetched)
                     return fetched
                 if loop.time() >= until or is_cancelled.is_set():
                     return {}
-                wait = operations.poll_seconds if operations.is_notified else pause
-                pause = min(pause * 2, operations.poll_seconds)
+                wait = parts.wake_ups.poll_seconds if parts.wake_ups.is_notified else pause
+                pause = min(pause * 2, parts.wake_ups.poll_seconds)
                 if taken.next_due_seconds is not None:
                     wait = min(wait, max(taken.next_due_seconds, 0.001))
                 await wake_up.wait(min(wait, max(until - loop.time(), 0)))
         finally:
-            operations.remove_waiter(queue_id, wake_up)
+            parts.wake_ups.remove_waiter(queue_id, wake_up)
 
-    async def _find(self, operations: SqlOperations, queue: str, until: float) -> int:
-        await operations.reconnector.wait_connected(max(until, operations.loop.time() + 0.001))
-        row = operations.routes.queues.get(queue)
+    async def _find(self, parts: SqlParts, queue: str, until: float) -> int:
+        await parts.reconnector.wait_connected(max(until, parts.loop.time() + 0.001))
+        row = parts.topology.routes.queues.get(queue)
         if row is not None and not row.queue.exclusive:
             return row.id
-        return await operations.find_queue(queue)
+        return await parts.topology.find_queue(queue)
 
     # Settling
 
     async def settle(self, batch: Sequence[Settlement]) -> Sequence[Settled]:
-        operations = self._parts
-        if operations is None or self._phase is Phase.CLOSED:
+        parts = self._parts
+        if parts is None or self._phase is Phase.CLOSED:
             return [report_stale(item, log) for item in batch]
-        self._check_loop(operations)
+        self._check_loop(parts)
         prepared = [self._settle_command(item) for item in batch]
         changes = [each for each in prepared if isinstance(each, tuple)]
         try:
-            answers = iter(await self._settle(operations, [command for _, command in changes]) if changes else ())
+            answers = iter(await self._settle(parts, [command for _, command in changes]) if changes else ())
         finally:
             for handle, _ in changes:
                 handle.holder.release(handle)
@@ -455,15 +406,15 @@ class SqlTransport(LifeCycle[SqlOperations]):
         handle.is_released = True
         return handle, command
 
-    async def _settle(self, operations: SqlOperations, commands: list[SettleCommand]) -> Sequence[Settled]:
+    async def _settle(self, parts: SqlParts, commands: list[SettleCommand]) -> Sequence[Settled]:
         try:
-            return await operations.settling.submit(commands, ANSWER_TIMEOUT_SECONDS).future
+            return await parts.settler.batches.submit(commands, ANSWER_TIMEOUT_SECONDS).future
         except (TimeoutError, TransportError, ClosedError) as error:
             log.warning("%d settlements had no answer (%s); these messages may come again", len(commands), error)
             return [Settled.FAILED] * len(commands)
 
     async def renew(self, batch: Sequence[Delivery], lease: timedelta) -> Sequence[Renewal]:
-        operations = self._require_open()
+        parts = self._require_open()
         lease = check_lease("lease", lease)
         length = ceil(lease / timedelta(milliseconds=1)) / 1000
         handles = [each.receipt for each in batch]
@@ -472,7 +423,7 @@ class SqlTransport(LifeCycle[SqlOperations]):
             return [Renewal("lost")] * len(batch)
         until = self._clock.monotonic() + length
         try:
-            renewed = await operations.renew(to_renew, timedelta(seconds=length))
+            renewed = await parts.settler.renew(to_renew, timedelta(seconds=length))
         except TransportError as error:
             return [
                 Renewal("failed", error=error)
@@ -494,7 +445,7 @@ class SqlTransport(LifeCycle[SqlOperations]):
     async def renew_apart(self, batch: Sequence[Delivery], until: float) -> Sequence[Delivery]:
         async def write(handles: list[DeliveryHandle]) -> list[DeliveryHandle]:
             lease = timedelta(seconds=until - self._clock.monotonic())
-            rows = await self._parts.renew(handles, lease, apart=True) if self._parts else ()
+            rows = await self._parts.settler.renew(handles, lease, apart=True) if self._parts else ()
             return [each for each in handles if each.seq in rows]
 
         return await renew_held(batch, DeliveryHandle, until, write)
@@ -508,15 +459,11 @@ async def _close_when_started(subscription: Subscription, starting: asyncio.Task
     await subscription.close()
 
 
-def _give_back(operations: SqlOperations, pulled: asyncio.Task[dict[DeliveryHandle, Delivery]]) -> None:
+def _give_back(parts: SqlParts, pulled: asyncio.Task[dict[DeliveryHandle, Delivery]]) -> None:
     if pulled.cancelled() or pulled.exception() is not None:
         return
     for handle in pulled.result():
-        operations.pulled.release(handle)
+        parts.pulled.release(handle)
     if pulled.result():
         with suppress(RuntimeError):
-            operations.reconnector.track(operations.give_back(pulled.result()))
-
-
-def _same_result(batch: Sequence[PreparedMessage], outcome: Published, error: AcemqError) -> list[PublishResult]:
-    return [PublishResult(outcome, error)] * len(batch)
+            parts.reconnector.track(parts.settler.give_back(pulled.result()))

@@ -6,6 +6,8 @@ before the call is used.
 
 from __future__ import annotations
 
+import asyncio
+import time
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from typing import Any, TypeVar
@@ -23,14 +25,22 @@ from acemq.core.transport import (
     Delivery,
     ExchangeMissing,
     MessageTooLarge,
+    NotConnected,
     Outgoing,
     Published,
     PublishResult,
+    TimedOut,
     Unroutable,
 )
-from acemq.errors import AcemqError, CapabilityError, ConfigurationError
+from acemq.errors import AcemqError, CapabilityError, ClosedError, ConfigurationError
+from acemq.transports.base.coalescer import Coalescer
 
+from .database import ReadOnlyServer, UnstorableValue
+from .declarations import SqlTopology
+from .notifications import Notification
+from .reconnector import Reconnector
 from .routes import QueueRow, RoutingTable, load_routes, microseconds
+from .wake_ups import WakeUps
 
 T = TypeVar("T")
 
@@ -116,16 +126,6 @@ class WriteResult(msgspec.Struct):
     notified: set[int]
     """Queues for which other processes were notified."""
     routes: RoutingTable
-
-
-class Notification(msgspec.Struct, frozen=True):
-    """How to notify other processes, where the database can do that."""
-
-    channel: str
-    sender: str
-    """The process that needs no notification. Empty if it does, because it does not see the commit."""
-    recent: frozenset[int] = frozenset()
-    """Queues that had a notification a moment ago."""
 
 
 def prepare(out: Outgoing, limit: int, packet: int) -> PreparedMessage | PublishResult:
@@ -334,3 +334,82 @@ def _insert_rows(
         )
     statements.execute_many(connection, "insert", rows)
     return True
+
+
+class SqlPublisher:
+    """Joins the messages of concurrent callers into batches, writes them, and wakes their consumers."""
+
+    def __init__(
+        self, reconnector: Reconnector, topology: SqlTopology, wake_ups: WakeUps, *, max_concurrent: int
+    ) -> None:
+        self._reconnector = reconnector
+        self._database = reconnector.database
+        self._loop = asyncio.get_running_loop()
+        self._topology = topology
+        self._wake_ups = wake_ups
+        self.batches: Coalescer[PreparedMessage, PublishResult] = Coalescer(
+            self._write, max_concurrent=max_concurrent, max_items=1_000, may_send=lambda: self._reconnector.is_connected
+        )
+
+    async def publish(self, ready: Sequence[PreparedMessage], within: float) -> Sequence[PublishResult]:
+        until = self._loop.time() + within
+        if not self._reconnector.is_connected:
+            try:
+                await self._reconnector.wait_connected(until)
+            except (NotConnected, ClosedError) as error:
+                return _same_result(ready, Published.REFUSED, NotConnected(str(error)))
+        request = self.batches.submit(ready, max(until - self._loop.time(), 0.0))
+        try:
+            return await request.future
+        except TimeoutError:
+            if self.batches.withdraw(request):
+                return _same_result(ready, Published.REFUSED, TimedOut("nothing was written within the time"))
+            return _same_result(ready, Published.FAILED, TimedOut("no answer within the time"))
+        except asyncio.CancelledError:
+            self.batches.withdraw(request)
+            raise
+        except AcemqError as error:
+            return _same_result(ready, Published.FAILED, error)
+
+    def refuse_waiting(self) -> None:
+        """Refuse the messages whose write has not begun, because the transport closes."""
+        for request in self.batches.withdraw_all():
+            request.answer_all(PublishResult(Published.REFUSED, NotConnected("the transport is closing")))
+
+    async def _write(self, batch: list[PreparedMessage]) -> list[PublishResult]:
+        results: list[PublishResult] = []
+        for portion in split_batch(batch):
+            results.extend(await self._write_portion(portion))
+        return results
+
+    async def _write_portion(self, portion: Sequence[PreparedMessage]) -> Sequence[PublishResult]:
+        routes, began = self._topology.routes, time.monotonic()
+        notice = self._wake_ups.own_notification()
+        database = self._database
+
+        def work(connection: sa.Connection) -> WriteResult:
+            return write_messages(
+                connection, database.now(), database.dialect, database.statements, routes, portion, notice=notice
+            )
+
+        try:
+            result = await self._reconnector.run_now(work, autocommit=True)
+        except UnstorableValue as error:
+            if len(portion) == 1:
+                return [PublishResult(Published.REFUSED, error)]
+            # One message must not cause others to be refused: the batch is halved until the message is alone.
+            half = len(portion) // 2
+            return [*await self._write_portion(portion[:half]), *await self._write_portion(portion[half:])]
+        except AcemqError as error:
+            # Only after a lost connection is the outcome unknown. What a database refuses has no effect.
+            is_lost = isinstance(error, NotConnected) and not isinstance(error, ReadOnlyServer)
+            outcome = Published.FAILED if is_lost else Published.REFUSED
+            return [PublishResult(outcome, error)] * len(portion)
+        if result.routes is not routes:
+            self._topology.note_version(result.routes.version)
+        self._wake_ups.announce_write(result.queue_ids, result.notified, began)
+        return result.results
+
+
+def _same_result(batch: Sequence[PreparedMessage], outcome: Published, error: AcemqError) -> list[PublishResult]:
+    return [PublishResult(outcome, error)] * len(batch)

@@ -24,6 +24,8 @@ T = TypeVar("T")
 
 log = logging.getLogger("acemq.sql")
 
+ANSWER_TIMEOUT_SECONDS = 10.0
+"""Time limit of operations that get none from their caller."""
 PROBE_AFTER_SECONDS = 2.0
 """After this time without an answer, the database is probed."""
 PROBE_TIMEOUT_SECONDS = 5.0

@@ -5,23 +5,40 @@ The fetch is compared by its id: after a restore or a failover, row numbers and 
 
 from __future__ import annotations
 
+import asyncio
+import logging
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
 from datetime import timedelta
+from typing import Any
 
 import msgspec
 import sqlalchemy as sa
 
 from acemq._drivers.sql.dialects import Dialect
+from acemq._drivers.sql.errors import error_text
+from acemq._drivers.sql.idle_limit import with_idle_limit
 from acemq._drivers.sql.statements import Statements, decode_text
 from acemq.core.headers import to_text
-from acemq.core.transport import Settlement, Verb
+from acemq.core.transport import (
+    NotConnected,
+    Settled,
+    Settlement,
+    Verb,
+)
+from acemq.errors import AcemqError
+from acemq.transports.base.coalescer import Coalescer
 from acemq.transports.base.leases import DeliveryLease
 
 from .publish import empty_if_default, encode_properties, once_if_equal
+from .reconnector import ANSWER_TIMEOUT_SECONDS, Reconnector
 from .routes import microseconds
 
+log = logging.getLogger("acemq.sql")
+
+
 _MICROSECOND = timedelta(microseconds=1)
+SETTLE_AGAIN_SECONDS = 0.2
 
 
 class DeliveryHandle(DeliveryLease):
@@ -143,3 +160,93 @@ def _still_held(
     rows = connection.execute(statements["lock_held"], {"seqs": sorted({each.seq for each in commands})})
     holders = {seq: decode_text(holder) for seq, holder in rows}
     return [each for each in commands if holders.get(each.seq) == each.fetch_id]
+
+
+class SqlSettler:
+    """Joins settlements into batches, and repeats those whose answer was lost."""
+
+    def __init__(
+        self, reconnector: Reconnector, on_requeued: Callable[[set[int]], None], *, max_concurrent: int
+    ) -> None:
+        """`on_requeued` gets the ids of the queues to which messages have returned."""
+        self._reconnector = reconnector
+        self._database = reconnector.database
+        self._on_requeued = on_requeued
+        self.batches: Coalescer[SettleCommand, Settled] = Coalescer(
+            self.settle, max_concurrent=max_concurrent, max_items=1_000, may_send=lambda: True
+        )
+
+    async def settle(self, commands: list[SettleCommand]) -> Sequence[Settled]:
+        # Settle even if the caller has stopped waiting. Otherwise the messages would be handled again.
+        await self._reconnector.wait_connected(float("inf"))
+        dialect, statements = self._database.dialect, self._database.statements
+
+        def work(connection: Any) -> set[int]:
+            return settle(connection, self._database.now(), dialect, statements, commands)
+
+        repeated = [command for command in commands if command.is_repeated]
+        done, has_failed = set[int](), False
+        while True:
+            try:
+                done |= await self._reconnector.run_now(with_idle_limit(work), autocommit=True)
+                done |= await self._settled_before([command for command in repeated if command.seq not in done])
+                break
+            except NotConnected:
+                if (
+                    has_failed
+                    and max(each.lease_until for each in commands) <= self._database.options.clock.monotonic()
+                ):
+                    raise
+            # The answer was lost, but the settlement may have taken effect. Settle again, then check what is left.
+            await asyncio.sleep(SETTLE_AGAIN_SECONDS if has_failed else 0)
+            repeated, has_failed = commands, True
+            await self._reconnector.wait_connected(float("inf"))
+        back = {command.queue_id for command in commands if command.delay is not None}
+        if back:
+            self._on_requeued(back)
+        return [Settled.DONE if command.seq in done else Settled.STALE for command in commands]
+
+    async def _settled_before(self, commands: list[SettleCommand]) -> set[int]:
+        """Return the rows that an earlier try has settled, whose answer was lost."""
+        if not commands:
+            return set()
+        found = await self._reconnector.run_now(
+            lambda connection: find_settled(connection, self._database.statements, commands),
+            autocommit=True,
+            read_only=True,
+        )
+        # After the lease has ended, another consumer may have fetched and settled the message. Then ours is unknown.
+        now = self._database.options.clock.monotonic()
+        return found & {command.seq for command in commands if command.lease_until > now}
+
+    async def give_back(self, handles: Iterable[DeliveryHandle]) -> None:
+        """Requeue deliveries. If that fails, they are available again when their lease ends."""
+        commands: list[SettleCommand] = []
+        for handle in handles:
+            if not handle.is_released:
+                handle.is_released = True
+                commands.append(SettleCommand(handle.seq, handle.fetch_id, handle.queue_id, 0))
+        if commands:
+            await self.requeue(commands)
+
+    async def requeue(self, commands: list[SettleCommand]) -> None:
+        try:
+            await self.batches.submit(commands, ANSWER_TIMEOUT_SECONDS).future
+        except (AcemqError, TimeoutError) as error:
+            why = error_text(error)
+            log.warning(
+                "%d deliveries could not be requeued (%s); they are available again when their lease ends",
+                len(commands),
+                why,
+            )
+
+    async def renew(self, handles: Sequence[DeliveryHandle], lease: timedelta, *, apart: bool = False) -> set[int]:
+        """Return the rows that are renewed. `apart`: see `Database.run_apart`."""
+        dialect, statements = self._database.dialect, self._database.statements
+        commands = [SettleCommand(each.seq, each.fetch_id, each.queue_id) for each in handles]
+        work = with_idle_limit(
+            lambda connection: renew(connection, self._database.now(), dialect, statements, commands, lease)
+        )
+        if apart:
+            return await self._database.run_apart(work)
+        return await self._reconnector.run(work, within=ANSWER_TIMEOUT_SECONDS, autocommit=True)

@@ -15,7 +15,7 @@ from .fetch import FetchResult, to_deliveries
 from .settle import DeliveryHandle, SettleCommand
 
 if TYPE_CHECKING:
-    from .operations import SqlOperations
+    from .parts import SqlParts
 
 log = logging.getLogger("acemq.sql")
 
@@ -30,12 +30,12 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
     """A subscription to a queue in the database."""
 
     def __init__(
-        self, operations: SqlOperations, queue: str, sink: Sink, *, prefetch: int, lease: float, exclusive: bool
+        self, parts: SqlParts, queue: str, sink: Sink, *, prefetch: int, lease: float, exclusive: bool
     ) -> None:
-        super().__init__(queue, sink, prefetch, operations.options.clock, log, exclusive=exclusive)
-        self._operations, self.lease = operations, lease
+        super().__init__(queue, sink, prefetch, parts.options.clock, log, exclusive=exclusive)
+        self._parts, self.lease = parts, lease
         self.queue_id: int | None = None
-        self.exclusive = ExclusiveLease(operations) if exclusive else None
+        self.exclusive = ExclusiveLease(parts) if exclusive else None
         self._consumer_id = "" if self.exclusive is None else self.exclusive.consumer_id
         self._phase, self._generation = SubscriptionPhase.RECOVERING, 0  # until `start` has found the queue
         self._task: asyncio.Task[None] | None = None
@@ -60,7 +60,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         if self._closing is None and not self._is_closed:
             self.stop_fetching()
             # In a task of its own, so that the queue is given up even if the caller stops waiting.
-            self._closing = self._operations.reconnector.track(self._close())
+            self._closing = self._parts.reconnector.track(self._close())
         if self._closing is not None and not self._closing.done():
             await shielded(self._closing)
 
@@ -68,7 +68,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         await self.stop()
         held = self.leases
         self.discard()
-        await self._operations.give_back(held)
+        await self._parts.settler.give_back(held)
         await self.leave_queue()
 
     # Calls of the transport
@@ -89,14 +89,14 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         if self._task is not None:
             self._task.cancel()
         if self.queue_id is not None:
-            self._operations.remove_waiter(self.queue_id, self.wake_up)
+            self._parts.wake_ups.remove_waiter(self.queue_id, self.wake_up)
         self.held.clear()
-        self._operations.subscriptions.discard(self)
+        self._parts.subscriptions.discard(self)
 
     async def start(self) -> None:
         """Begin to fetch. Raises `QueueMissing` if there is no such queue."""
-        self.queue_id = await self._operations.find_queue(self.queue)
-        self._operations.add_waiter(self.queue_id, self.wake_up)
+        self.queue_id = await self._parts.topology.find_queue(self.queue)
+        self._parts.wake_ups.add_waiter(self.queue_id, self.wake_up)
         self._generation = 1
         if self.exclusive is not None:
             await self.exclusive.acquire(self.queue_id)
@@ -109,7 +109,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         if self._is_closed:
             return
         try:
-            queue_id = self._operations.queue_id_of(self.queue)
+            queue_id = self._parts.topology.queue_id_of(self.queue)
         except QueueMissing as error:
             self._lose(self.held, LostBy.QUEUE)
             self._follow_queue(None)
@@ -131,10 +131,10 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
 
     def _follow_queue(self, queue_id: int | None) -> None:
         if self.queue_id is not None:
-            self._operations.remove_waiter(self.queue_id, self.wake_up)
+            self._parts.wake_ups.remove_waiter(self.queue_id, self.wake_up)
         self.queue_id = queue_id
         if queue_id is not None:
-            self._operations.add_waiter(queue_id, self.wake_up)
+            self._parts.wake_ups.add_waiter(queue_id, self.wake_up)
 
     def connection_lost(self) -> None:
         """The connection is lost. The deliveries keep their leases, as the database does not tie those to
@@ -160,7 +160,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
             try:
                 await self._fetch_once()
             except NotConnected:
-                await self._operations.reconnector.wait_connected(float("inf"))
+                await self._parts.reconnector.wait_connected(float("inf"))
             except TransportError as error:
                 log.warning("fetching from %r has failed: %s; tried again", self.queue, error)
                 await asyncio.sleep(1)
@@ -176,7 +176,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         is_active = self._phase is SubscriptionPhase.ACTIVE
         if is_active and self._lapsed:
             lapsed = [SettleCommand(each.seq, each.fetch_id, each.queue_id, 0) for each in self._lapsed]
-            await self._operations.settle(lapsed)
+            await self._parts.settler.settle(lapsed)
             del self._lapsed[: len(lapsed)]
             return
         room = min(self._prefetch - len(self.held), MAX_MESSAGES_PER_FETCH)
@@ -194,7 +194,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
                 return
         await self.wake_up.wait(self._poll_seconds())
         if not self.wake_up.is_set:
-            self._idle_poll_seconds = min(self._idle_poll_seconds * 2, self._operations.poll_seconds)
+            self._idle_poll_seconds = min(self._idle_poll_seconds * 2, self._parts.wake_ups.poll_seconds)
 
     async def _fetch(self, room: int) -> FetchResult | None:
         queue_id, fence = self.queue_id, None
@@ -205,9 +205,9 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         began = self._clock.monotonic()
         if self._unanswered_fetch_id is None:
             self._is_fetch_outdated = False
-        fetch_id = self._unanswered_fetch_id or self._operations.next_id()
+        fetch_id = self._unanswered_fetch_id or self._parts.next_id()
         try:
-            taken = await self._operations.fetch(
+            taken = await self._parts.fetcher.fetch(
                 self.queue,
                 queue_id,
                 room,
@@ -224,7 +224,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
                 fetched = to_deliveries(taken.rows, self.queue, queue_id, fetch_id, self, began + self.lease)
                 if not (self._is_stopped or self._is_paused or self._is_fetch_outdated) and queue_id == self.queue_id:
                     self._deliver(fetched)
-                elif not await self._operations.undo_fetch(queue_id, fetch_id, [each.seq for each in fetched]):
+                elif not await self._parts.fetcher.undo_fetch(queue_id, fetch_id, [each.seq for each in fetched]):
                     self._lapsed += fetched
                     self.wake_up.set()
             if taken.lost_exclusivity:
@@ -241,7 +241,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
 
     def _poll_seconds(self) -> float:
         """Seconds until the next fetch without a wake-up."""
-        wait = self._operations.poll_seconds if self._operations.is_notified else self._idle_poll_seconds
+        wait = self._parts.wake_ups.poll_seconds if self._parts.wake_ups.is_notified else self._idle_poll_seconds
         if self.exclusive is not None:
             wait = min(wait, EXCLUSIVE_RENEW_SECONDS)
         if self._next_due_at is not None:

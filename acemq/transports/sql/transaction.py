@@ -21,37 +21,37 @@ from acemq.errors import CapabilityError, ConfigurationError
 from .publish import PreparedMessage, split_batch, write_messages
 
 if TYPE_CHECKING:
-    from .operations import SqlOperations
+    from .parts import SqlParts
 
 
 async def publish_in_transaction(
-    transaction: object, operations: SqlOperations, batch: Sequence[PreparedMessage], within: float
+    transaction: object, parts: SqlParts, batch: Sequence[PreparedMessage], within: float
 ) -> Sequence[PublishResult]:
     """Write the messages in the caller's transaction.
 
     `ROUTED` means that a message is written and exists once the caller commits. This function never commits, rolls back
     or changes settings.
     """
-    database = operations.database
+    database = parts.database
 
     def work(connection: sa.Connection, committer: Committer) -> list[PublishResult]:
         results: list[PublishResult] = []
-        notice = operations.caller_notification()
+        notice = parts.wake_ups.caller_notification()
         if database.dialect.name == "sqlite":
             # Waits for the write lock, and removes nothing. After a read, SQLite would fail at once instead.
             connection.execute(database.statements["delete_meta"], {"name": ""})
         for portion in split_batch(batch):
             written = write_messages(
-                connection, operations.now(), database.dialect, database.statements, operations.routes, portion,
+                connection, parts.database.now(), database.dialect, database.statements, parts.topology.routes, portion,
                 notice=notice,
             )  # fmt: skip
             results += written.results
             if notice is None:  # the consumers of other processes poll
                 for queue in written.queue_ids:
-                    wake_after_commit(committer, operations.loop, operations.wake_consumers, queue)
+                    wake_after_commit(committer, parts.loop, parts.wake_ups.wake_consumers, queue)
         return results
 
-    callers = CallerTransactions(partial(_check_same, operations), argument="transaction=", warn=_warn_of_savepoint)
+    callers = CallerTransactions(partial(_check_same, parts), argument="transaction=", warn=_warn_of_savepoint)
     try:
         async with asyncio.timeout(within):
             return await callers.join_either(transaction, work)
@@ -62,19 +62,19 @@ async def publish_in_transaction(
     except ConfigurationError as error:
         failure = PublishResult(Published.REFUSED, TransportError(str(error)))
     except (exc.SQLAlchemyError, ValueError, OverflowError) as error:
-        outcome = Published.FAILED if _may_be_written(error, operations, batch) else Published.REFUSED
-        failure = PublishResult(outcome, _translate(error, operations))
+        outcome = Published.FAILED if _may_be_written(error, parts, batch) else Published.REFUSED
+        failure = PublishResult(outcome, _translate(error, parts))
     return [failure] * len(batch)
 
 
-def _check_same(operations: SqlOperations, engine: sa.Engine) -> None:
+def _check_same(parts: SqlParts, engine: sa.Engine) -> None:
     """Refuse a transaction on another kind of database. Another database of the same kind lacks the table or the
     queue."""
     dialect = DIALECTS.get(engine.dialect.name)
-    if dialect is None or dialect.kind != operations.database.dialect.kind:
+    if dialect is None or dialect.kind != parts.database.dialect.kind:
         raise TransportError(
             f"the transaction is on {engine.dialect.name}, and the messages are in "
-            f"{operations.database.address.endpoint}: give one on the same database"
+            f"{parts.database.address.endpoint}: give one on the same database"
         )
 
 
@@ -98,21 +98,21 @@ def _savepoint(connection: sa.Connection, name: str) -> None:
         connection.info[_BEGUN_BY_SAVEPOINT] = may_lose_savepoint(connection)
 
 
-def _may_be_written(error: Exception, operations: SqlOperations, batch: Sequence[PreparedMessage]) -> bool:
+def _may_be_written(error: Exception, parts: SqlParts, batch: Sequence[PreparedMessage]) -> bool:
     """Whether some messages may be written in spite of the error. A refused statement has no effect, but without arrays
     each row is a statement, and earlier ones may have succeeded."""
     if isinstance(error, exc.SQLAlchemyError) and not isinstance(error, exc.DBAPIError):
         return False  # nothing was sent
-    dialect = operations.database.dialect
+    dialect = parts.database.dialect
     return dialect.error_kind(error) is ErrorKind.LOST or not (dialect.array_statements or len(batch) == 1)
 
 
-def _translate(error: Exception, operations: SqlOperations) -> TransportError:
-    translated = operations.database.translate(error)
-    if operations.database.dialect.error_kind(error) is ErrorKind.SCHEMA:
-        table = operations.database.tables.fill("{t}message", operations.database.dialect)
+def _translate(error: Exception, parts: SqlParts) -> TransportError:
+    translated = parts.database.translate(error)
+    if parts.database.dialect.error_kind(error) is ErrorKind.SCHEMA:
+        table = parts.database.tables.fill("{t}message", parts.database.dialect)
         return type(translated)(
             f"the transaction given does not see {table}: is it one on another database than "
-            f"{operations.database.address.endpoint}?"
+            f"{parts.database.address.endpoint}?"
         )
     return translated

@@ -16,7 +16,8 @@ from typing import Any
 
 import acemq
 from acemq import Consumer, Message
-from acemq.transports.sql.operations import SqlOperations
+from acemq.transports.sql.fetch import SqlFetcher
+from acemq.transports.sql.settle import SqlSettler
 
 POINTS = ("taken", "delivered", "handled", "settled")
 PREFETCH = 20
@@ -52,9 +53,8 @@ def answer(consumer: Consumer) -> None:
 
 async def main(url: str, record: str, point: str = "", nth: str = "0", hold: str = "0", exclusive: str = "") -> None:
     bomb = Bomb(point, int(nth))
-    operations: Any = SqlOperations
-    operations.fetch = after(bomb, "taken", operations.fetch)
-    operations.settle = after(bomb, "settled", operations.settle)
+    SqlFetcher.fetch = after(bomb, "taken", SqlFetcher.fetch)
+    SqlSettler.settle = after(bomb, "settled", SqlSettler.settle)
     file = os.open(record, os.O_WRONLY | os.O_APPEND | os.O_CREAT)
     concurrency, prefetch = (1, 2) if exclusive else (5, PREFETCH)
 

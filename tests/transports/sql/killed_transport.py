@@ -8,6 +8,6 @@ from acemq.transports.sql.port import SqlTransport
 
 def simulate_kill(transport: Transport) -> None:
     assert isinstance(transport, SqlTransport)
-    operations = transport._parts
-    assert operations is not None
-    operations.kill()
+    parts = transport._parts
+    assert parts is not None
+    parts.kill()

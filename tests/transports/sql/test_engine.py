@@ -15,7 +15,7 @@ from acemq import ConfigurationError, ConnectOptions, Credentials, Message, Secu
 from acemq.core.connection import runtime_of
 from acemq.transports.sql.port import SqlTransport
 from tests.transports.sql.engines import engine_for
-from tests.transports.sql.test_living import operations_of
+from tests.transports.sql.test_living import parts_of
 from tests.waiting import QUICK, until
 
 
@@ -98,7 +98,7 @@ async def test_on_postgresql_it_is_listened_through_it(postgres_url: str) -> Non
     ):
         await mq.declare(Topology().queue("q"))
         async with mq.consume("q", int, take):
-            assert operations_of(mq).is_notified
+            assert parts_of(mq).wake_ups.is_notified
             await asyncio.sleep(0.5)  # until it has looked, and will not again by itself
             await other.send("q", 1)
             await until(lambda: got == [1])

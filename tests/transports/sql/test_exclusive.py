@@ -22,7 +22,7 @@ from tests.cut_off import check_starts_nothing_when_cut_off
 from tests.transports.rabbitmq.helpers import Recorder
 from tests.transports.sql.conftest import Proxied
 from tests.transports.sql.engines import engine_for
-from tests.transports.sql.test_living import operations_of
+from tests.transports.sql.test_living import parts_of
 from tests.waiting import NEVER, QUICK, until, until_async
 
 
@@ -236,7 +236,7 @@ async def test_a_renewal_that_meets_the_close_of_its_consumer_does_not_keep_the_
     monkeypatch.setattr(exclusive, "EXCLUSIVE_RENEW_SECONDS", 0.05)
     monkeypatch.setattr(subscription, "EXCLUSIVE_RENEW_SECONDS", 0.05)
     consumer = await mq.consume("q", int, print, exclusive=True)
-    database, steps = operations_of(mq).database, []
+    database, steps = parts_of(mq).database, []
     run = database.run
 
     async def renew_slowly(work, **how):
@@ -271,7 +271,7 @@ async def test_an_acknowledgement_outlasts_several_lost_connections(proxied, mon
             raise losses.pop()
         return settle(*arguments)
 
-    monkeypatch.setattr("acemq.transports.sql.operations.settle", settle_after_losses)
+    monkeypatch.setattr("acemq.transports.sql.settle.settle", settle_after_losses)
     async with acemq.connect(proxied.direct) as mq:
         await mq.declare(Topology().queue("q"))
         await mq.send("q", 1)
@@ -328,8 +328,8 @@ async def test_what_was_fetched_behind_a_message_waits_for_it_after_its_lease_al
 
 
 async def test_a_fetch_that_was_under_way_does_not_pass_a_message_that_is_requeued_in_a_pause(mq, monkeypatch):
-    transport, operations, sink = runtime_of(mq).transport, operations_of(mq), Recorder()
-    fetch, has_taken, may_answer = operations.fetch, asyncio.Event(), asyncio.Event()
+    transport, parts, sink = runtime_of(mq).transport, parts_of(mq), Recorder()
+    fetch, has_taken, may_answer = parts.fetcher.fetch, asyncio.Event(), asyncio.Event()
 
     async def answer_late(*arguments, **options):
         taken = await fetch(*arguments, **options)
@@ -338,7 +338,7 @@ async def test_a_fetch_that_was_under_way_does_not_pass_a_message_that_is_requeu
             await may_answer.wait()
         return taken
 
-    monkeypatch.setattr(operations, "fetch", answer_late)
+    monkeypatch.setattr(parts.fetcher, "fetch", answer_late)
     subscribed = await transport.subscribe("q", sink, prefetch=2, exclusive=True, options={})
     await mq.send("q", 0)
     await sink.has(1)
@@ -356,8 +356,8 @@ async def test_a_fetch_that_was_under_way_does_not_pass_a_message_that_is_requeu
 @pytest.mark.parametrize("is_exclusive", [False, True])
 @pytest.mark.parametrize("can_undo", [True, False])
 async def test_a_fetch_that_was_under_way_delivers_nothing_in_a_pause(mq, monkeypatch, is_exclusive, can_undo):
-    transport, operations, sink = runtime_of(mq).transport, operations_of(mq), Recorder()
-    fetch, may_fetch, taken = operations.fetch, asyncio.Event(), []
+    transport, parts, sink = runtime_of(mq).transport, parts_of(mq), Recorder()
+    fetch, may_fetch, taken = parts.fetcher.fetch, asyncio.Event(), []
 
     async def fetch_late(*arguments, **options):
         taken.append(None)
@@ -369,9 +369,9 @@ async def test_a_fetch_that_was_under_way_delivers_nothing_in_a_pause(mq, monkey
     async def is_ready_again():
         return (await mq.depth("q")).ready == 1
 
-    monkeypatch.setattr(operations, "fetch", fetch_late)
+    monkeypatch.setattr(parts.fetcher, "fetch", fetch_late)
     if not can_undo:
-        monkeypatch.setattr(operations, "undo_fetch", AsyncMock(return_value=False))
+        monkeypatch.setattr(parts.fetcher, "undo_fetch", AsyncMock(return_value=False))
     subscribed = await transport.subscribe("q", sink, prefetch=2, exclusive=is_exclusive, options={})
     await until(lambda: taken)
     subscribed.pause()
@@ -388,14 +388,14 @@ async def test_a_fetch_that_was_under_way_delivers_nothing_in_a_pause(mq, monkey
 
 async def test_a_late_undo_of_a_fetch_does_not_touch_the_messages_that_a_takeover_has_returned(mq):
     """While it locked them, the new consumer would fetch later ones."""
-    transport, operations = runtime_of(mq).transport, operations_of(mq)
+    transport, parts = runtime_of(mq).transport, parts_of(mq)
     await mq.send("q", 0)
     (unseen,) = await transport.pull("q", most=1, wait=timedelta(seconds=10))
     handle, sink = unseen.receipt, Recorder()
-    await operations.reconnector.run_now(
-        lambda connection: connection.execute(operations.statements["return_held"], {"queue": handle.queue_id})
+    await parts.reconnector.run_now(
+        lambda connection: connection.execute(parts.statements["return_held"], {"queue": handle.queue_id})
     )
-    assert await operations.undo_fetch(handle.queue_id, handle.fetch_id, [handle.seq])
+    assert await parts.fetcher.undo_fetch(handle.queue_id, handle.fetch_id, [handle.seq])
     subscribed = await transport.subscribe("q", sink, prefetch=1, exclusive=True, options={})
     await sink.has(1)
     await subscribed.close()
@@ -409,15 +409,13 @@ async def test_a_fetch_without_an_answer_does_not_change_the_order(proxied, monk
     async with acemq.connect(proxied.direct) as mq, AsyncExitStack() as stack:
         await mq.declare(Topology().queue("q"))
         await mq.send_many("q", range(6))
-        transport, operations = runtime_of(mq).transport, operations_of(mq)
-        fetch, engine = operations.fetch, engine_for(proxied.direct)
+        transport, parts = runtime_of(mq).transport, parts_of(mq)
+        fetch, engine = parts.fetcher.fetch, engine_for(proxied.direct)
         stack.push_async_callback(engine.dispose)
 
         async def run_on_old_connection(request, *, has_begun):
             async with engine.connect() as connection:
-                await connection.run_sync(
-                    fetch_messages, 0, operations.database.dialect, operations.statements, request
-                )
+                await connection.run_sync(fetch_messages, 0, parts.database.dialect, parts.statements, request)
                 has_begun.set()
                 await asyncio.sleep(0.5)  # time for the next fetch to pass it
                 await connection.commit()
@@ -429,7 +427,7 @@ async def test_a_fetch_without_an_answer_does_not_change_the_order(proxied, monk
 
         async def lose_connection(queue, queue_id, most, lease, *, fetch_id, fence, consumer_id, **_):
             nonlocal request
-            monkeypatch.setattr(operations, "fetch", fetch)
+            monkeypatch.setattr(parts.fetcher, "fetch", fetch)
             sent = {"fetch_id": fetch_id, "fence": fence, "consumer_id": consumer_id}
             request = FetchRequest(queue=queue_id, limit=most, lease_microseconds=600 * 10**6, **sent)
             if moment == "is still running":
@@ -437,7 +435,7 @@ async def test_a_fetch_without_an_answer_does_not_change_the_order(proxied, monk
             raise NotConnected("the connection was lost")
 
         request = None
-        monkeypatch.setattr(operations, "fetch", lose_connection)
+        monkeypatch.setattr(parts.fetcher, "fetch", lose_connection)
         await transport.subscribe("q", sink, prefetch=2, exclusive=True, options={})
         await sink.has(2)
         if not ghosts:
@@ -449,19 +447,19 @@ async def test_a_fetch_without_an_answer_does_not_change_the_order(proxied, monk
 
 
 async def test_a_fetch_without_an_answer_costs_no_delivery_that_is_held(mq, monkeypatch):
-    transport, operations, sink = runtime_of(mq).transport, operations_of(mq), Recorder()
-    fetch = operations.fetch
+    transport, parts, sink = runtime_of(mq).transport, parts_of(mq), Recorder()
+    fetch = parts.fetcher.fetch
 
     async def lose_connection(*_, **__):
-        monkeypatch.setattr(operations, "fetch", fetch)
+        monkeypatch.setattr(parts.fetcher, "fetch", fetch)
         raise NotConnected("the connection was lost")
 
     await mq.send("q", 0)
     await transport.subscribe("q", sink, prefetch=3, exclusive=True, options={})
     await sink.has(1)
-    monkeypatch.setattr(operations, "fetch", lose_connection)
+    monkeypatch.setattr(parts.fetcher, "fetch", lose_connection)
     await mq.send("q", 1)
-    await until(lambda: operations.fetch is fetch)
+    await until(lambda: parts.fetcher.fetch is fetch)
     await mq.send("q", 2)
     await sink.has(3)
     assert await transport.settle([Settlement(sink.got[0], Verb.ACCEPT)]) == [Settled.DONE]
@@ -469,8 +467,8 @@ async def test_a_fetch_without_an_answer_costs_no_delivery_that_is_held(mq, monk
 
 async def test_a_close_gives_up_the_queue_although_its_caller_stops_waiting(mq, monkeypatch):
     monkeypatch.setattr(exclusive, "EXCLUSIVE_LEASE_SECONDS", NEVER.total_seconds())
-    transport, operations = runtime_of(mq).transport, operations_of(mq)
-    fetch, has_begun, may_answer = operations.fetch, asyncio.Event(), asyncio.Event()
+    transport, parts = runtime_of(mq).transport, parts_of(mq)
+    fetch, has_begun, may_answer = parts.fetcher.fetch, asyncio.Event(), asyncio.Event()
 
     async def answer_late(*arguments, **options):
         has_begun.set()
@@ -480,7 +478,7 @@ async def test_a_close_gives_up_the_queue_although_its_caller_stops_waiting(mq, 
     async def is_free():
         return not await is_claimed(mq, "q")
 
-    monkeypatch.setattr(operations, "fetch", answer_late)
+    monkeypatch.setattr(parts.fetcher, "fetch", answer_late)
     subscribed = await transport.subscribe("q", Recorder(), prefetch=1, exclusive=True, options={})
     await has_begun.wait()
     with pytest.raises(TimeoutError):

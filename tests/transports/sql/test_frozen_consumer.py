@@ -11,11 +11,11 @@ from acemq import Topology
 from acemq._drivers.sql import idle_limit
 from acemq.core.connection import runtime_of
 from acemq.core.transport import NotConnected, Settlement, Verb
-from acemq.transports.sql import exclusive, operations, reconnector, subscription
+from acemq.transports.sql import exclusive, fetch, reconnector, settle, subscription
 from acemq.transports.sql.fetch import FetchRequest, fetch_messages
 from tests.transports.rabbitmq.helpers import Recorder
 from tests.transports.sql.engines import engine_for
-from tests.transports.sql.test_living import operations_of
+from tests.transports.sql.test_living import parts_of
 from tests.waiting import LIMIT_SECONDS, until
 
 
@@ -46,7 +46,7 @@ def short_limits(monkeypatch):
 @pytest.mark.full
 @pytest.mark.usefixtures("short_limits")
 @pytest.mark.parametrize(
-    ("module", "step"), [(operations, "fetch_messages"), (exclusive, "acquire_lease"), (operations, "settle")]
+    ("module", "step"), [(fetch, "fetch_messages"), (exclusive, "acquire_lease"), (settle, "settle")]
 )
 async def test_a_standby_follows_a_consumer_whose_commit_does_not_arrive(proxied, monkeypatch, module, step):
     first, second, real, happened = Recorder(), Recorder(), getattr(module, step), set()
@@ -82,7 +82,7 @@ async def test_a_standby_follows_a_consumer_whose_commit_does_not_arrive(proxied
 @pytest.mark.usefixtures("short_limits")
 async def test_a_standby_follows_a_consumer_that_froze_in_a_renewal(proxied, monkeypatch):
     """On PostgreSQL a renewal is one statement, so only MariaDB needs the limit."""
-    first, real, happened = Recorder(), operations.renew, set()
+    first, real, happened = Recorder(), settle.renew, set()
 
     def cut_off_after(*arguments):
         done = real(*arguments)
@@ -96,7 +96,7 @@ async def test_a_standby_follows_a_consumer_that_froze_in_a_renewal(proxied, mon
         await beside.send("q", 0)
         await subscribe(mq, first)
         await first.has(1)
-        monkeypatch.setattr(operations, "renew", cut_off_after)
+        monkeypatch.setattr(settle, "renew", cut_off_after)
         renewing = asyncio.create_task(runtime_of(mq).transport.renew(first.got, timedelta(seconds=30)))
         await until(lambda: bool(happened))
         await standby_follows(beside, proxied.proxy, renewing)
@@ -115,7 +115,7 @@ async def test_a_standby_follows_a_consumer_that_froze_as_it_left(proxied):
     async with acemq.connect(proxied.direct) as beside, acemq.connect(proxied.url) as mq:
         await beside.declare(Topology().queue("q"))
         active = await subscribe(mq, Recorder())
-        event.listen(operations_of(mq).database._engine.sync_engine, "after_cursor_execute", cut_off_after)
+        event.listen(parts_of(mq).database._engine.sync_engine, "after_cursor_execute", cut_off_after)
         closing = asyncio.create_task(active.close())
         await until(lambda: bool(happened))
         await beside.send("q", 0)
@@ -138,8 +138,8 @@ async def acquire_without_answer(own, lease, queue, monkeypatch):
 
 
 async def test_a_lease_is_released_although_the_answer_with_its_next_token_was_lost(mq, monkeypatch):
-    own, transport = operations_of(mq), runtime_of(mq).transport
-    queue, lease = await own.find_queue("q"), exclusive.ExclusiveLease(own)
+    own, transport = parts_of(mq), runtime_of(mq).transport
+    queue, lease = await own.topology.find_queue("q"), exclusive.ExclusiveLease(own)
     await lease.acquire(queue)
     lease.revoke_fence()
     await acquire_without_answer(own, lease, queue, monkeypatch)
@@ -149,8 +149,8 @@ async def test_a_lease_is_released_although_the_answer_with_its_next_token_was_l
 
 
 async def test_a_lease_is_released_although_the_answer_with_its_first_token_was_lost(mq, monkeypatch):
-    own, transport = operations_of(mq), runtime_of(mq).transport
-    queue, lease = await own.find_queue("q"), exclusive.ExclusiveLease(own)
+    own, transport = parts_of(mq), runtime_of(mq).transport
+    queue, lease = await own.topology.find_queue("q"), exclusive.ExclusiveLease(own)
     await acquire_without_answer(own, lease, queue, monkeypatch)
     assert await transport.is_claimed("q")
     await lease.release(queue)
@@ -161,8 +161,12 @@ async def test_a_replaced_consumer_leaves_without_waiting_for_the_locks_of_its_s
     engine = engine_for(proxied.direct, isolation_level="READ COMMITTED")
     async with acemq.connect(proxied.direct) as mq:
         await mq.declare(Topology().queue("q"))
-        own = operations_of(mq)
-        queue, first, second = await own.find_queue("q"), exclusive.ExclusiveLease(own), exclusive.ExclusiveLease(own)
+        own = parts_of(mq)
+        queue, first, second = (
+            await own.topology.find_queue("q"),
+            exclusive.ExclusiveLease(own),
+            exclusive.ExclusiveLease(own),
+        )
         await first.acquire(queue)
         try:
             async with engine.begin() as connection:
@@ -173,7 +177,7 @@ async def test_a_replaced_consumer_leaves_without_waiting_for_the_locks_of_its_s
             first.reset()
             await first.acquire(queue)
             async with engine.connect() as frozen:
-                await frozen.execute(own.statements["exclusive"], {"queue": queue, "now": own.now()})
+                await frozen.execute(own.statements["exclusive"], {"queue": queue, "now": own.database.now()})
                 await asyncio.wait_for(first.release(queue), LIMIT_SECONDS)
         finally:
             await engine.dispose()
@@ -187,7 +191,7 @@ async def test_standbys_behind_open_fetches_leave_connections_for_other_work(pro
     engine = engine_for(proxied.direct, isolation_level="READ COMMITTED")
     async with acemq.connect(proxied.direct) as mq, acemq.connect(f"{proxied.direct}&pool=2") as beside:
         await mq.declare(Topology().queue("a").queue("b").queue("other"))
-        active, own = [await subscribe(mq, Recorder(), queue) for queue in "ab"], operations_of(mq)
+        active, own = [await subscribe(mq, Recorder(), queue) for queue in "ab"], parts_of(mq)
         for queue in "ab":
             await subscribe(beside, Recorder(), queue)
         try:

@@ -19,11 +19,12 @@ from acemq.core.connection import runtime_of
 from acemq.transports.base.events import TimedEvent
 from acemq.transports.sql import cleanup, reconnector, subscription
 from acemq.transports.sql.database import ServerDatabase
+from acemq.transports.sql.fetch import SqlFetcher
 from acemq.transports.sql.notifications import Debounce, PostgresNotifier
-from acemq.transports.sql.operations import SqlOperations
+from acemq.transports.sql.parts import SqlParts
 from tests.services import Database, MariaDB, PostgreSQL
 from tests.services.databases import with_login
-from tests.transports.sql.test_living import operations_of
+from tests.transports.sql.test_living import parts_of
 from tests.waiting import LIMIT_SECONDS, NEVER, until
 
 DRIVERS = {"asyncpg": "postgresql:", "psycopg": "postgresql+psycopg:", "asyncmy": f"{MariaDB.scheme}:"}
@@ -41,14 +42,16 @@ def end_sessions(server: Database, database: str) -> None:
                 server.execute(f"KILL {line}")
 
 
-def listening(operations: SqlOperations) -> Any:
-    return operations._notifier.listener.connection if isinstance(operations._notifier, PostgresNotifier) else None
+def listening(parts: SqlParts) -> Any:
+    return (
+        parts.wake_ups.notifier.listener.connection if isinstance(parts.wake_ups.notifier, PostgresNotifier) else None
+    )
 
 
-def is_idle(operations: SqlOperations) -> bool:
+def is_idle(parts: SqlParts) -> bool:
     """Whether no statement runs or is due. A debounced notification is due up to 25 ms after the last publish."""
-    is_fetching = any(each.wake_up.is_set or not each._fetch_done.is_set() for each in operations.subscriptions)
-    return not (is_fetching or operations.reconnector._unfinished or operations._debounce._scheduled)
+    is_fetching = any(each.wake_up.is_set or not each._fetch_done.is_set() for each in parts.subscriptions)
+    return not (is_fetching or parts.reconnector._unfinished or parts.wake_ups._debounce._scheduled)
 
 
 @asynccontextmanager
@@ -78,19 +81,19 @@ async def test_idle_connections_that_the_server_ended_are_replaced(
 
     async with acemq.connect(f"{DRIVERS[driver]}{url}?create_schema=true&poll=60") as mq:
         await mq.declare(Topology().queue("q"))
-        operations = operations_of(mq)
+        parts = parts_of(mq)
         async with mq.consume("q", int, take):
             for number in range(0, 30, 10):
                 await asyncio.gather(*(mq.send("q", number + each) for each in range(10)))
                 await until(lambda count=number + 10: len(got) == count)
-                await operations.settling.wait_idle()
-                await until(lambda: is_idle(operations))
-                listener = listening(operations)
+                await parts.settler.batches.wait_idle()
+                await until(lambda: is_idle(parts))
+                listener = listening(parts)
                 # Blocks the loop: a new listener would start a fetch on a connection that is about to end.
                 end_sessions(server, url.rpartition("/")[2])
                 if listener is not None:
-                    await until(lambda old=listener: listening(operations) not in (None, old))
-        assert operations.reconnector.generation == 1
+                    await until(lambda old=listener: listening(parts) not in (None, old))
+        assert parts.reconnector.generation == 1
 
 
 async def test_the_listening_connection_is_used_now_and_then(
@@ -98,7 +101,7 @@ async def test_the_listening_connection_is_used_now_and_then(
 ) -> None:
     monkeypatch.setattr(sql_notifications, "PROBE_SECONDS", 0.01)
     async with acemq.connect(f"{postgres_url}?create_schema=true") as mq:
-        listener: Any = listening(operations_of(mq))
+        listener: Any = listening(parts_of(mq))
         asked: list[object] = []
         listener.add_query_logger(lambda record: asked.append(record.query))
         await until(lambda: asked.count("SELECT 1") > 2)
@@ -115,13 +118,13 @@ async def test_a_listening_connection_that_could_not_be_replaced_at_once_is_repl
         raise OSError("sorry, too many clients already")
 
     async with acemq.connect(f"{postgres_url}?create_schema=true") as mq:
-        operations = operations_of(mq)
+        parts = parts_of(mq)
         with monkeypatch.context() as patch:
             patch.setattr(ServerDatabase, "listener_engine", refuse)
-            listening(operations).terminate()
+            listening(parts).terminate()
             await refused.wait()
-        operations.request_cleanup()
-        await until(lambda: operations.is_notified)
+        parts.cleaner.request_cleanup()
+        await until(lambda: parts.wake_ups.is_notified)
 
 
 @pytest.mark.full
@@ -132,17 +135,17 @@ async def test_a_lock_that_all_connections_wait_for_is_no_lost_link(
     monkeypatch.setattr(reconnector, "PROBE_TIMEOUT_SECONDS", 0.5)
     async with acemq.connect(f"{postgres_url}?create_schema=true&pool=2") as mq:
         await mq.declare(Topology().queue("q"))
-        operations = operations_of(mq)
+        parts = parts_of(mq)
         async with locked(postgres_url):
             sends: list[asyncio.Task[object]] = []
-            while not operations.reconnector._free_connections.locked():
+            while not parts.reconnector._free_connections.locked():
                 sends.append(asyncio.create_task(mq.send("q", 1)))
                 await asyncio.sleep(0.01)
-            answered = operations.reconnector.answered_at
-            await until(lambda: operations.reconnector.answered_at > answered + 1)
+            answered = parts.reconnector.answered_at
+            await until(lambda: parts.reconnector.answered_at > answered + 1)
             assert not any(each.done() for each in sends)
         await asyncio.gather(*sends)
-        assert operations.reconnector.generation == 1
+        assert parts.reconnector.generation == 1
 
 
 async def test_consumers_hear_of_messages_that_another_fetch_locked_and_left(postgres_url: str) -> None:
@@ -152,10 +155,10 @@ async def test_consumers_hear_of_messages_that_another_fetch_locked_and_left(pos
         await one.declare(Topology().queue("q"))
         await one.send("q", 1, delay=timedelta(milliseconds=1))
         await one.send("q", 2)
-        here, there = operations_of(one), operations_of(two)
-        await there.refresh_topology()
-        there.add_waiter(there.queue_id_of("q"), wake_up)
-        await until(lambda: not here._debounce._scheduled and not here._debounce.recent())
+        here, there = parts_of(one), parts_of(two)
+        await there.topology.refresh()
+        there.wake_ups.add_waiter(there.topology.queue_id_of("q"), wake_up)
+        await until(lambda: not here.wake_ups._debounce._scheduled and not here.wake_ups._debounce.recent())
         await there._probe()  # what was said before has arrived
         wake_up.clear()
         assert len(await runtime_of(one).transport.pull("q", most=1, wait=timedelta(0))) == 1
@@ -179,14 +182,14 @@ async def test_a_consumer_that_nobody_wakes_takes_what_others_had_locked_as_soon
 ) -> None:
     """Another consumer locks more than it takes, for a moment."""
     monkeypatch.setattr(subscription, "FIRST_POLL_SECONDS", NEVER.total_seconds())
-    take, looks, got = SqlOperations.fetch, list[int](), list[int]()
+    take, looks, got = SqlFetcher.fetch, list[int](), list[int]()
 
-    async def looked(self: SqlOperations, *given: Any, **options: Any) -> Any:
+    async def looked(self: SqlFetcher, *given: Any, **options: Any) -> Any:
         taken = await take(self, *given, **options)
         looks.append(len(taken.rows))
         return taken
 
-    monkeypatch.setattr(SqlOperations, "fetch", looked)
+    monkeypatch.setattr(SqlFetcher, "fetch", looked)
     async with acemq.connect(f"{postgres_url}?create_schema=true&listen=false&poll=60") as mq:
         await mq.declare(Topology().queue("q"))
         await mq.send("q", 1)
@@ -220,7 +223,7 @@ def listening_tasks():
 async def test_two_starts_of_the_listener_at_once_leave_nothing_after_the_close(postgres_url):
     """A reconnect may meet the restart of a lost listener."""
     async with acemq.connect(f"{postgres_url}?create_schema=true") as mq:
-        notifier = operations_of(mq)._notifier
+        notifier = parts_of(mq).wake_ups.notifier
         await notifier.stop()
         await asyncio.gather(notifier.start(), notifier.start())
         assert notifier.is_connected
@@ -234,14 +237,14 @@ async def test_a_listener_that_starts_during_the_close_ends_with_it(postgres_url
         await notifier.start()
 
     async with acemq.connect(f"{postgres_url}?create_schema=true") as mq:
-        notifier = operations_of(mq)._notifier
-        operations_of(mq).reconnector.track(start_late())
+        notifier = parts_of(mq).wake_ups.notifier
+        parts_of(mq).reconnector.track(start_late())
     assert not listening_tasks()
 
 
 async def test_a_stop_of_the_listener_ends_its_start_without_a_warning(postgres_url, caplog):
     async with acemq.connect(f"{postgres_url}?create_schema=true") as mq:
-        notifier = operations_of(mq)._notifier
+        notifier = parts_of(mq).wake_ups.notifier
         await notifier.stop()
         await asyncio.gather(notifier.start(), notifier.stop())
         assert not listening_tasks()
@@ -251,7 +254,7 @@ async def test_a_stop_of_the_listener_ends_its_start_without_a_warning(postgres_
 @pytest.mark.parametrize("driver", ["asyncpg", "psycopg"])
 async def test_each_stop_of_the_listener_returns_after_its_end_and_logs_nothing(postgres_url, driver, caplog):
     async with acemq.connect(f"{DRIVERS[driver]}{postgres_url.partition(':')[2]}?create_schema=true") as mq:
-        notifier = operations_of(mq)._notifier
+        notifier = parts_of(mq).wake_ups.notifier
         first = asyncio.create_task(notifier.stop())
         await asyncio.sleep(0)
         await notifier.stop()

@@ -21,20 +21,19 @@ from acemq._drivers.sql.dialects import Dialect
 from acemq._drivers.sql.statements import Statements
 from acemq.core.connection import runtime_of
 from acemq.core.transport import AccessDenied, Claims, NotConnected, QueueMissing
-from acemq.transports.sql import cleanup, reconnector, topology
-from acemq.transports.sql import operations as sql_operations
+from acemq.transports.sql import cleanup, fetch, reconnector, settle, topology
 from acemq.transports.sql.fetch import FetchRequest, FetchResult, fetch_messages
-from acemq.transports.sql.operations import SqlOperations
+from acemq.transports.sql.parts import SqlParts
 from acemq.transports.sql.port import SqlTransport
 from tests.transports.sql.conftest import Proxied
 from tests.waiting import NEVER, QUICK, until, until_async
 
 
-def operations_of(mq: AceMQ) -> SqlOperations:
+def parts_of(mq: AceMQ) -> SqlParts:
     assert isinstance(runtime_of(mq).transport, SqlTransport)
-    operations = runtime_of(mq).transport._parts
-    assert operations is not None
-    return operations
+    parts = runtime_of(mq).transport._parts
+    assert parts is not None
+    return parts
 
 
 @pytest.fixture
@@ -81,7 +80,7 @@ async def test_messages_of_a_deleted_queue_are_removed(sweeps_at_once: None, mq:
     await mq.delete("r")
     await mq.declare(Topology().queue("r"))
     assert (await mq.depth("r")).ready == 0
-    operations = operations_of(mq)
+    parts = parts_of(mq)
 
     async def is_gone() -> bool:
         def count(connection: object) -> int:
@@ -90,26 +89,26 @@ async def test_messages_of_a_deleted_queue_are_removed(sweeps_at_once: None, mq:
             assert isinstance(connection, sa.Connection)
             return int(connection.execute(sa.text("SELECT count(*) FROM acemq_message")).scalar_one())
 
-        return await operations.reconnector.run_now(count) == 0
+        return await parts.reconnector.run_now(count) == 0
 
     await until_async(is_gone)
 
 
 async def test_dead_letters_that_are_old_are_removed_whatever_their_priority(mq: AceMQ) -> None:
     await mq.declare(Topology().queue("plain.dlq").queue("ranked.dlq", type="classic", priorities=3))
-    operations, kept = operations_of(mq), timedelta(hours=1)
+    parts, kept = parts_of(mq), timedelta(hours=1)
     old = "UPDATE acemq_message SET enqueued_at = enqueued_at - 7200000000"
 
     def sweep(connection: sa.Connection) -> int:
         return cleanup.remove_old_dead_letters(
-            connection, operations.now(), operations.context, operations.routes, kept
+            connection, parts.database.now(), parts.topology.context, parts.topology.routes, kept
         )
 
     for queue, priority in (("plain.dlq", None), ("ranked.dlq", 2)):
         await mq.send_many(queue, range(600))
-        await operations.reconnector.run_now(lambda connection: connection.execute(sa.text(old)))
+        await parts.reconnector.run_now(lambda connection: connection.execute(sa.text(old)))
         await mq.send_many(queue, range(510), priority=priority)
-        removed = [await operations.reconnector.run_now(sweep) for _ in range(3)]
+        removed = [await parts.reconnector.run_now(sweep) for _ in range(3)]
         assert removed == [500, 100, 0]
         assert (await mq.depth(queue)).ready == 510
         await mq.purge(queue)
@@ -119,7 +118,7 @@ async def test_a_sweep_asks_no_more_for_the_number_of_queues_that_were_deleted(m
     for number in range(8):
         await mq.declare(Topology().queue(f"passing-{number}"))
         await mq.delete(f"passing-{number}")
-    operations, asked = operations_of(mq), list[str]()
+    parts, asked = parts_of(mq), list[str]()
 
     def note(connection: sa.Connection, cursor: object, statement: str, *_: object) -> None:
         if not statement.startswith("SET"):
@@ -128,17 +127,17 @@ async def test_a_sweep_asks_no_more_for_the_number_of_queues_that_were_deleted(m
     def sweep(connection: sa.Connection, now: int) -> int:
         event.listen(connection, "before_cursor_execute", note)
         try:
-            return cleanup.remove_messages_of_deleted_queues(connection, now, operations.context)
+            return cleanup.remove_messages_of_deleted_queues(connection, now, parts.topology.context)
         finally:
             event.remove(connection, "before_cursor_execute", note)
 
-    now = operations.now()
-    assert await operations.reconnector.run_now(lambda connection: sweep(connection, now)) == 0
+    now = parts.database.now()
+    assert await parts.reconnector.run_now(lambda connection: sweep(connection, now)) == 0
     assert len(asked) == 2
     later = time.time_ns() // 1_000 + cleanup.DELETED_QUEUE_MICROSECONDS + 1_000_000
-    assert await operations.reconnector.run_now(lambda connection: sweep(connection, later)) == 0
+    assert await parts.reconnector.run_now(lambda connection: sweep(connection, later)) == 0
     assert len(asked) == 2 + 3
-    assert await operations.reconnector.run_now(lambda connection: sweep(connection, later)) == 0
+    assert await parts.reconnector.run_now(lambda connection: sweep(connection, later)) == 0
     assert len(asked) == 2 + 3 + 1  # they are forgotten
 
 
@@ -239,7 +238,7 @@ async def test_a_waiting_pull_gets_the_message_of_a_queue_that_was_made_again(mq
     async with acemq.connect(url) as other:
         await other.declare(Topology().queue("remade"))
         pulling = asyncio.ensure_future(mq.pull("remade", int, wait=timedelta(seconds=30)))
-        await until(lambda: operations_of(mq)._waiters != {})
+        await until(lambda: parts_of(mq).wake_ups._waiters != {})
         await other.delete("remade")
         await other.declare(Topology().queue("remade"))
         await other.send("remade", 1)
@@ -264,7 +263,7 @@ async def test_no_answer_to_two_fetches_in_a_row_leaves_no_message_to_its_lease(
             raise ConnectionResetError("cut off")
         return taken
 
-    monkeypatch.setattr(sql_operations, "fetch_messages", cut_off)
+    monkeypatch.setattr(fetch, "fetch_messages", cut_off)
 
     async def take(message: Message[int]) -> None:
         got.append(message.payload)
@@ -280,15 +279,15 @@ async def test_an_acknowledgement_is_confirmed_although_two_answers_in_a_row_are
     mq: AceMQ, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def lose_first_answer(name: str) -> None:
-        work = getattr(sql_operations, name)
+        work = getattr(settle, name)
 
         def cut_off(connection: sa.Connection, *arguments: object) -> None:
-            monkeypatch.setattr(sql_operations, name, work)
+            monkeypatch.setattr(settle, name, work)
             work(connection, *arguments)
             connection.commit()
             raise ConnectionResetError("cut off")
 
-        monkeypatch.setattr(sql_operations, name, cut_off)
+        monkeypatch.setattr(settle, name, cut_off)
 
     await mq.send("q", 1)
     (pulled,) = await mq.pull_many("q", int, most=1)
@@ -302,6 +301,7 @@ async def test_a_private_queue_comes_back_after_its_owner_was_away_for_long(
     proxied: Proxied, monkeypatch: pytest.MonkeyPatch, sweeps_at_once: None, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(topology, "OWNER_LEASE", timedelta(seconds=1))
+    monkeypatch.setattr(cleanup, "OWNER_LEASE", timedelta(seconds=1))
     proxy = proxied.proxy
     got: list[int] = []
 
@@ -331,9 +331,11 @@ async def test_who_has_just_connected_leaves_private_queues_to_owners_that_may_c
     mq: AceMQ, url: str, monkeypatch: pytest.MonkeyPatch, sweeps_at_once: None
 ) -> None:
     monkeypatch.setattr(topology, "OWNER_LEASE", timedelta())  # so that it is given up at once
+    monkeypatch.setattr(cleanup, "OWNER_LEASE", timedelta())  # so that it is given up at once
     await mq.declare(Topology().queue("mine", auto_delete=True))
-    operations_of(mq).kill()
+    parts_of(mq).kill()
     monkeypatch.setattr(topology, "OWNER_LEASE", timedelta(seconds=1))
+    monkeypatch.setattr(cleanup, "OWNER_LEASE", timedelta(seconds=1))
     began = time.monotonic()
     async with acemq.connect(url) as other:
 
@@ -351,7 +353,7 @@ async def test_a_cleanup_dead_letters_what_expires_in_a_queue_that_it_has_not_he
         await mq.send("new", 1, expires_in=timedelta(milliseconds=1))
 
         async def is_removed():
-            operations_of(cleaner).request_cleanup()
+            parts_of(cleaner).cleaner.request_cleanup()
             return (await mq.depth("new")).ready == 0
 
         await until_async(is_removed)
@@ -362,7 +364,7 @@ async def test_a_waiting_pull_does_not_hold_up_the_close(postgres_url):
     mq = await acemq.connect(f"{postgres_url}?create_schema=true&poll=60")
     await mq.declare(Topology().queue("q"))
     pull = asyncio.create_task(mq.pull("q", int, wait=timedelta(hours=1)))
-    await until(lambda: bool(operations_of(mq)._waiters))
+    await until(lambda: bool(parts_of(mq).wake_ups._waiters))
     await mq.depth("q")
     closing = asyncio.create_task(mq.close(timedelta(minutes=1)))
     await until(closing.done)
@@ -372,7 +374,7 @@ async def test_a_waiting_pull_does_not_hold_up_the_close(postgres_url):
 
 async def test_work_that_begins_after_the_close_opens_no_connection(postgres_url):
     async with acemq.connect(f"{postgres_url}?create_schema=true") as mq:
-        late = operations_of(mq).reconnector
+        late = parts_of(mq).reconnector
     with pytest.raises(NotConnected):
         await late.run_now(lambda connection: None)
 
@@ -381,13 +383,13 @@ async def test_nothing_is_kept_of_a_deleted_queue(mq):
     await mq.send("r", 1)
     await (await mq.pull("r", int)).accept()
     await mq.delete("r")
-    assert not operations_of(mq)._last_fetches
+    assert not parts_of(mq).fetcher._last_fetches
 
 
 async def test_a_server_that_goes_silent_right_after_a_reconnect_is_connected_again(proxied, monkeypatch):
     async with acemq.connect(proxied.url, reconnect=QUICK) as mq:
         await mq.declare(Topology().queue("q"))
-        database, connects = operations_of(mq).database, []
+        database, connects = parts_of(mq).database, []
         connect = database.connect
 
         async def connect_to_silence_once():
@@ -400,6 +402,6 @@ async def test_a_server_that_goes_silent_right_after_a_reconnect_is_connected_ag
                 proxied.proxy.swallow("to_client")
 
         monkeypatch.setattr(database, "connect", connect_to_silence_once)
-        operations_of(mq).reconnector.report_loss("a failover")
+        parts_of(mq).reconnector.report_loss("a failover")
         await until(lambda: mq.state.generation > 1)
         await mq.send("q", 1)

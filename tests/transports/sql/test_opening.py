@@ -21,7 +21,7 @@ from acemq.transports.sql import schema
 from acemq.transports.sql.database import ServerDatabase
 from tests.services import PostgreSQL
 from tests.transports.sql.engines import engine_for
-from tests.transports.sql.test_living import operations_of
+from tests.transports.sql.test_living import parts_of
 from tests.waiting import LIMIT, until
 
 
@@ -138,7 +138,7 @@ async def test_a_server_that_does_not_let_us_listen_is_polled_and_said_so_once(
         await mq.declare(Topology().queue("q"))
         async with mq.consume("q", int, take), acemq.connect(f"{postgres_url}?listen=false") as other:
             await other.send("q", 1)
-            assert not operations_of(mq).is_notified
+            assert not parts_of(mq).wake_ups.is_notified
             await until(lambda: bool(got))
     said = [
         record for record in caplog.records if record.levelno == logging.WARNING and "listen" in record.getMessage()

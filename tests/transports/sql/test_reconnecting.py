@@ -10,7 +10,7 @@ import acemq
 from acemq.core.transport import NotConnected
 from acemq.transports.sql import transport
 from acemq.transports.sql.database import ServerDatabase
-from tests.transports.sql.test_living import operations_of
+from tests.transports.sql.test_living import parts_of
 
 
 def ask(connection):
@@ -19,7 +19,7 @@ def ask(connection):
 
 async def test_connections_that_are_kept_idle_leave_room_to_connect_again(postgres_url):
     async with acemq.connect(f"{postgres_url}?create_schema=true&pool=2") as mq, AsyncExitStack() as stack:
-        like = operations_of(mq).database
+        like = parts_of(mq).database
         database = ServerDatabase(like.address, like.options)
         stack.push_async_callback(database.close)
         await database.connect()

@@ -20,7 +20,7 @@ from acemq.core.transport import NotConnected
 from acemq.transports.sql.port import SqlTransport
 from tests.services import Database
 from tests.transports.sql.engines import database_of
-from tests.transports.sql.test_living import operations_of
+from tests.transports.sql.test_living import parts_of
 from tests.waiting import QUICK, until, until_async
 
 TABLES = ("binding", "exchange", "exclusive", "message", "meta", "owner", "queue")
@@ -195,7 +195,7 @@ async def test_whichever_table_is_restored_last_each_queue_gets_its_own_messages
         await mails.consume("mails", str, lambda message: got.append(message.payload))
         await asyncio.to_thread(swap_in, mariadb, database, dump, [each for each in TABLES if each != last])
         await until_async(is_declared)
-        async with operations_of(mails).topology_lock:  # the other program is quicker
+        async with parts_of(mails).topology._lock:  # the other program is quicker
             await asyncio.to_thread(swap_in, mariadb, database, dump, [last])
             async with acemq.connect(url) as other:
                 await other.declare(Topology().queue("payments"))

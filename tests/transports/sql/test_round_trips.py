@@ -11,17 +11,17 @@ from acemq.core.transport import ApplyMode
 from acemq.ops.control import read_processes
 from acemq.patterns.control import messages
 from acemq.transports.sql.routes import load_routes
-from tests.transports.sql.test_living import operations_of
+from tests.transports.sql.test_living import parts_of
 
 
 async def test_the_routes_are_loaded_by_one_statement(mq: acemq.AceMQ) -> None:
-    operations, sent = operations_of(mq), list[object]()
+    parts, sent = parts_of(mq), list[object]()
 
     def load(connection: sa.Connection) -> int:
         sa.event.listen(connection, "before_cursor_execute", lambda *statement: sent.append(statement))
-        return len(load_routes(connection, operations.statements).queues_for("x", "") or ())
+        return len(load_routes(connection, parts.statements).queues_for("x", "") or ())
 
-    assert (await operations.reconnector.run_now(load), len(sent)) == (2, 1)
+    assert (await parts.reconnector.run_now(load), len(sent)) == (2, 1)
 
 
 async def test_a_command_deletes_its_queue_of_answers_once(url: str) -> None:
@@ -39,4 +39,4 @@ async def test_a_command_deletes_its_queue_of_answers_once(url: str) -> None:
         sa.event.remove(sa.Engine, "before_cursor_execute", note)
     assert sum("DELETE FROM acemq_queue" in each for each in sent) == 1
     async with acemq.connect(url) as mq:
-        assert not operations_of(mq).routes.queues
+        assert not parts_of(mq).topology.routes.queues

@@ -19,11 +19,12 @@ from sqlalchemy.ext.asyncio import AsyncEngine, create_async_engine
 import acemq
 from acemq import AceMQ, Topology
 from acemq.core.connection import runtime_of
-from acemq.transports.sql import cleanup, exclusive, operations
-from acemq.transports.sql.operations import SqlOperations
+from acemq.transports.sql import cleanup, exclusive
+from acemq.transports.sql.fetch import SqlFetcher, fetch_messages
+from acemq.transports.sql.parts import SqlParts
 from tests.transports.sql.bulk_rows import analyze, analyze_idle, fill, rows_read
 from tests.transports.sql.engines import database_of, engine_for, explain_on
-from tests.transports.sql.test_living import operations_of
+from tests.transports.sql.test_living import parts_of
 from tests.waiting import LIMIT_SECONDS, NEVER, until, until_async
 
 
@@ -101,7 +102,7 @@ async def test_the_plans_of_an_empty_table_are_not_kept_for_a_burst(url: str) ->
         async with engine.begin() as connection:
             await connection.run_sync(fill, "q", 20_000)
         await take_one()  # finds the new size
-        own = operations_of(mq).database._engine  # its one session has the plans and the counts
+        own = parts_of(mq).database._engine  # its one session has the plans and the counts
         before = await rows_read(own, "acemq_message")
         await take_one()
         read = await rows_read(own, "acemq_message") - before
@@ -184,7 +185,7 @@ async def test_under_a_report_that_forgot_to_end_claims_stay_quick_and_in_order(
 
 @pytest.mark.parametrize("url", ["postgresql"], indirect=True)
 async def test_a_slow_search_for_all_messages_is_not_followed_by_another(mq, monkeypatch):
-    fetch, fetch_messages, searches = SqlOperations.fetch, operations.fetch_messages, []
+    fetch, searches = SqlFetcher.fetch, []
 
     class SlowSearches:
         """A loop by whose clock each search for all messages takes a minute, and other fetches no time."""
@@ -196,7 +197,7 @@ async def test_a_slow_search_for_all_messages_is_not_followed_by_another(mq, mon
             return getattr(asyncio.get_running_loop(), name)
 
     def fetch_by_that_clock(self, *given, **options):
-        monkeypatch.setattr(self, "loop", SlowSearches())
+        monkeypatch.setattr(self, "_loop", SlowSearches())
         return fetch(self, *given, **options)
 
     def noted(*given):
@@ -204,8 +205,8 @@ async def test_a_slow_search_for_all_messages_is_not_followed_by_another(mq, mon
         return fetch_messages(*given)
 
     await mq.send_many("q", range(3))
-    monkeypatch.setattr(SqlOperations, "fetch", fetch_by_that_clock)
-    monkeypatch.setattr(operations, "fetch_messages", noted)
+    monkeypatch.setattr(SqlFetcher, "fetch", fetch_by_that_clock)
+    monkeypatch.setattr("acemq.transports.sql.fetch.fetch_messages", noted)
     for _ in range(3):
         await (await mq.pull_many("q", int, most=1))[0].accept()
     assert searches == [True, False, False]
@@ -273,11 +274,11 @@ async def test_a_call_on_one_queue_reads_no_message_of_the_others(
     async with engine.begin() as connection:
         await connection.run_sync(fill, "delayed", 4 * rows // 5, state=2, visible_at=2**60)
     await fill_up(mq, engine, rows // 5)  # many that are ready, so that a planner expects as many to be delayed
-    operations = operations_of(mq)
-    context = operations.context
+    parts = parts_of(mq)
+    context = parts.topology.context
 
     async def sweep(work: Callable[[Any], int]) -> None:
-        await operations.reconnector.run_now(work)
+        await parts.reconnector.run_now(work)
 
     with statements() as said:
         assert (await mq.depth("q")).delayed == 0
@@ -285,24 +286,26 @@ async def test_a_call_on_one_queue_reads_no_message_of_the_others(
         assert await mq.purge("old") == 10
         assert await runtime_of(mq).transport.delete("empty", only_if_empty=True)
         assert await runtime_of(mq).transport.delete("removed")
-        await sweep(lambda connection: cleanup.remove_messages_of_deleted_queues(connection, operations.now(), context))
+        await sweep(
+            lambda connection: cleanup.remove_messages_of_deleted_queues(connection, parts.database.now(), context)
+        )
         await sweep(
             lambda connection: cleanup.remove_old_dead_letters(
-                connection, operations.now(), context, operations.routes, HOUR
+                connection, parts.database.now(), context, parts.topology.routes, HOUR
             )
         )
         for holder in ("first", "second"):
-            await until_async(lambda holder=holder: seeks(operations, holder))
+            await until_async(lambda holder=holder: seeks(parts, holder))
     plans = await plans_of(engine, said)
     assert len(plans) >= 8
     assert {statement: plan for statement, plan in plans.items() if scans(database_of(url), plan)} == {}
 
 
-async def seeks(operations: SqlOperations, holder: str) -> bool:
+async def seeks(parts: SqlParts, holder: str) -> bool:
     """Whether it is the consumer of `q` now."""
-    place = operations.queue_id_of("q")
-    return await operations.reconnector.run_now(
+    place = parts.topology.queue_id_of("q")
+    return await parts.reconnector.run_now(
         lambda connection: (
-            exclusive.acquire_lease(connection, operations.now(), operations.statements, place, holder, 0.1) is not None
+            exclusive.acquire_lease(connection, parts.database.now(), parts.statements, place, holder, 0.1) is not None
         )
     )

@@ -49,7 +49,7 @@ async def test_a_fetch_from_an_exclusive_queue_does_not_pass_a_lease_that_ends_m
     port: Any = transport(f"sqlite:///{tmp_path / 'mq.db'}?lease=2", clock=clock)
     await port.open(within=LIMIT)
     await port.apply(Topology().queue("q"), ApplyMode.CREATE)
-    fetch = port._parts.fetch
+    fetch = port._parts.fetcher.fetch
 
     async def slow_fetch(*arguments, **options):
         taken = await fetch(*arguments, **options)
@@ -61,7 +61,7 @@ async def test_a_fetch_from_an_exclusive_queue_does_not_pass_a_lease_that_ends_m
         message = Outgoing(exchange="", routing_key="q", body=body, headers={}, message_id="1", content_type=None)
         await port.publish([message], within=LIMIT)
 
-    monkeypatch.setattr(port._parts, "fetch", slow_fetch)
+    monkeypatch.setattr(port._parts.fetcher, "fetch", slow_fetch)
     await port.subscribe("q", told, prefetch=3, exclusive=True)
     await send(b"first")
     await until(lambda: len(told.deliveries) == 1)

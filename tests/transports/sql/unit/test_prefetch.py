@@ -21,7 +21,7 @@ async def test_what_is_on_its_way_to_be_settled_counts_until_the_database_has_it
         await mq.declare(Topology().queue("q"))
         await mq.send_many("q", range(40))
         transport: Any = runtime_of(mq).transport
-        settling = transport._parts.settling
+        settling = transport._parts.settler.batches
         act = settling._run_batch
 
         async def slow(orders: list[Any]) -> Any:
