@@ -13,7 +13,7 @@ from acemq.core.connection import runtime_of
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile
 from acemq.transports.rabbitmq import methods
-from acemq.transports.rabbitmq.subscription import SubscribeOptions
+from acemq.transports.rabbitmq.subscribe_options import SubscribeOptions
 from tests.wire.broker import declared
 from tests.wire.suite import Suite, Values
 

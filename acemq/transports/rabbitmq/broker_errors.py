@@ -24,6 +24,13 @@ from acemq.core.transport import (
 
 from .protocol import CloseReason
 
+# Reply codes of AMQP
+ACCESS_REFUSED = 403
+NOT_FOUND = 404
+LOCKED = 405
+PRECONDITION_FAILED = 406
+INTERNAL_ERROR = 541
+
 REFUSAL_MEMORY_SECONDS = 5.0
 """How long similar messages are refused without sending them, because each one sent costs the channel."""
 _DEFAULT_EXCHANGE = "amq.default"
@@ -46,14 +53,19 @@ def queue_unavailable(queue: str, reason: object) -> QueueUnavailable:
 
 def channel_error(text: str, code: int | None) -> TransportError:
     """The error for a closed channel. RabbitMQ also says "not found" of a queue whose node is down."""
-    if code == 404 and (found := _UNAVAILABLE.match(text)):
+    if code == NOT_FOUND and (found := _UNAVAILABLE.match(text)):
         return queue_unavailable(found[1], text.removeprefix("NOT_FOUND - "))  # without the code of a missing queue
     return TransportError(text, code=code)
 
 
 def access_denied(text: object) -> AccessDenied:
     """`text`: the broker's text, which names the missing permission."""
-    return AccessDenied(f"{text}. An administrator grants it with `rabbitmqctl set_permissions`", code=403)
+    return AccessDenied(f"{text}. An administrator grants it with `rabbitmqctl set_permissions`", code=ACCESS_REFUSED)
+
+
+def explain_denial(error: TransportError, what: str) -> TransportError:
+    """Turn a refused access to `what` into an `AccessDenied` with advice. Return any other error as it is."""
+    return access_denied(f"{what}: {error}") if error.code == ACCESS_REFUSED else error
 
 
 class Refusal:

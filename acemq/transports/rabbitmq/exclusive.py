@@ -43,6 +43,7 @@ from acemq.core.transport import QueueMissing, QueueUnavailable, StreamLock, Tim
 
 from . import frames, methods
 from .availability import count_on_own_channel
+from .broker_errors import ACCESS_REFUSED, LOCKED, NOT_FOUND
 from .connection import ANSWER_TIMEOUT_SECONDS, AmqpConnection, close_channel
 from .protocol import CloseReason
 from .quorum import count_reliably
@@ -210,7 +211,7 @@ class ExclusiveLock:
                 await connection.call(methods.declare(channel, queue))
             await self._watch(connection, name)
         except TransportError as error:
-            if error.code != 405 and not isinstance(error, QueueUnavailable):
+            if error.code != LOCKED and not isinstance(error, QueueUnavailable):
                 raise
             self._declared_on.pop(name, None)
             return False
@@ -231,7 +232,7 @@ class ExclusiveLock:
         except TimeoutError:
             raise TimedOut(f"no answer when consuming from {name}") from None
         except TransportError as error:
-            if error.code != 403:
+            if error.code != ACCESS_REFUSED:
                 raise
             log.info("no permission to read %s, so a policy that deletes unused queues may delete it: %s", name, error)
 
@@ -270,7 +271,7 @@ class ExclusiveLock:
                         return
                 except TransportError as error:
                     self._declared_on.pop(self._marker, None)
-                    if error.code == 403:
+                    if error.code == ACCESS_REFUSED:
                         return
             await asyncio.sleep(MARK_AFTER_SECONDS[1])
 
@@ -399,7 +400,7 @@ async def _has_node_failed(connection: AmqpConnection, queue: str, is_orphaned: 
     except QueueUnavailable:
         return True
     except TransportError as error:
-        if error.code != 403:
+        if error.code != ACCESS_REFUSED:
             raise
     # Earlier versions have no marker.
     return _keeps_orphans(connection) and await _state_of(connection, _lock_name(queue), is_orphaned) == "orphaned"
@@ -414,9 +415,9 @@ async def _state_of(
     except QueueUnavailable:
         return "orphaned" if await is_orphaned(name) else "held"
     except TransportError as error:
-        if error.code == 405:
+        if error.code == LOCKED:
             return "held"
-        if error.code != 403:  # then the user cannot declare it either, which is reported
+        if error.code != ACCESS_REFUSED:  # then the user cannot declare it either, which is reported
             raise
     return "free"
 
@@ -427,7 +428,7 @@ async def _look_for(connection: AmqpConnection, queue: str) -> aiormq.spec.Queue
         async with _in_time():
             return await count_on_own_channel(connection, queue)
     except TransportError as error:
-        if error.code != 404:
+        if error.code != NOT_FOUND:
             raise
         return None
 

@@ -56,7 +56,8 @@ from .exclusive import ExclusiveLock, ReaderLock, is_in_use
 from .publisher import AmqpPublisher
 from .pull import PullerPool
 from .reconnector import Reconnector
-from .subscription import SubscribeOptions, Subscription
+from .subscribe_options import SubscribeOptions
+from .subscription import Subscription
 from .topology import DeclaredTopology
 from .unseen import UnseenDeliveries
 

@@ -31,7 +31,11 @@ from acemq.errors import AcemqError
 from acemq.transports.base.events import Condition
 
 from . import frames
-from .broker_errors import RecentRefusals, Refusal
+from .broker_errors import (
+    PRECONDITION_FAILED,
+    RecentRefusals,
+    Refusal,
+)
 from .confirms import ChannelLost, PendingBatch, UnconfirmedPublishes
 from .connection import ANSWER_TIMEOUT_SECONDS, AmqpConnection, close_channel
 from .frames import PublishFrames
@@ -196,7 +200,7 @@ def _results_after_close(reason: CloseReason, *, is_alone: bool) -> Callable[[Ou
     refusal = Refusal.parse(reason)
     lost_with_channel.is_culprit_unknown = refusal is None
     # RabbitMQ checks a message before it routes it.
-    if is_alone and refusal is None and reason.code == 406:
+    if is_alone and refusal is None and reason.code == PRECONDITION_FAILED:
         refused = PublishResult(Published.REFUSED, MessageRefused(reason.text, code=reason.code))
         return lambda message: refused
 

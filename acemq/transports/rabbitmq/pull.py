@@ -10,7 +10,10 @@ from typing import Any
 from acemq._util.aio import shielded
 from acemq.core.transport import Delivery, NotConnected, TimedOut, TransportError
 
-from .broker_errors import queue_error
+from .broker_errors import (
+    NOT_FOUND,
+    queue_error,
+)
 from .connection import ANSWER_TIMEOUT_SECONDS, AmqpConnection
 from .delivery_channel import GetChannel
 from .protocol import CloseReason
@@ -115,7 +118,7 @@ class _QueuePuller:
 
     async def _restore(self, connection: AmqpConnection, reason: CloseReason) -> bool:
         """Declare a queue again that this transport had declared and that is missing after a reconnect."""
-        if reason.code != 404 or self._queue_seen_on is None:
+        if reason.code != NOT_FOUND or self._queue_seen_on is None:
             return False
         return await self._topology.restore(connection, self._queue, was_deleted=self._queue_seen_on is connection)
 

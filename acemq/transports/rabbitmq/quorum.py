@@ -21,13 +21,17 @@ from acemq.core.topology import Declaration
 from acemq.core.transport import TimedOut, TransportError
 
 from . import methods
-from .broker_errors import drift_of, queue_error
+from .broker_errors import (
+    LOCKED,
+    PRECONDITION_FAILED,
+    drift_of,
+    queue_error,
+)
 from .connection import ANSWER_TIMEOUT_SECONDS, AmqpConnection
 from .delivery_channel import DeliveryChannel, GetChannel
 
 log = logging.getLogger("acemq.rabbitmq")
 
-_LOCKED, _PRECONDITION_FAILED = 405, 406
 _SETTLE_TIMEOUT_SECONDS = 5.0
 """How long closing a channel waits for its queue."""
 _SILENCE_SECONDS = 0.2
@@ -88,7 +92,7 @@ async def _may_be_quorum(connection: AmqpConnection, queue: str) -> bool:
             try:
                 await connection.call(methods.declare(channel, wanted))
             except TransportError as error:
-                differs = drift_of(wanted, str(error)) if error.code == _PRECONDITION_FAILED else None
+                differs = drift_of(wanted, str(error)) if error.code == PRECONDITION_FAILED else None
             else:
                 return True
         name = differs.argument if differs is not None else None
@@ -111,7 +115,7 @@ async def leader_answered(connection: AmqpConnection, queue: str) -> AsyncGenera
         request = probe.get(1)
         await request.answered
         # A queue with a single active consumer refuses every `basic.get`, which is an answer, too.
-        if probe.close_reason is not None and probe.close_reason.code != _LOCKED:
+        if probe.close_reason is not None and probe.close_reason.code != LOCKED:
             raise queue_error(queue, TransportError(probe.close_reason.text, code=probe.close_reason.code))
         yield bool(request.got)
     finally:

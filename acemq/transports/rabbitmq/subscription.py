@@ -6,16 +6,13 @@ import asyncio
 import logging
 import random
 from collections import deque
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from enum import IntEnum
-from typing import Any, cast
 
-import msgspec
 from msgspec.structs import replace
 
 from acemq._util.aio import shielded, supervise
 from acemq.core.clock import Clock
-from acemq.core.headers import STREAM_OFFSET, HeaderValue, check
 from acemq.core.transport import (
     Delivery,
     LostBy,
@@ -23,19 +20,18 @@ from acemq.core.transport import (
     QueueMissing,
     QueueUnavailable,
     Sink,
-    StreamLock,
     StreamOffset,
     SubscriptionPhase,
     SubscriptionState,
     TimedOut,
     TransportError,
 )
-from acemq.errors import AcemqError, ClosedError, ConfigurationError
+from acemq.errors import AcemqError, ClosedError
 from acemq.transports.base.events import Condition
 
 from .broker_errors import queue_error
 from .connection import AmqpConnection
-from .delivery_channel import ConsumerChannel, consumer_tag
+from .delivery_channel import ConsumerChannel
 from .exclusive import (
     ACQUIRE_RETRY_SECONDS,
     CONSUMER_CHECK_SECONDS,
@@ -47,6 +43,7 @@ from .protocol import CloseReason
 from .quorum import after_settlements
 from .reconnector import Reconnector
 from .streams import StreamChannel, offset_argument
+from .subscribe_options import SubscribeOptions
 from .topology import DeclaredTopology
 from .unseen import UnseenDeliveries, requeue
 
@@ -58,48 +55,6 @@ immediate."""
 _MISSING_QUEUE_RETRY_SECONDS = (5.0, 30.0)
 """Shortest and longest pause between two attempts while the queue does not exist."""
 _CANCEL_REASONS = "deleted or moved, or from RabbitMQ 4.3 on a message was held for longer than consumer_timeout"
-_OPTIONS = ("name", "priority", "arguments", "offset", "lock")
-
-
-class SubscribeOptions(msgspec.Struct, frozen=True, kw_only=True):
-    """The `options` of `Transport.subscribe`."""
-
-    name: str | None = None
-    """Consumer tag, the same after a reconnect. After a pause it gets a number at its end."""
-    priority: int | None = None
-    arguments: Mapping[str, HeaderValue] = msgspec.field(default_factory=dict[str, HeaderValue])
-    offset: HeaderValue = None
-    """Where its next channel begins in a stream, as the broker takes it. `None`: the queue is not a stream."""
-    lock: StreamLock | None = None
-
-    @staticmethod
-    def parse(given: Mapping[str, object]) -> SubscribeOptions:
-        """Read options. Raises for unknown and invalid ones; `None` stands for the default."""
-        given = {key: value for key, value in given.items() if value is not None or key not in _OPTIONS}
-        for key, value in given.items():
-            match key, value:
-                case "name", str() if value:
-                    given["name"] = consumer_tag(value)
-                case "priority", int() if not isinstance(value, bool) and -(2**31) <= value < 2**31:
-                    pass
-                case "arguments", Mapping():
-                    for name, argument in cast("Mapping[str, object]", value).items():
-                        check(name, argument)
-                case "offset", _:
-                    given["offset"] = offset_argument(value)
-                case "lock", StreamLock() if "offset" in given:
-                    pass
-                case "name" | "priority" | "arguments" | "lock", _:
-                    raise ConfigurationError(f"{key}={value!r} of a subscription cannot be used")
-                case _:
-                    raise ConfigurationError(
-                        f"option {key!r} of a subscription is unknown; the options are {', '.join(_OPTIONS)}"
-                    )
-        return SubscribeOptions(**cast("dict[str, Any]", given))
-
-    def consume_arguments(self) -> Mapping[str, HeaderValue]:
-        own = {"x-priority": self.priority, STREAM_OFFSET: self.offset}
-        return {**self.arguments, **{name: value for name, value in own.items() if value is not None}}
 
 
 class _Target(IntEnum):

@@ -1,29 +1,24 @@
-"""Checks, compares and creates exchanges, queues and bindings. Never deletes or migrates one by itself."""
+"""Applies a topology, remembers it, and restores it after a loss. Never deletes or migrates an object by itself."""
 
 from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Iterable, Iterator, Sequence
+from collections.abc import AsyncGenerator, Coroutine, Iterable, Sequence
 from contextlib import asynccontextmanager, suppress
 from functools import partial
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, TypeVar
 
 from aiormq import Channel, spec
-from msgspec.structs import replace
 
 from acemq.core.clock import Clock
 from acemq.core.topology import (
     DEAD_LETTER_EXCHANGE,
     Declaration,
     Finding,
-    Plan,
     Topology,
     check_drift,
-    classic_retry_queue,
     dead_letter_topology,
-    may_be_quorum,
-    problem_text,
 )
 from acemq.core.transport import (
     AccessDenied,
@@ -37,13 +32,31 @@ from acemq.core.transport import (
     TimedOut,
     TransportError,
 )
-from acemq.errors import ConfigurationError, DriftError, TopologyError
+from acemq.errors import ConfigurationError
 
 from . import capabilities, methods
-from .availability import SILENCE_SECONDS, SilentQueue, look_up
-from .broker_errors import access_denied, drift_of
+from .availability import SILENCE_SECONDS
+from .broker_calls import BrokerCalls, Method
+from .broker_errors import (
+    ACCESS_REFUSED,
+    LOCKED,
+    NOT_FOUND,
+    PRECONDITION_FAILED,
+    explain_denial,
+)
 from .capabilities import NO_LONGER_MADE
-from .connection import ANSWER_TIMEOUT_SECONDS, AmqpConnection, close_channel
+from .comparison import (
+    BOUND_LATER,
+    CheckedObject,
+    check_bindings,
+    check_object,
+    closes_connection,
+    create_object,
+    name_of,
+    or_substitute,
+    with_substitute,
+)
+from .connection import ANSWER_TIMEOUT_SECONDS, AmqpConnection
 from .quorum import count_reliably
 from .reconnector import Reconnector
 
@@ -51,23 +64,12 @@ T = TypeVar("T")
 
 log = logging.getLogger("acemq.rabbitmq")
 
-_MAY_LOSE_MESSAGES = "messages that come due while RabbitMQ restarts may be lost"
-
-BINDING_DECLARED_AGAIN = "AMQP cannot list bindings; it was declared again"
-BINDING_NOT_CHECKED = "AMQP cannot list bindings; not checked"
-_UNAVAILABLE = "not compared: its node is down"
-_BOUND_LATER = "its queue is unavailable; it is declared when that node is back"
-
-NOT_FOUND, LOCKED, PRECONDITION_FAILED, ACCESS_REFUSED, INTERNAL_ERROR = 404, 405, 406, 403, 541
-_STARTING_PAUSES = (0.1, 0.2, 0.4, 0.8, 1.6)
-"""Seconds between the tries to declare a queue that is starting."""
 _BIND_AGAIN_SECONDS = 2.0
 _DEPTH_PATIENCE_SECONDS = 8.0
 """A queue with a long backlog may be slow to count it."""
 _MAX_COUNTS_AT_ONCE = 32
 
 _Key = tuple[str, str, str, str]
-_Method = Callable[[Channel], Awaitable[T]]
 
 
 class DeclaredTopology:
@@ -130,19 +132,19 @@ class DeclaredTopology:
                     "no message sent to this name would arrive; remove it from the name"
                 )
         async with self._broker_calls() as broker:
-            seen = [await _check_object(broker, declared) for declared in wanted if declared.kind != "binding"]
+            seen = [await check_object(broker, declared) for declared in wanted if declared.kind != "binding"]
             seen += [CheckedObject(*each) for each in check_bindings(wanted, [each.finding for each in seen])]
             match mode:
                 case ApplyMode.REPORT:
-                    seen = [await _with_substitute(broker, each) for each in seen]
+                    seen = [await with_substitute(broker, each) for each in seen]
                 case ApplyMode.VERIFY:
-                    seen = [await _or_substitute(broker, each) for each in seen]
+                    seen = [await or_substitute(broker, each) for each in seen]
                     check_drift([each.finding for each in seen], nor_missing=True)
                 case ApplyMode.CREATE:
                     check_drift([each.finding for each in seen])
-                    seen = [await _create(broker, each) for each in seen]
+                    seen = [await create_object(broker, each) for each in seen]
                     self._applied |= {_key(each.declared): each.declared for each in seen}
-                    for key in {_key(each.declared) for each in seen if each.finding.note == _BOUND_LATER}:
+                    for key in {_key(each.declared) for each in seen if each.finding.note == BOUND_LATER}:
                         if key not in self._unbound:
                             self._unbound.add(key)
                             self.run_background(self._bind_later(key))
@@ -206,7 +208,7 @@ class DeclaredTopology:
         log.warning("%s: the declared topology is missing; declaring it again", connection.endpoint)
         refusals: list[str] = []
         try:
-            async with asyncio.timeout(ANSWER_TIMEOUT_SECONDS), _BrokerCalls(connection) as broker:
+            async with asyncio.timeout(ANSWER_TIMEOUT_SECONDS), BrokerCalls(connection) as broker:
                 for declared in sorted(declarations, key=_declaration_order):
                     try:
                         await broker.call(partial(methods.declare, declared=declared))
@@ -214,7 +216,7 @@ class DeclaredTopology:
                         continue  # it exists
                     except TransportError as refusal:
                         text = str(refusal)
-                        if _closes_connection(refusal, declared):
+                        if closes_connection(refusal, declared):
                             del self._applied[_key(declared)]  # it would close the connection each time
                             text = f"{text.rstrip('.')}. {NO_LONGER_MADE}"
                         refusals.append(f"{name_of(declared)}: {text}")
@@ -278,7 +280,7 @@ class DeclaredTopology:
             except TransportError as error:
                 if error.code == NOT_FOUND:
                     raise QueueMissing(f"queue {queue!r} does not exist", code=NOT_FOUND) from None
-                raise _denied(error, f"queue {queue!r}") from None
+                raise explain_denial(error, f"queue {queue!r}") from None
         # RabbitMQ 4 counts the entries of a stream, which wait for no consumer.
         ready = 0 if self.is_stream(queue) else found.message_count or 0
         return Depth(
@@ -286,13 +288,15 @@ class DeclaredTopology:
             consumers=found.consumer_count,
         )  # fmt: skip
 
-    async def _count(self, broker: _BrokerCalls, queue: str) -> spec.Queue.DeclareOk:
+    async def _count(self, broker: BrokerCalls, queue: str) -> spec.Queue.DeclareOk:
         self._counts += 1
         try:
             async with self._count_turn:
                 spare = self._spare_channels
                 while spare and broker.channel is None:
-                    broker.channel = None if (channel := spare.pop()).is_closed else channel
+                    channel = spare.pop()
+                    if not channel.is_closed:
+                        broker.channel = channel
                 found = await broker.look_up(queue, _DEPTH_PATIENCE_SECONDS)
                 if self._counts > _MAX_COUNTS_AT_ONCE and broker.channel is not None:
                     spare.append(broker.channel)
@@ -323,7 +327,7 @@ class DeclaredTopology:
                 if error.code == NOT_FOUND:
                     return False
                 if error.code != LOCKED:  # an exclusive queue of another connection exists, too
-                    raise _denied(error, f"{kind} {name!r}") from None
+                    raise explain_denial(error, f"{kind} {name!r}") from None
         return True
 
     async def delete(self, name: str, kind: Kind, *, only_if_empty: bool) -> bool:
@@ -363,7 +367,7 @@ class DeclaredTopology:
             raise QueueMissing(f"queue {queue!r} does not exist", code=NOT_FOUND)
         return done.message_count
 
-    async def _ask(self, question: _Method[T], what: str) -> T | None:
+    async def _ask(self, question: Method[T], what: str) -> T | None:
         """The broker's answer, or `None` if the object does not exist."""
         async with self._broker_calls() as broker:
             try:
@@ -371,14 +375,14 @@ class DeclaredTopology:
             except TransportError as error:
                 if error.code == NOT_FOUND:
                     return None
-                raise _denied(error, what) from None
+                raise explain_denial(error, what) from None
 
     @asynccontextmanager
-    async def _broker_calls(self) -> AsyncGenerator[_BrokerCalls]:
+    async def _broker_calls(self) -> AsyncGenerator[BrokerCalls]:
         try:
             async with asyncio.timeout(ANSWER_TIMEOUT_SECONDS) as limit:
                 connection = await self._reconnector.wait_for_connection()
-                async with _BrokerCalls(connection) as broker:
+                async with BrokerCalls(connection) as broker:
                     broker.on_answer = lambda: limit.reschedule(
                         asyncio.get_running_loop().time() + ANSWER_TIMEOUT_SECONDS
                     )
@@ -389,234 +393,6 @@ class DeclaredTopology:
                     f"no connection to the broker within {ANSWER_TIMEOUT_SECONDS:g} s: {self._reconnector.last_error}"
                 ) from None
             raise TimedOut(f"no answer from the broker within {ANSWER_TIMEOUT_SECONDS:g} s") from None
-
-
-class _BrokerCalls:
-    """A temporary channel, replaced whenever an error has closed it."""
-
-    def __init__(self, connection: AmqpConnection) -> None:
-        self._connection, self.version = connection, connection.version
-        self.compares_topology = connection.compares_topology
-        self.channel: Channel | None = None
-        self.on_answer: Callable[[], None] = lambda: None
-
-    async def call(self, question: _Method[T]) -> T:
-        return await self._on_channel(lambda channel: self._connection.call(question(channel)))
-
-    async def look_up(self, queue: str, patience: float) -> spec.Queue.DeclareOk:
-        return await self._on_channel(lambda channel: look_up(self._connection, channel, queue, patience))
-
-    async def check(self, kind: str, name: str, patience: float = SILENCE_SECONDS) -> None:
-        """Raise if the queue or exchange does not exist, or is unavailable."""
-        if kind == "queue":
-            await self.look_up(name, patience)
-        else:
-            await self.call(lambda channel: methods.check(channel, kind, name))
-
-    async def _on_channel(self, work: _Method[T]) -> T:
-        if self.channel is None:
-            self.channel = await self._connection.open_channel()
-        try:
-            answer = await work(self.channel)
-        except TransportError as error:
-            if isinstance(error, SilentQueue):
-                self.channel = None
-            await self._close_channel()
-            self.on_answer()
-            raise
-        self.on_answer()
-        return answer
-
-    async def __aenter__(self) -> _BrokerCalls:
-        return self
-
-    async def __aexit__(self, *_: object) -> None:
-        await self._close_channel()
-
-    async def _close_channel(self) -> None:
-        channel, self.channel = self.channel, None
-        if channel is not None:
-            await close_channel(channel)
-
-
-# Checking and comparing
-
-
-class CheckedObject(NamedTuple):
-    declared: Declaration
-    """The object as it exists on the broker, or as it is to be declared."""
-    finding: Finding
-
-
-async def _check_object(broker: _BrokerCalls, declared: Declaration) -> CheckedObject:
-    classic = None if capabilities.dead_letters_at_least_once(broker.version) else classic_retry_queue(declared)
-    if classic is None:
-        return await _check_exact(broker, declared)
-    there = await _check_exact(broker, classic)
-    note = f"RabbitMQ {broker.version[0]}.{broker.version[1]} has no safer retry queue, and {_MAY_LOSE_MESSAGES}"
-    return CheckedObject(there.declared, replace(there.finding, note=note))
-
-
-async def _check_exact(broker: _BrokerCalls, declared: Declaration) -> CheckedObject:
-    """Check whether an object exists and is as declared.
-
-    Passive first: that needs no permission to declare, and creates nothing. To compare it, AMQP has no other way than
-    to declare it again.
-    """
-    kind, name = declared.kind, declared.name
-    try:
-        await broker.check(kind, name)
-    except QueueUnavailable:
-        return CheckedObject(declared, Finding(verdict="present", kind=kind, name=name, note=_UNAVAILABLE))
-    except TransportError as error:
-        match error.code:
-            case 404:
-                return CheckedObject(declared, Finding(verdict="missing", kind=kind, name=name))
-            case 405:
-                drift = Finding(verdict="drift", kind=kind, name=name, argument="exclusive", wanted=False, found=True)
-                return CheckedObject(declared, drift)
-            case _:
-                raise _denied(error, f"{kind} {name!r}") from None
-    if not broker.compares_topology:
-        return CheckedObject(declared, Finding(verdict="present", kind=kind, name=name, note="not compared"))
-    return await _compare(broker, declared)
-
-
-async def _compare(broker: _BrokerCalls, declared: Declaration) -> CheckedObject:
-    kind, name = declared.kind, declared.name
-    try:
-        await broker.call(partial(methods.declare, declared=declared))
-    except QueueUnavailable:
-        return CheckedObject(declared, Finding(verdict="present", kind=kind, name=name, note=_UNAVAILABLE))
-    except TransportError as error:
-        match error.code:
-            case 406:
-                drift = drift_of(declared, str(error))
-                if declared.type != "classic" or drift.argument != "x-queue-type":
-                    return CheckedObject(declared, drift)
-                if drift.found == "quorum" and may_be_quorum(name):
-                    return await _compare(broker, replace(declared, type="quorum"))
-                # Another library or an older version declared it without a type, so it has the default of its virtual
-                # host.
-                found = await _compare(broker, replace(declared, type=""))
-                if found.finding.verdict != "present":
-                    return found
-                note = f"a {drift.found} queue, by the default of its virtual host"
-                return CheckedObject(replace(declared, type=str(drift.found)), replace(found.finding, note=note))
-            case 403:
-                note = "not compared: no right to declare it"
-                return CheckedObject(declared, Finding(verdict="present", kind=kind, name=name, note=note))
-            case 404:  # deleted between the two calls
-                return CheckedObject(declared, Finding(verdict="missing", kind=kind, name=name))
-            case _:
-                raise
-    return CheckedObject(declared, Finding(verdict="present", kind=kind, name=name))
-
-
-async def _declare(broker: _BrokerCalls, declared: Declaration) -> None:
-    """Declare an object. While a quorum queue that another client has declared starts, RabbitMQ 4 calls it missing."""
-    for pause in _STARTING_PAUSES if declared.kind == "queue" else ():
-        try:
-            await broker.call(partial(methods.declare, declared=declared))
-        except TransportError as error:
-            if error.code != NOT_FOUND and not isinstance(error, QueueUnavailable):
-                raise
-            await asyncio.sleep(pause)
-        else:
-            return
-    await broker.call(partial(methods.declare, declared=declared))
-
-
-async def _create(broker: _BrokerCalls, seen: CheckedObject) -> CheckedObject:
-    declared, finding = seen
-    if finding.verdict == "present" and declared.kind != "binding":
-        return seen
-    try:
-        await _declare(broker, declared)
-    except QueueUnavailable:
-        note = _BOUND_LATER if declared.kind == "binding" else _UNAVAILABLE
-        return CheckedObject(
-            declared, Finding(verdict="present", kind=declared.kind, name=name_of(declared), note=note)
-        )
-    except TransportError as error:
-        if error.code == PRECONDITION_FAILED:
-            # Another process has just created it, or it cannot be created like this.
-            other = await _compare(broker, declared)
-            if other.finding.verdict == "present":
-                return other
-            drift = other.finding
-            raise (
-                DriftError(Plan((drift,)), problem_text(drift))
-                if drift.argument
-                else TopologyError(f"{declared}: {error}")
-            ) from None
-        if error.code == NOT_FOUND:
-            raise TopologyError(f"{declared}: {error}") from None
-        if _closes_connection(error, declared):
-            raise TopologyError(f"{declared}: {error}".rstrip("."), advice=NO_LONGER_MADE) from None
-        if error.code == ACCESS_REFUSED:
-            substitute = await _or_substitute(broker, seen)
-            if substitute is not seen:
-                return substitute
-        raise _denied(error, f"{declared.kind} {declared.name!r}") from None
-    if finding.verdict == "missing":
-        return CheckedObject(
-            declared, Finding(verdict="created", kind=declared.kind, name=name_of(declared), note=finding.note)
-        )
-    return CheckedObject(
-        declared, Finding(verdict="present", kind=declared.kind, name=name_of(declared), note=BINDING_DECLARED_AGAIN)
-    )
-
-
-async def _or_substitute(broker: _BrokerCalls, seen: CheckedObject) -> CheckedObject:
-    """Return the classic retry queue if the wanted one is missing and an older version has created that instead."""
-    classic = classic_retry_queue(seen.declared) if seen.finding.verdict == "missing" else None
-    if classic is None:
-        return seen
-    there = await _check_exact(broker, classic)
-    if there.finding.verdict != "present":
-        return seen
-    note = f"{seen.declared.name} is missing, and {_MAY_LOSE_MESSAGES}"
-    return CheckedObject(there.declared, replace(there.finding, note=note))
-
-
-async def _with_substitute(broker: _BrokerCalls, seen: CheckedObject) -> CheckedObject:
-    """Add a note on the queue that is used until the missing one is created."""
-    there = await _or_substitute(broker, seen)
-    if there is seen:
-        return seen
-    note = f"until it is created, {there.declared.name} is used, and {_MAY_LOSE_MESSAGES}"
-    return CheckedObject(seen.declared, replace(seen.finding, note=note))
-
-
-def check_bindings(
-    declarations: Sequence[Declaration], findings: Sequence[Finding]
-) -> Iterator[tuple[Declaration, Finding]]:
-    missing = {(finding.kind, finding.name) for finding in findings if finding.verdict == "missing"}
-    for declared in declarations:
-        if declared.kind == "binding":
-            if missing.isdisjoint({("queue", declared.name), ("exchange", declared.exchange)}):
-                yield (
-                    declared,
-                    Finding(verdict="present", kind="binding", name=name_of(declared), note=BINDING_NOT_CHECKED),
-                )
-            else:
-                yield declared, Finding(verdict="missing", kind="binding", name=name_of(declared))
-
-
-def name_of(declared: Declaration) -> str:
-    if declared.kind != "binding":
-        return declared.name
-    return f"{declared.name} <- {declared.exchange} on {declared.routing_key!r}"
-
-
-def _closes_connection(error: TransportError, declared: Declaration) -> bool:
-    """RabbitMQ 4.3 closes the connection instead of creating such a queue, unless its configuration permits them."""
-    return error.code == INTERNAL_ERROR and declared.kind == "queue" and not (declared.durable or declared.exclusive)
-
-
-def _denied(error: TransportError, what: str) -> TransportError:
-    return access_denied(f"{what}: {error}") if error.code == ACCESS_REFUSED else error
 
 
 def _key(declared: Declaration) -> _Key:

@@ -1,0 +1,68 @@
+"""A series of calls to the broker, of which each may fail and thereby close its channel."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from typing import TypeVar
+
+from aiormq import Channel, spec
+
+from acemq.core.transport import (
+    TransportError,
+)
+
+from . import methods
+from .availability import SILENCE_SECONDS, SilentQueue, look_up
+from .connection import AmqpConnection, close_channel
+
+T = TypeVar("T")
+
+Method = Callable[[Channel], Awaitable[T]]
+
+
+class BrokerCalls:
+    """A temporary channel, replaced whenever an error has closed it."""
+
+    def __init__(self, connection: AmqpConnection) -> None:
+        self._connection, self.version = connection, connection.version
+        self.compares_topology = connection.compares_topology
+        self.channel: Channel | None = None
+        self.on_answer: Callable[[], None] = lambda: None
+
+    async def call(self, question: Method[T]) -> T:
+        return await self._on_channel(lambda channel: self._connection.call(question(channel)))
+
+    async def look_up(self, queue: str, patience: float) -> spec.Queue.DeclareOk:
+        return await self._on_channel(lambda channel: look_up(self._connection, channel, queue, patience))
+
+    async def check(self, kind: str, name: str, patience: float = SILENCE_SECONDS) -> None:
+        """Raise if the queue or exchange does not exist, or is unavailable."""
+        if kind == "queue":
+            await self.look_up(name, patience)
+        else:
+            await self.call(lambda channel: methods.check(channel, kind, name))
+
+    async def _on_channel(self, work: Method[T]) -> T:
+        if self.channel is None:
+            self.channel = await self._connection.open_channel()
+        try:
+            answer = await work(self.channel)
+        except TransportError as error:
+            if isinstance(error, SilentQueue):
+                self.channel = None
+            await self._close_channel()
+            self.on_answer()
+            raise
+        self.on_answer()
+        return answer
+
+    async def __aenter__(self) -> BrokerCalls:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self._close_channel()
+
+    async def _close_channel(self) -> None:
+        channel, self.channel = self.channel, None
+        if channel is not None:
+            await close_channel(channel)
