@@ -13,6 +13,7 @@ from acemq.core.retry import Backoff
 from acemq.core.topology import check_name
 from acemq.core.transport import Transport, TransportState
 from acemq.errors import ConfigurationError, SecurityError
+from acemq.transports.memory.connection import MemoryConnection
 from acemq.transports.memory.controls import MemoryBroker, StoredMessage
 from acemq.transports.memory.faults import delay, raises
 from acemq.transports.memory.port import MemoryTransport
@@ -59,13 +60,14 @@ def transport(url: str, /, **options: Unpack[MemoryOptions]) -> Transport:
         find = _this_broker(broker)
     else:
         find = _named_broker(shared, clock, profile)
-    return MemoryTransport(
+    connection = MemoryConnection(
         find,
         endpoint=f"memory://{shared}",
         name=options.get("name", "acemq"),
         reconnect=options.get("reconnect", Backoff()),
         on_change=options.get("on_change"),
     )
+    return MemoryTransport(connection)
 
 
 def _name_in(url: str) -> str:
