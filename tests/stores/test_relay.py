@@ -815,7 +815,7 @@ async def test_a_claim_reads_no_keys_of_published_records_while_hundreds_wait_be
     due = {"most": 100, "ceiling": 1, "lease": 1_000, "looked_at": 400}
     async with place.engine.connect() as connection:
         await connection.exec_driver_sql("FLUSH STATUS")  # of this connection, which may have inserted them
-        rows = await connection.run_sync(lambda on: store._fetch_in_steps(on, due))
+        rows = await connection.run_sync(lambda on: store._leases._fetch_in_steps(on, due))
         assert [bytes(row.id) for row in rows] == [b"other"]
         read = await connection.exec_driver_sql("SHOW SESSION STATUS LIKE 'Handler_read%%'")
         assert sum(int(count) for _, count in read) < 10_000

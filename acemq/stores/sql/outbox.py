@@ -5,10 +5,10 @@ from __future__ import annotations
 import functools
 from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
-from typing import Any, TypeVar
+from typing import Any
 
 from msgspec.structs import replace
-from sqlalchemy import Connection, Engine, MetaData, Row, Table, TextClause
+from sqlalchemy import Connection, Engine, MetaData, Table, TextClause
 from sqlalchemy.dialects import registry
 from sqlalchemy.exc import DataError, IntegrityError
 from sqlalchemy.ext.asyncio import AsyncEngine
@@ -21,7 +21,6 @@ from acemq._drivers.sql.errors import is_duplicate_key
 from acemq._drivers.sql.install_lock import stable_hash
 from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 from acemq._drivers.sql.notifications import PostgresListener
-from acemq._drivers.sql.plans import TableSize
 from acemq._util.checks import check_range, check_switch
 from acemq.core.clock import Duration, check_duration
 from acemq.core.envelope import from_millis, to_millis
@@ -39,7 +38,9 @@ from acemq.stores import (
     check_target,
 )
 from acemq.stores.outbox import check_max_attempts, id_taken_error
-from acemq.stores.sql.outbox_headers import decode_headers, encode_headers
+from acemq.stores.sql.outbox_headers import encode_headers
+from acemq.stores.sql.outbox_leases import RowLeases
+from acemq.stores.sql.outbox_rows import read_record
 from acemq.stores.sql.outbox_statements import (
     DELAYED,
     KEY_GROUPS,
@@ -58,14 +59,7 @@ from acemq.stores.sql.tables import LEGACY_SLOTS, SLOTS, outbox_table, slots_tab
 KEEP_PUBLISHED = timedelta(hours=24)
 _FIRST_BACKOFF = timedelta(seconds=1)
 _MILLISECOND = timedelta(milliseconds=1)
-_FEW = 2_000
-"""Up to this number of pending records, MySQL and MariaDB read them all, in some 20 ms."""
-_FETCHES_BETWEEN_RETRIES = 9
-"""Fetches that leave out failed records, after a full batch had some. They are the oldest, and would fill each one."""
-_NO_TIME = from_millis(0)
 _COMMITS_BY_TABLE: dict[object, CommitNotifier] = {}
-
-R = TypeVar("R")
 
 
 class DbOutboxStore:
@@ -135,16 +129,19 @@ class DbOutboxStore:
         if notify and source.options["listen"] and database.kind == "postgresql":
             channel = f"acemq_{stable_hash(schema or '', table):x}".replace("-", "_")
         self._channel = channel
-        self._statements_for = functools.partial(
+        statements_for = functools.partial(
             OutboxStatements, self._table, slots, database.dialect, database.kind, channel
         )
-        self._statements = self._statements_for(TableSize())
+        self._leases = RowLeases(database, self._table, statements_for, self._lease)
         self._add_keyed = self._statements.add_keyed
         self._first_group = stable_hash("groups", schema or "", table) // KEY_GROUPS * KEY_GROUPS
-        self._fetches_until_retries = 0
         self._rows_beyond_time: list[int] = []
         """Rows whose `created_at` is too large for a time, such as microseconds. The next fetch retires them."""
         self._commits = _COMMITS_BY_TABLE.setdefault((database.identity, self._table.fullname), CommitNotifier())
+
+    @property
+    def _statements(self) -> OutboxStatements:
+        return self._leases.statements
 
     # Adding records
 
@@ -243,21 +240,14 @@ class DbOutboxStore:
 
         While more records are due than a batch takes, those that have failed get one batch in ten.
         """
-        rows: Sequence[Row[Any]] = ()
-        if self._fetches_until_retries:
-            rows = await self._lease_rows(most, below_attempts=1)
-            self._fetches_until_retries = max(self._fetches_until_retries - 1, 0) if len(rows) == most else 0
-        if not rows:
-            rows = await self._lease_rows(most, below_attempts=self.max_attempts)
-            if len(rows) == most and any(row.attempts for row in rows):
-                self._fetches_until_retries = _FETCHES_BETWEEN_RETRIES
+        rows = await self._leases.take(most, self.max_attempts)
         token = max((row.lease_token for row in rows), default=0)
         records, unreadable = list[OutboxRecord](), list[OutboxRecord]()
         if seqs := self._rows_beyond_time:
             self._rows_beyond_time, read = [], self._statements.read_leased
             rows = [*rows, *await self._engine.run(lambda connection: connection.execute(read, {"seqs": seqs}).all())]
         for row in rows:
-            record, faults = self._read(row)
+            record, faults = read_record(row)
             if faults:
                 error = f"{'; '.join(faults)}. Correct the row, then release it"
                 given = {"seq": row.seq, "token": row.lease_token, "ceiling": self.max_attempts}
@@ -267,56 +257,6 @@ class DbOutboxStore:
                 records.append(record)
         records.sort(key=lambda each: (each.created_at, each.id))
         return OutboxBatch(records, token, self._lease, unreadable)
-
-    async def _lease_rows(self, most: int, *, below_attempts: int) -> Sequence[Row[Any]]:
-        due = {"most": most, "ceiling": below_attempts, "lease": self._lease // _MILLISECOND, "looked_at": 4 * most}
-        work = {"postgresql": self._fetch_by_size, "sqlite": self._fetch, "mysql": self._fetch_in_steps}[
-            self._engine.kind
-        ]
-        with self._engine.translate_errors(self._table):
-            return await self._engine.run(lambda connection: work(connection, due))
-
-    def _fetch(self, connection: Connection, due: dict[str, int]) -> Sequence[Row[Any]]:
-        return connection.execute(self._statements.fetch, due).all()
-
-    def _fetch_by_size(self, connection: Connection, due: dict[str, int]) -> Sequence[Row[Any]]:
-        while True:
-            sql = self._statements
-            rows = connection.execute(sql.fetch_with(**due)).all()
-            if (size := sql.size.updated(rows[0].table_bytes)) is not sql.size:
-                self._statements = self._statements_for(size)
-            if size.max_bytes <= sql.size.max_bytes:
-                return [] if rows[0].seq is None else rows
-
-    def _fetch_in_steps(self, connection: Connection, due: dict[str, int]) -> Sequence[Row[Any]]:
-        sql, most = self._statements, due["most"]
-        waiting = connection.execute(sql.count_pending, due).scalar_one()
-        if not waiting:
-            return []
-        locked = list(connection.execute(sql.fetch, due).all())
-        if len(locked) < most and waiting == due["looked_at"]:
-            there = {row.seq for row in locked}
-            # The index that finds keys among many records holds published records, too.
-            is_few = connection.execute(sql.count_pending, {"looked_at": _FEW}).scalar_one() < _FEW
-            found = connection.execute(sql.others_of_few if is_few else sql.find_others, due).scalars()
-            others = [seq for seq in found if seq not in there]
-            if others:
-                given = {**due, "seqs": others[: most - len(locked)]}
-                locked += connection.execute(sql.fetch_others, given).all()
-        keys = {row.order_key for row in locked if row.order_key is not None}
-        if keys:
-            # Read again: the first statement may have seen a record and not the one before it.
-            foremost = {
-                row.order_key: row.seq
-                for row in connection.execute(self._statements.first_of_keys, {"keys": list(keys)})
-            }
-            locked = [row for row in locked if row.order_key is None or foremost.get(row.order_key) == row.seq]
-        if not locked:
-            return []
-        seqs = [row.seq for row in locked]
-        token = 1 + max(row.lease_token for row in locked)
-        connection.execute(self._statements.lease, {"seqs": seqs, "token": token, "lease": due["lease"]})
-        return connection.execute(self._statements.read_leased, {"seqs": seqs}).all()
 
     async def release_due(self, now: datetime, most: int, /) -> int | None:
         sql, given = self._statements, {"until": DELAYED + to_millis(now), "most": most, "ceiling": self.max_attempts}
@@ -410,13 +350,13 @@ class DbOutboxStore:
         row = await self._engine.run(lambda connection: connection.execute(self._statements.find, given).first())
         if row is None:
             return None
-        return (self._read(row)[0], None if row.published_at is None else from_millis(row.published_at))
+        return (read_record(row)[0], None if row.published_at is None else from_millis(row.published_at))
 
     async def _list(self, statement: TextClause, most: int) -> list[OutboxRecord]:
         check_range("most", most, 1)
         given = {"ceiling": self.max_attempts, "most": most}
         rows = await self._engine.run(lambda connection: connection.execute(statement, given).all())
-        return [self._read(row)[0] for row in rows]
+        return [read_record(row)[0] for row in rows]
 
     async def release(self, id: str, /) -> bool:
         """Set the attempts of a record back to 0, so that the next pass tries it. Returns False if no such record is
@@ -489,10 +429,8 @@ class DbOutboxStore:
         of that name has other columns."""
 
         def fill(connection: Connection) -> None:
-            there, (former, others) = (
-                connection.execute(self._statements.count_slots).scalar_one(),
-                self._statements.fill_slots,
-            )
+            there = connection.execute(self._statements.count_slots).scalar_one()
+            former, others = self._statements.fill_slots
             if there < LEGACY_SLOTS:
                 connection.exec_driver_sql(former)
             if there < SLOTS:
@@ -507,7 +445,7 @@ class DbOutboxStore:
         if self._engine.kind == "mysql":
             await self._engine.check_table(self._metadata.tables[f"{self._table.fullname}_slots"])
 
-    # Rows and values
+    # Running statements
 
     async def _execute(self, statement: Any, **given: object) -> int:
         with self._engine.translate_errors(self._table):
@@ -533,34 +471,6 @@ class DbOutboxStore:
     def _text_parameter(self, text: str) -> Any:
         return text.encode() if self._engine.kind == "mysql" else text
 
-    def _read(self, row: Row[Any]) -> tuple[OutboxRecord, list[str]]:
-        """Return the record, and an error for each column that cannot be read because another program wrote it."""
-        faults: list[str] = []
-
-        def read(column: str, reading: Callable[[Any], R], instead: R) -> R:
-            try:
-                return reading(getattr(row, column))
-            except (ValueError, TypeError, OverflowError, RecursionError) as error:
-                faults.append(f"its column {column} cannot be read: {error}")
-                return instead
-
-        record = OutboxRecord(
-            id=read("id", _decode_text, repr(row.id)),
-            exchange=read("exchange_name", _decode_text, repr(row.exchange_name)),
-            routing_key=read("routing_key", _decode_text, repr(row.routing_key)),
-            body=bytes(row.body),
-            content_type=read("content_type", _text_or_none, None),
-            headers=read("headers", lambda stored: decode_headers(_decode_text(stored)), {}),
-            key=read("order_key", _text_or_none, None),
-            created_at=read("created_at", from_millis, _NO_TIME),
-            attempts=row.attempts,
-            last_error=read("last_error", _text_or_none, None),
-        )
-        if (marked := to_millis(record.created_at)) >= DELAYED:
-            due_at = from_millis(marked - DELAYED)
-            record = replace(record, created_at=due_at, due_at=due_at, key=None)
-        return record, faults
-
 
 def _age(written_at: Any) -> timedelta:
     """Return the age; zero if another program has written a value that is not a time."""
@@ -568,14 +478,6 @@ def _age(written_at: Any) -> timedelta:
         return max(datetime.now(UTC) - from_millis(int(written_at)), timedelta())
     except (ValueError, OverflowError):
         return timedelta()
-
-
-def _decode_text(stored: str | bytes) -> str:
-    return stored.decode() if isinstance(stored, bytes) else stored
-
-
-def _text_or_none(stored: str | bytes | None) -> str | None:
-    return None if stored is None else _decode_text(stored)
 
 
 def _storable_error(error: str) -> str:
