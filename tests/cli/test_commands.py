@@ -538,7 +538,7 @@ async def test_an_apply_that_is_refused_in_the_middle_says_what_was_made(
 ) -> None:
     from acemq.transports.rabbitmq import topology
 
-    create, made = topology._create, 0
+    create, made = topology.create_object, 0
 
     async def refuses_the_third(*words: Any) -> Any:
         nonlocal made
@@ -547,7 +547,7 @@ async def test_an_apply_that_is_refused_in_the_middle_says_what_was_made(
             raise TopologyError("no more of them")
         return await create(*words)
 
-    monkeypatch.setattr(topology, "_create", refuses_the_third)
+    monkeypatch.setattr(topology, "create_object", refuses_the_third)
     monkeypatch.setenv("CLI_MANY", "2")
     many = ("--topology", "tests.cli.shop:many", "--yes")
     try:
