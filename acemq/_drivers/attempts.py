@@ -37,7 +37,8 @@ class ConnectAttempts:
 
     def reset(self) -> None:
         """Allow the next attempt at once, for a caller that makes pauses of its own."""
-        self._error, self._failures = None, 0
+        self._error = None
+        self._failures = 0
 
     async def run(self, connect: Callable[[], Awaitable[T]]) -> T:
         """Return the result of `connect`. Raises its error, or that of another caller's attempt."""
@@ -49,7 +50,8 @@ class ConnectAttempts:
             if failures == self._failures:  # attempts that ran together count once
                 backoff = _WHILE_REFUSED if self._is_refusal(error) else _WHILE_UNREACHABLE
                 self._next_at = asyncio.get_running_loop().time() + backoff.pause(failures)
-                self._error, self._failures = error, failures + 1
+                self._error = error
+                self._failures = failures + 1
             raise
         self.reset()
         return connection

@@ -44,7 +44,9 @@ def database_of(given: object) -> Any:
     if db is not None and given is db.connection:
         return db.connections[db.DEFAULT_DB_ALIAS]
     base = sys.modules.get("django.db.backends.base.base")
-    return given if base is not None and isinstance(given, base.BaseDatabaseWrapper) else None
+    if base is not None and isinstance(given, base.BaseDatabaseWrapper):
+        return given
+    return None
 
 
 def executor_of(database: Any) -> Callable[[str, dict[str, Any]], bool | None]:
@@ -82,7 +84,8 @@ def close_old_connections(*, only_broken: bool = False) -> list[Any]:
             if database.errors_occurred or not only_broken:
                 database.queries_log.clear()
                 database.close_if_unusable_or_obsolete()
-        except Exception as error:  # which is no failure of the run
+        except Exception as error:
+            # A connection that cannot be closed is not a failure of the run.
             log.warning("Django could not close its connection to database %r: %s", database.alias, error)
     return databases
 
@@ -184,7 +187,8 @@ class _AsyncRuns:
         executor = _executor()
         if getattr(executor, "_threads", True):  # without its thread, no async function has made a query yet
             self._is_check_queued = True
-            with suppress(RuntimeError):  # the program ends
+            # The executor refuses work when the program ends.
+            with suppress(RuntimeError):
                 executor.submit(self._check, only_broken)
 
     def _check(self, only_broken: bool) -> None:
@@ -201,4 +205,5 @@ async_runs = _AsyncRuns()
 
 def install() -> None:
     """Apply these rules to all runs of this process."""
-    run_scope.in_thread, run_scope.on_loop = _call_as_request, async_runs
+    run_scope.in_thread = _call_as_request
+    run_scope.on_loop = async_runs

@@ -15,7 +15,7 @@ from typing import Literal, Protocol, runtime_checkable
 import msgspec
 
 from acemq.core.headers import Headers
-from acemq.core.topology import Finding as Finding  # of what `apply` answers
+from acemq.core.topology import Finding as Finding  # `apply` returns findings
 from acemq.core.topology import Queue, Topology
 from acemq.errors import AcemqError, CapabilityError
 
@@ -45,7 +45,8 @@ class NotConnected(TransportError):
     def __init__(
         self, text: str, *, code: int | None = None, hosts: Sequence[str] = (), last: str | None = None
     ) -> None:
-        self.hosts, self.last = tuple(hosts), last
+        self.hosts = tuple(hosts)
+        self.last = last
         super().__init__(text, code=code)
 
 
@@ -158,7 +159,7 @@ class Outgoing(msgspec.Struct, frozen=True, kw_only=True):
     priority: int | None = None
     ordering_key: str | None = None
     amqp: AmqpProperties | None = None
-    """For a transport that speaks AMQP; the others ignore it."""
+    """Properties for a transport that speaks AMQP. The others ignore them."""
     is_copy: bool = False
     """A copy of a delivery. The broker has carried the message before, so `max_message` does not apply.
 
@@ -215,7 +216,7 @@ class Delivery(msgspec.Struct, frozen=True, kw_only=True, eq=False, weakref=True
     enqueued_at: datetime | None = None
     priority: int | None = None
     expires_in: timedelta | None = None
-    """As published, if the broker says so."""
+    """The lifetime with which the message was published, if the broker reports it."""
     arrived_at: datetime | None = None
     """When the broker delivered it as unexpired. Only for a message with `expires_in`."""
     ordering_key: str | None = None
@@ -248,9 +249,9 @@ class Settlement(msgspec.Struct, frozen=True):
     delivery: Delivery
     verb: Verb
     delay: timedelta = timedelta()
-    """With `REQUEUE` only."""
+    """Time until the next delivery. It applies only to `REQUEUE`."""
     headers: Headers | None = None
-    """With `REQUEUE` only: replace the stored headers; needs `requeue_rewrites`."""
+    """Headers that replace the stored ones. They apply only to `REQUEUE`, and need `requeue_rewrites`."""
 
 
 class Settled(StrEnum):
@@ -293,7 +294,7 @@ class Capabilities(msgspec.Struct, frozen=True, kw_only=True):
     requeue_place: Literal["head", "tail", "any"] = "any"
     unroutable: Literal["told", "checked", "unknown"] = "unknown"
     publish_delay: timedelta | None = None
-    """Longest delay. `None`: the broker cannot delay; `FOREVER`: any delay.
+    """Longest delay of a publish. `None`: the broker cannot delay; `FOREVER`: any delay.
 
     With `requeue_delay`, a longer delay to a queue arrives early, and acemq requeues the message until it is due. That
     counts neither as an attempt nor towards `max_deliveries`. Other long delays wait in `acemq.schedule.due` for a

@@ -90,7 +90,9 @@ class BoundOutbox:
     """Writes messages to the outbox in one transaction. They are published only if it is committed."""
 
     def __init__(self, connection: Connection, store: OutboxWriter, within: AsyncTransaction) -> None:
-        self._runtime, self._store, self._within = runtime_of(connection), store, within
+        self._runtime = runtime_of(connection)
+        self._store = store
+        self._within = within
 
     async def send(
         self, queue: Target[T], payload: T, *, key: str | None = None, **options: Unpack[PublishOptions]
@@ -129,8 +131,11 @@ class BoundOutbox:
         if chain is not None:
             await chain.run_before(draft)
         try:
-            codecs, content_type = Codecs.of(draft.codec or self._runtime.codecs), address.options.get("content_type")
-            encoded = await codecs.write_async(draft.payload, content_type) if codecs.is_async else None
+            codecs = Codecs.of(draft.codec or self._runtime.codecs)
+            content_type = address.options.get("content_type")
+            encoded = None
+            if codecs.is_async:
+                encoded = await codecs.write_async(draft.payload, content_type)
             record = _build_record(self._runtime, draft, address, delay, encoded)
         except Exception as error:
             if chain is not None:
@@ -144,7 +149,9 @@ class BoundSyncOutbox:
     """Like `BoundOutbox`, for a synchronous session. Its codec and its `before_publish` hooks must not be `async`."""
 
     def __init__(self, connection: Connection, store: OutboxWriter, within: SyncTransaction) -> None:
-        self._runtime, self._store, self._within = runtime_of(connection), store, within
+        self._runtime = runtime_of(connection)
+        self._store = store
+        self._within = within
 
     def send(
         self, queue: Target[T], payload: T, *, key: str | None = None, **options: Unpack[PublishOptions]
@@ -221,7 +228,8 @@ def _build_record(
         draft.exchange, draft.routing_key, draft.payload, draft.options(), encoded
     )
     headers = {**outgoing.headers, **runtime.telemetry.trace_headers()}
-    is_redirected = (draft.exchange, draft.routing_key) != (address.exchange, address.routing_key)  # by a hook
+    # A hook may have changed the destination.
+    is_redirected = (draft.exchange, draft.routing_key) != (address.exchange, address.routing_key)
     if address.target is not None and not is_redirected:
         headers[h.TARGET] = address.target
     record = OutboxRecord.written(

@@ -67,15 +67,18 @@ class OutboxRelay(Closable):
     """Publishes committed records of an outbox. Made by `Outbox.relay`; the end of its block closes it."""
 
     def __init__(self, connection: Connection, store: OutboxStore, *, interval: timedelta, batch: int) -> None:
-        self._runtime, self._store = runtime_of(connection), store
-        self._interval, self._batch = interval.total_seconds(), batch
+        self._runtime = runtime_of(connection)
+        self._store = store
+        self._interval = interval.total_seconds()
+        self._batch = batch
         self._publisher = OutboxPublisher(self._runtime, store, self._interval)
         self.counters: RelayCounters = self._publisher.counters
         self.state = RelayState.RUNNING
         self.last_error: str | None = None
         self.name = f"outbox {getattr(store, 'name', 'relay')}"
         """Name of its part in the connection's health."""
-        self._wake, self._is_waiting = asyncio.Event(), False
+        self._wake = asyncio.Event()
+        self._is_waiting = False
         self._pace: Pace | None = None
         self._tasks: list[asyncio.Task[None]] = []
         self._passes: set[asyncio.Task[RelaySweep]] = set()
@@ -91,7 +94,8 @@ class OutboxRelay(Closable):
             return self
         if implements(store, OutboxKeeper):
             await store.check()
-        self._runtime.attach(self, self.close)  # after the last wait, so that a close finds all tasks
+        # This comes after the last wait, so that a close finds all tasks.
+        self._runtime.attach(self, self.close)
         names = (self.name if n == 1 else f"{self.name} ({n})" for n in itertools.count(1))
         self.name = next(name for name in names if not self._runtime.checks.has(name))
         self._runtime.checks.add(self.name, self._health)
@@ -110,8 +114,9 @@ class OutboxRelay(Closable):
         return is_running and (is_publishing or self._wake.is_set() or not self._is_waiting)
 
     def _set_pace(self, pace: Pace) -> None:
-        """For a test harness, whose clock stands or jumps: `pace` chooses the waits between fetches."""
-        self._pace, self._publisher.limits_due_checks = pace, False
+        """Let `pace` choose the waits between fetches. A test harness needs that, as its clock stands or jumps."""
+        self._pace = pace
+        self._publisher.limits_due_checks = False
 
     def wake(self) -> None:
         """Fetch records now. Call it after a commit that the store cannot notice."""
@@ -140,7 +145,7 @@ class OutboxRelay(Closable):
         finally:
             started = (*self._tasks, *self._passes, *self._maintenance)
             left: set[asyncio.Task[Any]] = {task for task in started if not task.done()}
-            # Not `others` again: a second cancellation would interrupt the clean-up of their driver.
+            # `others` are left out: a second cancellation would interrupt the clean-up of their driver.
             for task in left.difference(others):
                 task.cancel()
             if left:
@@ -172,7 +177,8 @@ class OutboxRelay(Closable):
                 self._report_store_failure(error)
                 await self._wait(pauses.next())
                 continue
-            self.state, self.last_error = RelayState.RUNNING, None
+            self.state = RelayState.RUNNING
+            self.last_error = None
             pauses.reset()
             if batch.records or batch.unreadable:
                 self._start_pass(batch, lease_until)
@@ -204,7 +210,8 @@ class OutboxRelay(Closable):
             self._wake.set()
 
     def _can_publish(self) -> bool:
-        state, gate = self._runtime.transport.state, self._runtime.producer.gate
+        state = self._runtime.transport.state
+        gate = self._runtime.producer.gate
         return state.phase is Phase.CONNECTED and state.blocked is None and not gate.awaits_declaration
 
     async def _wait(self, length: float) -> None:
@@ -225,7 +232,8 @@ class OutboxRelay(Closable):
         if self.state is not RelayState.FAILING:
             said = f"the outbox store fails, and is tried again: {text}"
             report(Diagnostic(OUTBOX_FAILED, "error", said, failure=report.shown(error)))
-        self.state, self.last_error = RelayState.FAILING, text
+        self.state = RelayState.FAILING
+        self.last_error = text
 
     # Beside the loop
 

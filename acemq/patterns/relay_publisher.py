@@ -111,16 +111,20 @@ class OutboxPublisher:
 
     def __init__(self, runtime: Runtime, store: OutboxStore, interval: float = 1.0) -> None:
         self._runtime, self._store = runtime, store
-        self._producer, self._telemetry, self._clock = runtime.producer, runtime.telemetry, runtime.clock
+        self._producer = runtime.producer
+        self._telemetry = runtime.telemetry
+        self._clock = runtime.clock
         self._targets = RelayTargets(runtime)
         self._delaying = store if implements(store, OutboxDelaying) else None
-        self._next_due_check, self._due_check = self._clock.monotonic(), DUE_CHECK_SECONDS * min(interval, 1.0)
+        self._next_due_check = self._clock.monotonic()
+        self._due_check = DUE_CHECK_SECONDS * min(interval, 1.0)
         self.limits_due_checks = True
         self.counters = RelayCounters()
 
     async def sweep(self, most: int) -> RelaySweep:
         """Make passes until one publishes nothing, since each has one record of a key. No record is tried twice."""
-        total, seen = RelaySweep(), set[str]()
+        total = RelaySweep()
+        seen = set[str]()
         if not self._runtime.scope_rules.may_use(OutboxStore, self._store):
             return total
         while (room := most - len(seen)) > 0:
@@ -139,7 +143,8 @@ class OutboxPublisher:
     async def fetch(self, most: int) -> tuple[OutboxBatch, float]:
         """Fetch a batch. Return it with the end of its lease."""
         has_records = await self._release_due(most)
-        asked = self._clock.monotonic()  # before the call, because its duration counts towards the lease
+        # The time is taken before the call, because its duration counts towards the lease.
+        asked = self._clock.monotonic()
         batch = await call_store(self._store.claim(most)) if has_records else OutboxBatch()
         self.counters.sweeps += 1
         return batch, asked + batch.lease.total_seconds()
@@ -196,7 +201,8 @@ class OutboxPublisher:
                     span.end()
         for span in spans[len(results) :]:
             if span is not None:
-                span.end()  # not published in this part; the next one opens it again
+                # This part has not published the record. The next part opens a new span for it.
+                span.end()
         return results
 
     # Marking

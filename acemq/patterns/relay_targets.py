@@ -26,7 +26,8 @@ log = logging.getLogger("acemq")
 
 RECOUNT_SECONDS = 30.0
 """How long a number of partitions is trusted. A relay in a program of its own outlives a change of it."""
-BUS, STREAM = "bus", "stream"
+BUS = "bus"
+STREAM = "stream"
 _ORDERED = re.compile(r"ordered ([1-9]\d{0,5}) (\d{1,10})", re.ASCII)
 
 
@@ -37,14 +38,17 @@ def ordered_target(partitions: int, key: str) -> str:
 
 def bus_topology(exchange: str, routing_key: str) -> Topology:
     """Return the exchange of an event, or the queue of a command."""
-    return Topology().exchange(exchange, "topic") if exchange else Topology().queue(routing_key, dead_letter=True)
+    if exchange:
+        return Topology().exchange(exchange, "topic")
+    return Topology().queue(routing_key, dead_letter=True)
 
 
 class RelayTargets:
     """The destinations that one relay has checked."""
 
     def __init__(self, runtime: Runtime) -> None:
-        self._topology, self._clock = runtime.topology, runtime.clock
+        self._topology = runtime.topology
+        self._clock = runtime.clock
         self._counted_at = self._clock.monotonic()
         self._found: set[tuple[str, str]] = set()
         self._partitions: dict[str, int] = {}
@@ -54,10 +58,13 @@ class RelayTargets:
         self, records: Sequence[OutboxRecord], within: float
     ) -> tuple[list[OutboxRecord], list[tuple[OutboxRecord, AcemqError]]]:
         """Return the records that can be published, and the others with their reasons."""
-        ready, refused = list[OutboxRecord](), list[tuple[OutboxRecord, AcemqError]]()
-        errors: dict[object, AcemqError] = {}  # so that a batch asks the broker once for each destination
+        ready = list[OutboxRecord]()
+        refused = list[tuple[OutboxRecord, AcemqError]]()
+        # Errors are remembered, so that a batch asks the broker once for each destination.
+        errors: dict[object, AcemqError] = {}
         if (now := self._clock.monotonic()) - self._counted_at >= RECOUNT_SECONDS:
-            self._partitions, self._counted_at = {}, now
+            self._partitions = {}
+            self._counted_at = now
         deadline = asyncio.get_running_loop().time() + within
         for record in records:
             target = record.headers.get(h.TARGET)
@@ -80,7 +87,8 @@ class RelayTargets:
 
     async def _checked(self, record: OutboxRecord, target: str, deadline: float) -> OutboxRecord:
         if ordered := _ORDERED.fullmatch(target):
-            name, count = record.routing_key.rpartition(".")[0], int(ordered[1])
+            name = record.routing_key.rpartition(".")[0]
+            count = int(ordered[1])
             if self._partitions.get(name) == count:
                 return record
             async with asyncio.timeout_at(deadline):

@@ -14,11 +14,12 @@ from acemq.transports.base.life_cycle import LifeCycle
 
 
 class PollingParts:
-    """One opening. It calls `close` only if `connect` has succeeded."""
+    """One opening of a polling transport. It calls `close` only if `connect` has succeeded."""
 
     def __init__(self, connect: Callable[[], Awaitable[None]], close: Callable[[float], Awaitable[None]]) -> None:
         self._connect, self._close = connect, close
-        self.own_loop, self.is_connected = OwnLoop(), False
+        self.own_loop = OwnLoop()
+        self.is_connected = False
 
     async def open(self, within: float, /) -> None:
         await self._connect()
@@ -35,7 +36,9 @@ class PollingParts:
 class PollingLifeCycle(LifeCycle[PollingParts]):
     def __init__(self, transport: DeliverySource, close: Callable[[float], Awaitable[None]]) -> None:
         super().__init__(f"the transport of {transport.endpoint}", SYSTEM, None, log)
-        self._transport, self._close_transport, self._generation = transport, close, 0
+        self._transport = transport
+        self._close_transport = close
+        self._generation = 0
 
     @property
     def state(self) -> TransportState:

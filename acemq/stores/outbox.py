@@ -146,7 +146,7 @@ class OutboxBatch(msgspec.Struct, frozen=True):
     """
 
     records: Sequence[OutboxRecord] = ()
-    """Oldest first; of each key only the first pending record."""
+    """The records, oldest first. Of each key, only the first pending record is among them."""
     token: int = 0
     """Fencing token: larger than every token that one of these records had before."""
     lease: timedelta = RELAY_LEASE
@@ -275,7 +275,7 @@ class OutboxFailingMany(Protocol):
     """A store that counts the failures of a whole batch in one call."""
 
     async def failed_many(self, errors: Mapping[str, str], token: int, /) -> int:
-        """Like `failed`, for errors by the ids of their records. Returns the number of changed rows."""
+        """Count a failed attempt of each record, given errors by their ids. Returns the number of changed rows."""
         ...
 
 

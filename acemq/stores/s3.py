@@ -78,7 +78,8 @@ class S3PayloadStore:
         return key
 
     async def get(self, key: str) -> bytes:
-        where, client = self._object(key), await self._client()
+        where = self._object(key)
+        client = await self._client()
         try:
             answer = await client.get_object(**where)
         except client.exceptions.NoSuchKey:  # without s3:ListBucket, S3 answers AccessDenied instead (GetObject)

@@ -178,7 +178,8 @@ class RedisConnection:
 
     def _check_progress(self) -> None:
         # Checks are counted, not time: a blocked event loop must not look like a frozen server.
-        unsent, self._timer = _unsent_bytes(self._stream), None
+        unsent = _unsent_bytes(self._stream)
+        self._timer = None
         self._waited = 0.0 if unsent < self._unsent else self._waited + _CHECK_SECONDS
         self._unsent = unsent
         if self._replies and self._waited > REPLY_SECONDS:

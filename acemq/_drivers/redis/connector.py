@@ -104,7 +104,9 @@ class RedisConnector:
         closings = self._closings
         credentials = await login() if isinstance(login, Source) else login
         tls = self._tls
-        context = await in_own_thread(partial(make_tls_context, tls, str(node)), "acemq TLS") if tls else None
+        context = None
+        if tls:
+            context = await in_own_thread(partial(make_tls_context, tls, str(node)), "acemq TLS")
         try:
             with own_lookups():
                 connection = await RedisConnection.open(

@@ -44,7 +44,8 @@ _UNKNOWN_COMMAND = re.compile(r"[Uu]nknown (\w+ )?command")
 def parse_error(reply: str) -> exceptions.RedisError:
     """Return the exception of redis-py for an error reply, with the reply's code. Most versions drop the code."""
     parser: Any = DefaultParser
-    error, code = parser.parse_error(reply), _CODE.match(reply)
+    error = parser.parse_error(reply)
+    code = _CODE.match(reply)
     error.reply_code = code[0] if code else ""
     return cast("exceptions.RedisError", error)
 
@@ -71,7 +72,8 @@ def with_tls_advice(error: AcemqError, *, is_encrypted: bool) -> str:
 
 def translate(error: exceptions.RedisError, endpoint: str) -> AcemqError:
     """Return the error for an error reply, or for a failure to connect."""
-    code, server = error_code(error), f"Redis at {endpoint}"
+    code = error_code(error)
+    server = f"Redis at {endpoint}"
     # The reply may quote arguments, which hold people's data, and the user.
     text = re.sub(r"User \S+ has", "this user has", str(error).partition(", with args beginning")[0])
     text = re.sub(r" script: [0-9a-f]{40}.*", "", text)

@@ -100,7 +100,8 @@ class RedisPrimaries:
 
         The old primary may accept writes for several more seconds, and discards them when it becomes a replica.
         """
-        pauses, has_warned = Pauses(*SENTINEL_PAUSE_SECONDS), False
+        pauses = Pauses(*SENTINEL_PAUSE_SECONDS)
+        has_warned = False
         while True:
             with suppress(AcemqError):  # commands report an outage; without sentinels the primary stays
                 await self.refresh()

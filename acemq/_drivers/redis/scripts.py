@@ -1,4 +1,4 @@
-"""Lua scripts."""
+"""Lua scripts that the transport and the stores run on a Redis server."""
 
 from __future__ import annotations
 

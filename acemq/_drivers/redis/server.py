@@ -33,7 +33,7 @@ class RedisFacts(msgspec.Struct, frozen=True, kw_only=True):
     """`always`, `everysec` or `no`. `unknown` where CONFIG GET is forbidden."""
     replicas: int
     eviction: str
-    """The `maxmemory-policy`."""
+    """The server's setting `maxmemory-policy`."""
 
     @property
     def keeps_lasting_keys(self) -> bool:
@@ -63,7 +63,8 @@ async def read_info(connection: RedisConnection, expected: Mode) -> dict[str, st
 async def check_primary(connection: RedisConnection, mode: Mode) -> RedisFacts:
     """Return the facts of the server. Refuses an old server and a replica."""
     info = await read_info(connection, "cluster" if mode == "cluster" else "standalone")
-    server, version = f"Redis at {connection.node}", info.get("redis_version", "0")
+    server = f"Redis at {connection.node}"
+    version = info.get("redis_version", "0")
     if tuple(map(int, re.findall(r"\d+", version))) < OLDEST_VERSION:
         wanted = ".".join(map(str, OLDEST_VERSION))
         raise ServerTooOld(
@@ -92,7 +93,10 @@ def refuse_eviction(node: RedisNode, facts: RedisFacts, *, has_expiring_data: bo
             "full. Set maxmemory-policy to noeviction, or accept the loss with ?allow_eviction=true in the URL"
         )
     if not facts.keeps_lasting_keys:
-        found = "does not report its maxmemory-policy" if policy == "unknown" else f"has maxmemory-policy {policy}"
+        if policy == "unknown":
+            found = "does not report its maxmemory-policy"
+        else:
+            found = f"has maxmemory-policy {policy}"
         raise ConfigurationError(
             f"Redis at {node} {found}, so it may delete data when its memory is full. Set maxmemory-policy to "
             "noeviction, or accept the loss with ?allow_eviction=true in the URL"

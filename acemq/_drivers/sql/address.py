@@ -50,7 +50,7 @@ _OTHER_DRIVERS = {
 class Address(msgspec.Struct, frozen=True):
     dialect: Dialect
     url: sa.URL
-    """With its driver. Its query has the options of that driver."""
+    """The URL, which names its driver. Its query has the options of that driver."""
     endpoint: str
     """Host, port and database for logs and errors, without user and password."""
     path: str = ""
@@ -123,7 +123,7 @@ def parse(url: object, *, lenient: bool = False) -> tuple[Address, dict[str, str
 
 
 def _split_query(url: sa.URL, text: str, *, leave: Collection[str]) -> tuple[Tls | None, dict[str, str]]:
-    """Like `split_tls`, with the last value of each key."""
+    """Split the query as `split_tls` does, and keep the last value of each key."""
     # SQLAlchemy drops a key without a value, which must not turn TLS off.
     without_value = re.findall(r"[?&](\w+)=?(?=&|$)", text if url.password is None else text.partition("@")[2])
     query = {key: "" for key in without_value if key in TLS_KEYS and key not in leave}
@@ -159,7 +159,8 @@ def _check_keys(query: Collection[str], of_driver: Collection[str]) -> None:
         if key not in of_driver:
             similar = get_close_matches(key, [*ACEMQ_OPTIONS, *of_driver], n=1, cutoff=0.75)
             hint = option_hint(key) or (f". Did you mean {similar[0]}?" if similar else "")
-            hint = f", and the driver has {similar[0]}" if similar and similar[0] in of_driver else hint
+            if similar and similar[0] in of_driver:
+                hint = f", and the driver has {similar[0]}"
             known = ", ".join(ACEMQ_OPTIONS)
             raise ConfigurationError(f"query key {key!r} of the URL is unknown; known are {known}{hint}")
 
@@ -196,7 +197,7 @@ def _split(scheme: str, rest: str) -> sa.URL:
         raise ConfigurationError("the URL ends with white space, perhaps the new line of a file; strip() it")
     # With an unescaped '@' in the password, half of it would pass for the host, and be shown.
     splits_password = rest.count("@") > 1 and ("/" in rest.rpartition("@")[2] or bool(_AT_IN_HOST.match(rest)))
-    # So it would in the query, if a port or no path comes before it.
+    # The same happens to a password in the query, if a port or no path comes before it.
     splits_password |= bool(re.match(r"[^:/@]*(:[^@]*)?[?&]\w*password=[^@&]*@", rest))
     try:
         if name == "sqlite" or not splits_password:
@@ -211,7 +212,7 @@ def _split(scheme: str, rest: str) -> sa.URL:
 
 @contextmanager
 def making_engine(url: sa.URL) -> Generator[None]:
-    """Like `needing_driver`, around the call in which SQLAlchemy converts the values of the query for the driver."""
+    """Translate errors as `needing_driver` does, while SQLAlchemy converts the query's values for the driver."""
     try:
         with needing_driver(url.drivername):
             yield

@@ -49,7 +49,8 @@ def read_url_options(given: Mapping[str, str]) -> dict[str, str]:
             _PARSERS[key](key, text)
     if "ssl_mode" in query:
         mode = query.pop("ssl_mode").lower().replace("-", "_")
-        if mode not in _MODES:  # also PREFERRED, as the driver cannot fall back
+        # PREFERRED is refused, too, because the driver cannot fall back.
+        if mode not in _MODES:
             raise ConfigurationError(f"ssl-mode={mode.upper()} must be one of {', '.join(_MODES).upper()}")
         if mode == "disabled" and asks_for_tls(query):
             raise SecurityError("ssl-mode=DISABLED contradicts the other options for TLS; leave it out", setting="tls")
@@ -64,7 +65,7 @@ def asks_for_tls(query: Mapping[str, Any]) -> bool:
 
 
 def checks_certificate(query: Mapping[str, Any]) -> bool:
-    """For a query that asks for TLS."""
+    """Whether the driver checks the server's certificate, given a query that asks for TLS."""
     checks_name = _parse_switch("ssl_check_hostname", query.get("ssl_check_hostname", False))
     return query.get("ssl_mode") != "required" or checks_name or bool(query.keys() & {"ssl_ca", "ssl_capath"})
 
@@ -93,7 +94,8 @@ def _arguments(parameters: dict[str, Any]) -> dict[str, Any]:
         key: _PARSERS[key](key, value) if key in _PARSERS and isinstance(value, str) else value
         for key, value in parameters.items()
     }
-    mode, given = arguments.pop("ssl_mode", ""), arguments.get("ssl")
+    mode = arguments.pop("ssl_mode", "")
+    given = arguments.get("ssl")
     if given is True:  # with `True`, old versions connect without TLS
         arguments["ssl"] = _context_without_files("verify_identity")
     elif isinstance(given, dict):  # without an authority, old versions check no certificate

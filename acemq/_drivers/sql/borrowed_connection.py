@@ -53,7 +53,7 @@ def borrow(connection: Any, info: dict[str, object] | None = None) -> sa.Connect
     """
     driver = _DRIVERS[driver_name(connection)]
     engine = _engine(driver.dialect, *driver.address(connection))
-    # Without events: the application's listeners for all engines may begin transactions or change settings.
+    # Events are off: the application's listeners for all engines may begin transactions or change settings.
     borrowed = _Borrowed(partial(driver.run, connection), {} if info is None else info)
     return sa.Connection(engine, cast("Any", borrowed), _has_events=False)
 
@@ -94,7 +94,8 @@ def _engine(dialect: str, database: str | bytes | None, *server: object) -> sa.E
 class _Borrowed:
     """The parts of a pool's connection and of a cursor (PEP 249) that SQLAlchemy uses. It reads all rows at once."""
 
-    is_valid, lastrowid = True, None
+    is_valid = True
+    lastrowid = None
 
     def __init__(self, run: Callable[[str, Any, bool], _Result], info: dict[str, object]) -> None:
         self._run, self.info = run, info
@@ -188,4 +189,4 @@ _DRIVERS = {
     "pymysql": _Driver("mysql+pymysql", "get_autocommit", attrgetter("db", "host", "port"), _run_mysql),
     "MySQLdb": _Driver("mysql+mysqldb", "get_autocommit", attrgetter("db", "host", "port"), _run_mysql),
 }
-"""By the package of the connection's class."""
+"""The key is the package of the connection's class."""

@@ -61,7 +61,8 @@ def _begins_by_itself(connection: Any) -> bool:
     if driver.isolation_level is None:
         return False
     try:
-        mode = getattr(driver, "autocommit", None)  # from Python 3.12 on; if it is not a bool, the level decides
+        # This attribute exists from Python 3.12 on. If it is not a bool, the isolation level decides.
+        mode = getattr(driver, "autocommit", None)
     except sqlite3.ProgrammingError:
         if driver is connection:
             raise

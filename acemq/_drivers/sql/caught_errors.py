@@ -46,7 +46,8 @@ def _check_before_commit(connection: Connection, transaction: RootTransaction, e
 
 
 def _note_error(context: ExceptionContext) -> None:
-    connection, error = context.connection, context.sqlalchemy_exception
+    connection = context.connection
+    error = context.sqlalchemy_exception
     if connection is None or context.is_disconnect or connection.invalidated:
         return  # after a disconnect, SQLAlchemy refuses the commit
     transaction = connection.get_transaction()
@@ -58,7 +59,8 @@ def _note_error(context: ExceptionContext) -> None:
     elif _may_end_transaction(connection, error):
         _check_before_commit(connection, transaction, error)
         if not _is_in_doubt(connection, error):
-            _WATCHED.discard(transaction)  # so that no later error takes the place of this one
+            # The watch ends, so that no later error takes the place of this one.
+            _WATCHED.discard(transaction)
 
 
 def _may_end_transaction(connection: Connection, error: DBAPIError) -> bool:

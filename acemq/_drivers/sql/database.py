@@ -35,7 +35,7 @@ _THREADS_PER_ENGINE = 32
 _THREAD = "acemq database"
 
 _free_threads: WeakValueDictionary[tuple[int, int], asyncio.Semaphore] = WeakValueDictionary()
-"""By the ids of event loop and synchronous engine, while these have calls under way."""
+"""The key is the ids of an event loop and a synchronous engine. An entry lasts while they have calls under way."""
 
 
 async def retry_transaction(
@@ -96,7 +96,10 @@ async def drop_idle(engine: AsyncEngine | sa.Engine) -> None:
     """Close the idle connections of the pool. Never raises, and gives up on a silent server."""
     with suppress(Exception):
         async with asyncio.timeout(CLOSE_SECONDS):
-            await (engine.dispose() if isinstance(engine, AsyncEngine) else in_own_thread(engine.dispose, _THREAD))
+            if isinstance(engine, AsyncEngine):
+                await engine.dispose()
+            else:
+                await in_own_thread(engine.dispose, _THREAD)
 
 
 async def abort_idle(engine: AsyncEngine | sa.Engine) -> None:
@@ -120,7 +123,7 @@ async def _abort_one(engine: AsyncEngine) -> None:
 
 @asynccontextmanager
 async def _open_file(engine: AsyncEngine) -> AsyncGenerator[AsyncConnection]:
-    """Like `engine.connect()`, but a cancellation lets the file open first: aiosqlite would leave it open."""
+    """Connect to the engine. A cancellation lets the file open first, because aiosqlite would leave it open."""
     async with AsyncExitStack() as stack:
         opening = asyncio.create_task(stack.enter_async_context(engine.connect()))
         try:

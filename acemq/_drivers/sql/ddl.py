@@ -23,7 +23,7 @@ class TableLocation(NamedTuple):
     table: str
     """Name of the main table."""
     engine: AsyncEngine | sa.Engine | None
-    """Its engine, which may be the application's."""
+    """The engine of the table, which may be the application's."""
 
 
 def leave_unique_unnamed(table: sa.Table) -> None:

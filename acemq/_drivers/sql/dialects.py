@@ -1,4 +1,4 @@
-"""What differs between databases, as data: the clock, the oldest version, and the meaning of errors."""
+"""The differences between databases, as data: the clock, the oldest version, and the meaning of errors."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ DatabaseKind: TypeAlias = Literal["postgresql", "mysql", "sqlite"]
 
 
 class ErrorKind(Enum):
-    """What an error of the database means for its caller."""
+    """The meaning of a database's error for its caller."""
 
     TRANSIENT = auto()
     """A deadlock or a lock timeout: try the same again."""
@@ -65,7 +65,9 @@ class Dialect(msgspec.Struct, frozen=True):
     def error_kind(self, error: BaseException) -> ErrorKind:
         if isinstance(error, OSError | EOFError | TimeoutError):
             return ErrorKind.LOST
-        cause = error.orig.__cause__ if isinstance(error, exc.DBAPIError) and error.orig is not None else None
+        cause = None
+        if isinstance(error, exc.DBAPIError) and error.orig is not None:
+            cause = error.orig.__cause__
         # A refused certificate is both a `ValueError` and an `OSError`.
         is_value = isinstance(cause, ValueError | OverflowError) and not isinstance(cause, OSError)
         if is_value or isinstance(error, ValueError | OverflowError):

@@ -16,10 +16,9 @@ def is_ended_by_server(raw: Any) -> bool:
     if hasattr(raw, "pgconn"):
         # An idle connection is readable only at its end.
         return raw.pgconn.transaction_status != _COMMAND_IN_PROGRESS and _is_readable(raw)
-    transport, reader = (
-        getattr(raw, "_transport", None),
-        getattr(raw, "_reader", None),
-    )  # of asyncmy, depending on its version
+    # asyncmy has one or the other, depending on its version.
+    transport = getattr(raw, "_transport", None)
+    reader = getattr(raw, "_reader", None)
     return bool(transport.is_closing() if transport is not None else reader is not None and reader.at_eof())
 
 
@@ -36,9 +35,9 @@ def _is_readable(raw: Any) -> bool:
 def is_closed(raw: Any) -> bool:
     match getattr(raw, "is_closed", None), getattr(raw, "connected", None):
         case (None, None):
-            return bool(raw.closed)  # psycopg
+            return bool(raw.closed)  # the driver is psycopg
         case (None, connected):
-            return not connected  # asyncmy
+            return not connected  # the driver is asyncmy
         case (closed, _):
             return bool(closed())
 

@@ -38,7 +38,10 @@ class Login:
 
     def __init__(self, address: Address, tls: Tls | None, credentials: CredentialsSource | None) -> None:
         self._address, self._tls = address, tls
-        self._source = None if credentials is None or isinstance(credentials, Credentials) else Source(credentials)
+        if credentials is None or isinstance(credentials, Credentials):
+            self._source = None
+        else:
+            self._source = Source(credentials)
         self._credentials = credentials if isinstance(credentials, Credentials) else None
         self._context: ssl.SSLContext | None = None
         self._is_fresh = self._has_warned = False
@@ -72,7 +75,8 @@ class Login:
 
     async def _read_settings(self) -> None:
         """Read the files for TLS and ask for the credentials. The first login does so, and one after a failure."""
-        address, tls = self._address, self._tls
+        address = self._address
+        tls = self._tls
         if not self._has_warned:
             self._has_warned = True
             hosts = [address.url.host or "localhost"]
@@ -103,13 +107,14 @@ class Login:
                 return await self._log_in(dict(parameters))
             except Exception as error:
                 self._is_fresh = False
-                # Not only after a refused password: a pooler or a proxy refuses a login in words of its own.
+                # Any refusal may mean an old password: a pooler or a proxy refuses a login in words of its own.
                 if not isinstance(error, OSError):
                     await self._ask()
                 if self._credentials == tried:
                     raise
             return await self._log_in(parameters)
-        except NotConnected as error:  # of the function for credentials; a store knows no errors of transports
+        except NotConnected as error:
+            # The function for credentials has failed. A store knows no errors of transports.
             raise ConnectionError(str(error)) from None
 
     async def _log_in(self, parameters: dict[str, Any]) -> Any:
@@ -141,7 +146,8 @@ def check_login(address: Address | None, tls: Tls | None, credentials: Credentia
         check_credentials(credentials)
     if address is None or (chosen := choose_tls(address.tls, tls)) is None:
         return None
-    query, mode = address.url.query, address.tls_mode
+    query = address.url.query
+    mode = address.tls_mode
     others = {key: value for key, value in query.items() if key not in ("sslmode", "ssl_mode")}
     if (
         mode.startswith("disable" if chosen.is_verified else ("disable", "verify"))
@@ -177,7 +183,7 @@ def _refuse_ended(connection: Any, record: object, proxy: object) -> None:
 
 @asynccontextmanager
 async def connection_of(engine: AsyncEngine) -> AsyncGenerator[AsyncConnection]:
-    """Like `engine.connect()`, with the errors of `connecting`."""
+    """Connect to the engine, and translate errors as `connecting` does."""
     async with AsyncExitStack() as stack:
         with connecting():
             connection = await stack.enter_async_context(engine.connect())
@@ -194,5 +200,8 @@ def connecting() -> Generator[None]:
         if isinstance(error, OSError | AcemqError):  # a refused certificate is both
             raise
         # The text of a `UnicodeError` would show a part of the password.
-        reason = "the driver cannot encode its user or password" if isinstance(error, UnicodeError) else error
+        if isinstance(error, UnicodeError):
+            reason = "the driver cannot encode its user or password"
+        else:
+            reason = error
         raise ConnectionError(f"no connection could be opened: {reason}") from None

@@ -47,7 +47,8 @@ class PooledFile:
         close_during_forks(self)
 
     def close_idle(self) -> None:
-        engine, pool = self._engine, self._engine.pool
+        engine = self._engine
+        pool = self._engine.pool
         if not isinstance(pool, sa.QueuePool) or pool.checkedout() or not pool.checkedin() or not _has_log(self.path):
             return
         if isinstance(engine, AsyncEngine):  # the thread that forks may be that of its event loop

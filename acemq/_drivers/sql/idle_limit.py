@@ -60,7 +60,8 @@ def with_idle_limit(work: Work[R]) -> Work[R]:
 
 
 def _run_limited(work: Work[R], connection: sa.Connection) -> R:
-    name, level = connection.dialect.name, connection.get_execution_options().get("isolation_level")
+    name = connection.dialect.name
+    level = connection.get_execution_options().get("isolation_level")
     if name == "sqlite" or (name, level) == ("postgresql", "AUTOCOMMIT"):
         return work(connection)
     with begin_with_idle_limit(connection):
@@ -69,7 +70,7 @@ def _run_limited(work: Work[R], connection: sa.Connection) -> R:
 
 @contextmanager
 def _transaction(connection: sa.Connection) -> Generator[None]:
-    """Like `connection.begin()`, but the work may roll back and begin again, as a settlement on MariaDB does."""
+    """Run the block in a transaction. It may roll back and begin again, as a settlement on MariaDB does."""
     try:
         yield
         connection.commit()

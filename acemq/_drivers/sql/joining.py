@@ -55,7 +55,9 @@ class CallerTransactions:
         warn: Callable[[Connection], None] | None = None,
     ) -> None:
         """`check_engine` raises if the engine leads to a wrong database. `warn` warns of SQLite's savepoints."""
-        self._check_engine, self._argument, self._warn = check_engine, argument, warn or self._warn_once
+        self._check_engine = check_engine
+        self._argument = argument
+        self._warn = warn or self._warn_once
         self._has_warned = False
 
     async def join(self, within: object, work: CallerWork[R]) -> R:
@@ -159,7 +161,8 @@ def is_same_database(engine: Engine, own: Engine) -> bool:
 
 def database_identity(engine: Engine) -> tuple[object, ...]:
     """Return what two engines of one database have in common, whatever their drivers."""
-    url, dialect = engine.url, DIALECTS.get(engine.dialect.name)
+    url = engine.url
+    dialect = DIALECTS.get(engine.dialect.name)
     kind = None if dialect is None else dialect.kind
     if kind == "sqlite":
         return kind, Path(url.database or "").resolve()

@@ -39,7 +39,7 @@ class PostgresListener:
         self._engine, self._channel, self._notify, self._on_lost = engine, channel, notify, on_lost
         self._task: asyncio.Task[None] | None = None
         self._unfinished: list[asyncio.Task[None]] = []
-        """Also earlier tasks, which may need another cancellation."""
+        """The latest task and earlier ones, which may need another cancellation."""
         self._start_ended = asyncio.Event()
         """Set when the latest task listens, or has ended."""
         self.connection: Any = None
@@ -107,8 +107,9 @@ class PostgresListener:
                     source = await self._engine().execution_options(isolation_level="AUTOCOMMIT").connect()
                 pooled = await source.get_raw_connection()
                 connection = cast("Any", pooled.driver_connection)
-                pooled.detach()  # so that a pool of one still has one
-                if hasattr(connection, "add_listener"):  # of asyncpg
+                # The connection leaves the pool, so that a pool of one still has one for other work.
+                pooled.detach()
+                if hasattr(connection, "add_listener"):  # the driver is asyncpg
                     await connection.add_listener(self._channel, self._on_notification)
                 else:
                     await connection.execute(f'LISTEN "{self._channel}"')

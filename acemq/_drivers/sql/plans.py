@@ -28,4 +28,6 @@ class TableSize(msgspec.Struct, frozen=True):
         max_bytes = _SMALLEST_BYTES
         while max_bytes < size_bytes:
             max_bytes *= _GROWTH
-        return self if max_bytes == self.max_bytes else TableSize(max_bytes, f" /* plans {next(_numbers)} */")
+        if max_bytes == self.max_bytes:
+            return self
+        return TableSize(max_bytes, f" /* plans {next(_numbers)} */")

@@ -63,14 +63,18 @@ def asks_for_tls(query: Mapping[str, Any]) -> bool:
 
 
 def checks_certificate(query: Mapping[str, Any]) -> bool:
-    """For a query that asks for TLS. The mode `require` checks only if the driver finds an authority."""
+    """Whether the driver checks the server's certificate, given a query that asks for TLS.
+
+    The mode `require` checks only if the driver finds an authority.
+    """
     if query["sslmode"] != "require" or query.keys() & {"sslrootcert", "service", "dsn"}:
         return True
     return os.path.isfile(os.environ.get("PGSSLROOTCERT") or os.path.expanduser("~/.postgresql/root.crt"))
 
 
 async def connect_asyncpg(parameters: dict[str, Any]) -> Any:
-    if parameters.get("sslrootcert") == "system":  # as libpq reads it
+    # For libpq, this word means the authorities of the system.
+    if parameters.get("sslrootcert") == "system":
         parameters |= {"sslrootcert": ssl.get_default_verify_paths().cafile or "system", "sslmode": "verify-full"}
     if mode := parameters.pop("sslmode", None):
         parameters.setdefault("ssl", mode)

@@ -12,7 +12,7 @@ from .statements import decode_text
 
 
 class ServerInfo(msgspec.Struct, frozen=True):
-    """What a server reports about itself."""
+    """The facts that a server reports about itself."""
 
     dialect: Dialect
     """MariaDB or MySQL by the server's own word: the URL of an engine may name either."""

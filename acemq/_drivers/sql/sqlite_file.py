@@ -92,7 +92,8 @@ class FileThread:
 
     async def call(self, work: Callable[[SqliteFile], T], *, reopen: bool = False) -> T:
         if self._thread is None:
-            self._thread, self._kept = SingleThreadExecutor(self._name), _KeptFile(self._open_file)
+            self._kept = _KeptFile(self._open_file)
+            self._thread = SingleThreadExecutor(self._name)
         return await asyncio.get_running_loop().run_in_executor(self._thread, self._kept.call, work, reopen)
 
     async def close(self, within: float) -> None:

@@ -38,5 +38,5 @@ def _alter(table: sa.Table, connection: sa.Connection, **_: object) -> None:
 
 
 if not _IS_BUILT_IN:
-    # For all tables: a migration of Alembic makes a table of its own, and copies `info` into it.
+    # This listens to all tables: a migration of Alembic makes a table of its own, and copies `info` into it.
     event.listen(sa.Table, "after_create", _alter)

@@ -33,7 +33,8 @@ class MemoryIdempotencyStore:
         self._confirmed: OrderedDict[str, _ClaimEntry] = OrderedDict()
 
     async def claim(self, key: str, /, *, lease: timedelta, fingerprint: bytes | None = None) -> IdempotencyClaim:
-        key, now = check_claim_key(key), self._clock.monotonic()
+        key = check_claim_key(key)
+        now = self._clock.monotonic()
         lease = check_duration("lease", lease)
         known = self._active.get(key) or self._confirmed.get(key)
         if known is not None and known.expires_at > now:
@@ -59,7 +60,8 @@ class MemoryIdempotencyStore:
         if held is None:
             return False
         del self._active[check_claim_key(key)]
-        held.is_confirmed, held.expires_at = True, self._clock.monotonic() + retention.total_seconds()
+        held.is_confirmed = True
+        held.expires_at = self._clock.monotonic() + retention.total_seconds()
         self._confirmed[check_claim_key(key)] = held
         return True
 

@@ -39,7 +39,8 @@ class MemoryOutboxStore:
     def __init__(
         self, *, max_attempts: int = MAX_ATTEMPTS, lease: Duration = RELAY_LEASE, clock: Clock = SYSTEM
     ) -> None:
-        self.max_attempts, self._lease = check_max_attempts(max_attempts), check_duration("lease", lease)
+        self.max_attempts = check_max_attempts(max_attempts)
+        self._lease = check_duration("lease", lease)
         self._clock = clock
         self._rows: dict[str, _OutboxRow] = {}
         self._sequence = itertools.count()
@@ -82,7 +83,8 @@ class MemoryOutboxStore:
         taken = sorted(first_attempts_first[:most], key=_by_age)
         token = max((row.token for row in taken), default=0) + 1
         for row in taken:
-            row.token, row.leased_until = token, now + self._lease
+            row.token = token
+            row.leased_until = now + self._lease
         return OutboxBatch([row.record for row in taken], token, self._lease)
 
     async def release_due(self, now: datetime, most: int, /) -> int:
@@ -98,7 +100,8 @@ class MemoryOutboxStore:
     async def published(self, ids: Sequence[str], token: int, /) -> int:
         held = self._leased_rows(ids, token)
         for row in held:
-            row.published_at, row.leased_until = self._clock.now(), None
+            row.published_at = self._clock.now()
+            row.leased_until = None
         return len(held)
 
     async def failed(self, id: str, error: str, token: int, /) -> bool:
@@ -109,7 +112,8 @@ class MemoryOutboxStore:
 
     def _record_error(self, id: str, error: str, token: int, *, attempts: int | None = None) -> bool:
         for row in self._leased_rows([id], token):
-            row.leased_until, row.failed_at = None, self._clock.now()
+            row.leased_until = None
+            row.failed_at = self._clock.now()
             count = row.record.attempts + 1 if attempts is None else attempts
             row.record = replace(row.record, attempts=count, last_error=error[:ERROR_LIMIT])
             return True
@@ -131,7 +135,8 @@ class MemoryOutboxStore:
 
     async def status(self) -> OutboxStatus:
         pending = self._pending()
-        now, live = self._clock.now(), [row.record for row in pending if not self._is_retired(row)]
+        now = self._clock.now()
+        live = [row.record for row in pending if not self._is_retired(row)]
         due = [each.due_at or each.created_at for each in live if each.due_at is None or each.due_at <= now]
         oldest = max(now - min(due), timedelta()) if due else None
         return OutboxStatus(len(pending), len(pending) - len(live), oldest, len(live) - len(due))

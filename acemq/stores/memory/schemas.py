@@ -21,7 +21,8 @@ class MemorySchemaRegistry:
             versions = self._versions(subject)
             schema = next((each for each in versions if each.definition == definition), None)
             if schema is None:
-                id, version = len(self._schemas) + 1, len(versions) + 1
+                id = len(self._schemas) + 1
+                version = len(versions) + 1
                 schema = self._schemas[id] = Schema(id, subject, version, kind, definition, fingerprint_of(definition))
             return schema
 

@@ -35,7 +35,8 @@ class RedisIdempotencyStore(RedisKeyStore):
 
     async def claim(self, key: str, /, *, lease: timedelta, fingerprint: bytes | None = None) -> IdempotencyClaim:
         digest = b"" if fingerprint is None else sha256(fingerprint).digest()
-        name, milliseconds = self._prefix + check_claim_key(key), check_milliseconds("lease", lease)
+        name = self._prefix + check_claim_key(key)
+        milliseconds = check_milliseconds("lease", lease)
         attempt = self._unanswered.pop((os.getpid(), name), None) or os.urandom(8)
         try:
             reply = await self._run(name, ("claim", milliseconds, digest, attempt))

@@ -1,4 +1,4 @@
-"""What the stores in Redis share: their options, the prefix of their keys, and their connections."""
+"""The base of the stores in Redis: their options, the prefix of their keys, and their connections."""
 
 from __future__ import annotations
 

@@ -49,7 +49,7 @@ class DbIdempotencyStore(TableStore):
     """
 
     finds_legacy_claims = True
-    """For the library: a claim here also looks for those of released versions."""
+    """Tells the library that a claim here also looks for the claims of released versions."""
 
     def __init__(
         self,
@@ -144,7 +144,7 @@ class DbIdempotencyStore(TableStore):
         retention: Duration = RETENTION,
         fingerprint: bytes | None = None,
     ) -> IdempotencyClaim:
-        """Like `claim_within`, for synchronous sessions and connections."""
+        """Claim as `claim_within` does, in a synchronous session or connection."""
         key = check_claim_key(key)
         given = self._parameters(CONFIRMED, check_duration("retention", retention), fingerprint)
         return self._engine.callers.join_sync(
@@ -175,7 +175,8 @@ class DbIdempotencyStore(TableStore):
                 legacy = self._legacy_claims.legacy_key(connection, key)
                 if sql.try_lock is not None:
                     given["lock"] = stable_hash(self._table.fullname, key)
-                    for each in () if legacy is None else (key, legacy):
+                    both_keys = () if legacy is None else (key, legacy)
+                    for each in both_keys:
                         lock = {"lock": stable_hash(self._table.fullname, each)}
                         if not connection.execute(sql.try_lock, lock).scalar_one():
                             # Another transaction is claiming it now. A committed claim can already be read.
@@ -229,7 +230,8 @@ class DbIdempotencyStore(TableStore):
         row = connection.execute(self._statements.read_claim, {"key": given["key"]}).first()
         if row is None:
             return None
-        fingerprint, known = given["fingerprint"], row.fingerprint
+        fingerprint = given["fingerprint"]
+        known = row.fingerprint
         if None not in (fingerprint, known) and bytes(known) not in (fingerprint, _legacy_fingerprint(fingerprint)):
             raise IdempotencyConflictError(key)
         return IdempotencyClaim("duplicate" if row.state == CONFIRMED else "in_progress")
@@ -283,7 +285,9 @@ def _shortened(fingerprint: bytes) -> bytes:
     """Replace a fingerprint that is too long for MySQL by its hash."""
     if isinstance(fingerprint, Fingerprint):
         return Fingerprint(_shortened(bytes(fingerprint)), _shortened(fingerprint.legacy))
-    return fingerprint if len(fingerprint) <= _MYSQL_FINGERPRINT_BYTES else sha256(fingerprint).digest()
+    if len(fingerprint) <= _MYSQL_FINGERPRINT_BYTES:
+        return fingerprint
+    return sha256(fingerprint).digest()
 
 
 def _legacy_fingerprint(fingerprint: bytes | None) -> bytes | None:

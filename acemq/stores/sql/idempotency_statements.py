@@ -14,7 +14,8 @@ from sqlalchemy import BigInteger, Connection, LargeBinary, Table, TextClause, b
 from acemq.stores import hashed_key
 from acemq.stores.sql.store_engine import NOW_MILLISECONDS, StoreEngine, quoted_name
 
-CLAIMED, CONFIRMED = "CLAIMED", "CONFIRMED"
+CLAIMED = "CLAIMED"
+CONFIRMED = "CONFIRMED"
 _NEVER_EXPIRES = 2**53
 
 
@@ -31,7 +32,8 @@ class IdempotencyStatements:
         self.kind = kind = database.kind
         self._encoding: str | None = None
         """Encoding of the PostgreSQL database; read when the first key is not ASCII."""
-        t, now = quoted_name(table, database.dialect), NOW_MILLISECONDS[kind]
+        t = quoted_name(table, database.dialect)
+        now = NOW_MILLISECONDS[kind]
         types: dict[str, Any] = {
             "key": table.c.message_id.type,
             "fingerprint": LargeBinary(),
@@ -65,7 +67,8 @@ class IdempotencyStatements:
             )
 
         # The token is never below the time, so that it grows even if the row was purged.
-        larger, known = ("MAX" if kind == "sqlite" else "GREATEST"), ("token" if kind == "mysql" else "c.token")
+        larger = "MAX" if kind == "sqlite" else "GREATEST"
+        known = "token" if kind == "mysql" else "c.token"
         next_token = f"{larger}({known} + 1, {now})"
         self.claim = self.claim_within = taking(now, next_token)
         if kind == "postgresql":

@@ -18,8 +18,9 @@ from acemq._drivers.sql.install_lock import stable_hash
 from acemq.stores import ClaimKey, StepKey
 from acemq.stores.sql.idempotency_statements import IdempotencyStatements, short_lock_waits
 
-_BY_ID, _BY_STEP = "acemq: claims by message id alone", "acemq: claims by step alone"
-"""Keys of the rows that say until when such claims can matter. They never expire."""
+# The rows with these keys say until when such claims can matter. They never expire.
+_BY_ID = "acemq: claims by message id alone"
+_BY_STEP = "acemq: claims by step alone"
 _SIDE_BY_SIDE = timedelta(days=7)
 """How long processes of both versions may run side by side."""
 

@@ -41,13 +41,15 @@ class DbOffsetStore(TableStore):
         super().__init__(source, source.table_name(table, "stream_offsets"), offsets_table, part="offsets")
         self.reader_key = (source.engine.url, self._metadata.schema, self.name, reader)
         """Equal for two stores that overwrite each other's offsets."""
-        name, now = quoted_name(self._table, self._engine.dialect), NOW_MILLISECONDS[self._engine.kind]
+        name = quoted_name(self._table, self._engine.dialect)
+        now = NOW_MILLISECONDS[self._engine.kind]
         is_mysql = self._engine.kind == "mysql"
         insert = (
             f"INSERT INTO {name} (reader, stream, last_offset, saved_at) VALUES (:reader, :stream, :offset, {now}) "
             + ("ON DUPLICATE KEY UPDATE" if is_mysql else "ON CONFLICT (reader, stream) DO UPDATE SET")
         )
-        saved, greatest = f"{name}.last_offset", "MAX" if self._engine.kind == "sqlite" else "GREATEST"
+        saved = f"{name}.last_offset"
+        greatest = "MAX" if self._engine.kind == "sqlite" else "GREATEST"
         self._load = text(f"SELECT last_offset FROM {name} WHERE reader = :reader AND stream = :stream")
         self._save = text(f"{insert} last_offset = :offset, saved_at = {now}")
         self._advance = text(f"{insert} last_offset = {greatest}({saved}, :offset), saved_at = {now}")

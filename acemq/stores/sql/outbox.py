@@ -155,7 +155,7 @@ class DbOutboxStore:
         return await self._engine.callers.join(within, functools.partial(self._add, record))
 
     def add_sync(self, record: OutboxRecord, within: SyncTransaction, /) -> bool:
-        """Like `add`, for synchronous sessions and connections, and for a connection of Django within `atomic()`."""
+        """Add the record as `add` does, in a synchronous session or connection, or within Django's `atomic()`."""
         if (database := django.database_of(within)) is not None:
             return self.add_through(django.executor_of(database), record, kind=database.vendor)
         return self._engine.callers.join_sync(within, functools.partial(self._add, _check_record(record)))
@@ -163,7 +163,9 @@ class DbOutboxStore:
     def add_through(
         self, execute: Callable[[str, dict[str, Any]], bool | None], record: OutboxRecord, *, kind: str
     ) -> bool:
-        """Like `add_sync`, for a transaction of a library other than SQLAlchemy. Its driver is of the style `pyformat`.
+        """Add the record as `add_sync` does, in a transaction of a library other than SQLAlchemy.
+
+        Its driver is of the style `pyformat`.
 
         `execute` says whether the statement has added or found a row, or `None` if the id exists. `kind` is that of its
         database: postgresql, mysql or sqlite. Relays learn of the commit on PostgreSQL; otherwise they find it when
@@ -212,8 +214,10 @@ class DbOutboxStore:
         if due_at is not None:
             given["key"] = self._text_parameter(waiting_key(due_at))
         if record.key is not None and self._engine.kind != "sqlite":
-            statement, lock = self._add_keyed, stable_hash(self._table.fullname, record.key)
-            given["lock"], given["group"] = lock, self._first_group + lock % KEY_GROUPS
+            statement = self._add_keyed
+            lock = stable_hash(self._table.fullname, record.key)
+            given["lock"] = lock
+            given["group"] = self._first_group + lock % KEY_GROUPS
             if self._engine.kind == "mysql":
                 given["lock"] = LEGACY_SLOTS + lock % (SLOTS - LEGACY_SLOTS)
                 given["former_lock"] = lock % LEGACY_SLOTS
@@ -242,9 +246,11 @@ class DbOutboxStore:
         """
         rows = await self._leases.take(most, self.max_attempts)
         token = max((row.lease_token for row in rows), default=0)
-        records, unreadable = list[OutboxRecord](), list[OutboxRecord]()
+        records = list[OutboxRecord]()
+        unreadable = list[OutboxRecord]()
         if seqs := self._rows_beyond_time:
-            self._rows_beyond_time, read = [], self._statements.read_leased
+            self._rows_beyond_time = []
+            read = self._statements.read_leased
             rows = [*rows, *await self._engine.run(lambda connection: connection.execute(read, {"seqs": seqs}).all())]
         for row in rows:
             record, faults = read_record(row)
@@ -259,7 +265,8 @@ class DbOutboxStore:
         return OutboxBatch(records, token, self._lease, unreadable)
 
     async def release_due(self, now: datetime, most: int, /) -> int | None:
-        sql, given = self._statements, {"until": DELAYED + to_millis(now), "most": most, "ceiling": self.max_attempts}
+        sql = self._statements
+        given = {"until": DELAYED + to_millis(now), "most": most, "ceiling": self.max_attempts}
         with self._engine.translate_errors(self._table):
             rows = await self._engine.run(lambda connection: connection.execute(sql.find_due, given).all())
         self._rows_beyond_time = [row.seq for row in rows if row.kind == "beyond"]
@@ -338,10 +345,8 @@ class DbOutboxStore:
 
     async def is_unattended(self, since: timedelta, /) -> bool:
         """Whether a record has been due for this long, while none is leased and none was published in that time."""
-        statement, given = (
-            self._statements.is_unattended,
-            {"ceiling": self.max_attempts, "since": since // _MILLISECOND},
-        )
+        statement = self._statements.is_unattended
+        given = {"ceiling": self.max_attempts, "since": since // _MILLISECOND}
         return bool(await self._engine.run(lambda connection: connection.execute(statement, given).scalar_one()))
 
     async def find(self, id: str, /) -> tuple[OutboxRecord, datetime | None] | None:
@@ -385,7 +390,8 @@ class DbOutboxStore:
         if before is not None and before.utcoffset() is None:
             raise ConfigurationError(f"before={before.isoformat()} is naive; give it a time zone, for example UTC")
         if before is None:
-            # In a transaction of its own: `with_savepoints()` refuses a write after a read whose result has changed.
+            # This read has its own transaction: `with_savepoints()` refuses a write after a read whose result has
+            # changed.
             now = await self._engine.run(lambda connection: connection.execute(self._statements.now).scalar_one())
             limit = now - self._keep // _MILLISECOND
         else:

@@ -75,7 +75,8 @@ class RowLeases:
                 return [] if rows[0].seq is None else rows
 
     def _fetch_in_steps(self, connection: Connection, due: dict[str, int]) -> Sequence[Row[Any]]:
-        sql, most = self.statements, due["most"]
+        sql = self.statements
+        most = due["most"]
         waiting = connection.execute(sql.count_pending, due).scalar_one()
         if not waiting:
             return []

@@ -80,7 +80,8 @@ class OutboxStatements:
         self, table: Table, slots: Table, dialect: Dialect, kind: DatabaseKind, channel: str | None, size: TableSize
     ) -> None:
         self.size = size
-        t, now = quoted_name(table, dialect), NOW_MILLISECONDS[kind]
+        t = quoted_name(table, dialect)
+        now = NOW_MILLISECONDS[kind]
         types: dict[str, TypeEngine[Any]] = {
             **dict.fromkeys(("id", "ids"), table.c.id.type),
             **dict.fromkeys(("key", "keys"), table.c.order_key.type),
@@ -91,10 +92,13 @@ class OutboxStatements:
             "doublings": SmallInteger(),  # PostgreSQL shifts by an INTEGER at most
         }
 
-        lists, has_ids = {"ids", "keys", "seqs"}, "id IN :ids"
+        lists = {"ids", "keys", "seqs"}
+        has_ids = "id IN :ids"
         if kind == "postgresql":
             # As a list, each number of ids would be another statement, which each connection prepares and plans.
-            lists, has_ids, types["ids"] = lists - {"ids"}, "id = ANY (:ids)", ARRAY(Text())
+            lists = lists - {"ids"}
+            has_ids = "id = ANY (:ids)"
+            types["ids"] = ARRAY(Text())
 
         def sql(statement: str) -> TextClause:
             names = dict.fromkeys(_PARAMETER.findall(statement))
@@ -111,9 +115,10 @@ class OutboxStatements:
         )
         due = _DueRecords(t, kind, by_key)
         taken = f"SET lease_token = 1 + (SELECT max(lease_token) FROM due), leased_until = {now} + :lease"
-        values, columns = _INSERTED_VALUES, COLUMNS
+        values = _INSERTED_VALUES
+        columns = COLUMNS
         if kind == "mysql":
-            # As bytes: a connection with another character set would replace unknown characters by `?`.
+            # Texts are sent as bytes: a connection with another character set would replace unknown characters by `?`.
             for column, given in _TEXT_PARAMETERS.items():
                 values = values.replace(f":{given}", f"CONVERT(:{given} USING utf8mb4)")
                 columns = columns.replace(column, f"CAST({column} AS BINARY) AS {column}")
@@ -170,9 +175,10 @@ class OutboxStatements:
                     f"WHERE former.slot = :former_lock + 0 * own.slot LOCK IN SHARE MODE) FOR UPDATE"
                 )
                 self.add_keyed_legacy = sql(f"{keyed} WHERE slot = :former_lock FOR UPDATE")
-                taking, locking = "SELECT r.seq, r.order_key, r.lease_token FROM", "FOR UPDATE SKIP LOCKED"
+                taking = "SELECT r.seq, r.order_key, r.lease_token FROM"
+                locking = "FOR UPDATE SKIP LOCKED"
                 self.fetch = sql(
-                    # In the order of `o`: sorting would lock more rows than are taken.
+                    # The rows keep the order of `o`: sorting would lock more rows than are taken.
                     f"{taking} {due.oldest(by_age)} STRAIGHT_JOIN {t} r ON r.seq = o.seq "
                     f"WHERE {due.is_available} AND {due.is_first_of_key} LIMIT :most {locking}"
                 )
@@ -315,7 +321,10 @@ class _DueRecords:
     """
 
     def __init__(self, table: str, kind: DatabaseKind, by_key: str) -> None:
-        self._table, self._kind, self._by_key, now = table, kind, by_key, NOW_MILLISECONDS[kind]
+        self._table = table
+        self._kind = kind
+        self._by_key = by_key
+        now = NOW_MILLISECONDS[kind]
         # The condition is written exactly as in the index `{table}_order`, so that the planner can use that index.
         self._is_pending = "{}.published_at IS NULL" if kind == "mysql" else "COALESCE({}.published_at, 0) = 0"
         self.is_free = (
@@ -337,7 +346,8 @@ class _DueRecords:
 
     def with_clauses(self, lock: str = "") -> str:
         """Return the parts of a `WITH RECURSIVE` for PostgreSQL and SQLite. The last one is `due`."""
-        t, is_pending = self._table, self._is_pending.format("f")
+        t = self._table
+        is_pending = self._is_pending.format("f")
         columns = _DUE_COLUMNS
         first_of_oldest = self._join("o.seq", f"{self.is_available} AND {self.is_first_of_key}", lock)
         first_of_each_key = self._join(self._first_of_key("keys.order_key"), self.is_available, lock)
@@ -394,8 +404,11 @@ class _DueRecords:
 
 
 _IS_PENDING_WITHOUT_INDEX = "{}published_at + 0 IS NULL"
-"""For rows that are found by `seq` or `id`. While its statistics say that nothing is pending, a planner would rather
-read a whole index of pending records for each of them. With `+ 0`, no such index fits."""
+"""Tests whether a row that is found by `seq` or `id` is pending.
+
+While its statistics say that nothing is pending, a planner would rather read a whole index of pending records for each
+of them. With `+ 0`, no such index fits.
+"""
 
 _LOCK_KEY = """
     SELECT CASE

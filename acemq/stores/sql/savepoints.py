@@ -62,7 +62,8 @@ def _begin(connection: Connection) -> None:
 def _before_statement(
     connection: Connection, _: object, statement: str, parameters: Any, context: Any, __: bool
 ) -> None:
-    found, reads = _KIND.match(statement), connection.info.get(_READS)
+    found = _KIND.match(statement)
+    reads = connection.info.get(_READS)
     kind = "write" if found is None or _is_for_update(context) else found.lastgroup
     if kind == "control":
         connection.info.pop(_READS, None)
@@ -95,7 +96,8 @@ class _Reads:
     def become_writer(self, connection: Connection, write: str) -> None:
         if len(self._unchecked) > _MAX_READS and not self._results:
             return
-        is_first_try, version = not self._results, _result(connection, "PRAGMA data_version")
+        is_first_try = not self._results
+        version = _result(connection, "PRAGMA data_version")
         self._results += [(*read, _result(connection, *read)) for read in self._unchecked]
         self._unchecked.clear()
         if not begins_at_first_write(connection):
@@ -135,7 +137,8 @@ def _changed_error() -> sqlite3.OperationalError:
         "database is locked: another transaction has changed rows that this one has read; "
         "roll back and try again, or read them with with_for_update(), which waits"
     )
-    error.sqlite_errorcode, error.sqlite_errorname = sqlite3.SQLITE_BUSY_SNAPSHOT, "SQLITE_BUSY_SNAPSHOT"
+    error.sqlite_errorcode = sqlite3.SQLITE_BUSY_SNAPSHOT
+    error.sqlite_errorname = "SQLITE_BUSY_SNAPSHOT"
     return error
 
 

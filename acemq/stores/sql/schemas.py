@@ -41,7 +41,8 @@ class DbSchemaRegistry(TableStore):
         Processes that register one definition at once all get the same id.
         """
         check_registration(subject, kind, definition)
-        fingerprint, conflict = fingerprint_of(definition), None
+        fingerprint = fingerprint_of(definition)
+        conflict = None
         same = select(self._table).where(self._has_subject(subject), self._table.c.fingerprint == fingerprint)
         for _ in range(_MAX_TRIES):
             if found := await self._schemas(same):

@@ -62,7 +62,8 @@ class StoreEngine:
         self.callers = CallerTransactions(lambda engine: self.check_same(engine, f"{GIVEN} is on"))
         self.engine = engine
         self._file = PooledFile(engine) if self.kind == "sqlite" else None
-        self._spare, self._spare_users = engine, 0
+        self._spare = engine
+        self._spare_users = 0
 
     async def run(self, work: Work[R], isolation: IsolationLevel | None = None) -> R:
         """Run `work` in a short transaction of the store's own, and again after a deadlock or a conflict.
@@ -72,7 +73,7 @@ class StoreEngine:
         return await self._run_on(self.engine, work, isolation)
 
     async def run_urgently(self, work: Work[R]) -> R:
-        """Like `run`, but in a spare pool if the engine's has no idle connection. Handlers may be holding them all."""
+        """Run the work, in a spare pool if the engine's has no idle connection. Handlers may be holding them all."""
         pool = self.sync_engine.pool
         if not isinstance(pool, QueuePool) or pool.checkedin() or not pool.checkedout():
             return await self.run(work)
@@ -136,7 +137,7 @@ class StoreEngine:
                     for statement in creating(metadata.sorted_tables, self.kind, if_not_exists=True, existing=existing):
                         connection.exec_driver_sql(statement)
 
-        # On PostgreSQL, too, one transaction: otherwise the lock would end with the statement that takes it.
+        # PostgreSQL needs one transaction, too: otherwise the lock would end with the statement that takes it.
         await self.run(work, "READ COMMITTED" if self.kind == "postgresql" else None)
 
     async def check_table(self, table: Table) -> None:

@@ -71,7 +71,7 @@ def outbox_table(name: str, metadata: MetaData, kind: DatabaseKind, schema: str 
         Column("lease_token", BigInteger, nullable=False, server_default="0"),
         Column("published_at", BigInteger),
         **storage_parameters(fillfactor=70),  # an update then stays on its page and changes no index
-        sqlite_autoincrement=True,  # never gives a number twice
+        sqlite_autoincrement=True,  # SQLite then never gives a number twice
         schema=schema,
         **_MYSQL_OPTIONS,
     )

@@ -45,7 +45,10 @@ def named_attributes(queue: Queue) -> dict[str, str]:
 
 def attributes_of_new(queue: Queue, source: Mapping[str, str]) -> dict[str, str]:
     """`source`: attributes of the queue whose failed messages it takes. They stay encrypted with the same key."""
-    encryption = {name: source[name] for name in _OF_ENCRYPTION if name in source} if source.get(_KEY) else {}
+    if source.get(_KEY):
+        encryption = {name: source[name] for name in _OF_ENCRYPTION if name in source}
+    else:
+        encryption = {}
     retention = {"MessageRetentionPeriod": str(MAX_RETENTION_SECONDS)}
     return {**retention, **encryption, **(_OF_FIFO_QUEUE if queue.ordered else {}), **named_attributes(queue)}
 
@@ -69,6 +72,8 @@ def is_closed_to_sns(attributes: Mapping[str, str]) -> bool:
 def _meaning(name: str, text: str) -> object:
     """SQS rewrites JSON, and a number in it may come back as text. acemq itself adds to the policy."""
     try:
-        return QueuePolicy(text).foreign_statements if name == "Policy" else json.loads(text, parse_int=str)
+        if name == "Policy":
+            return QueuePolicy(text).foreign_statements
+        return json.loads(text, parse_int=str)
     except (ValueError, AttributeError):
         return text

@@ -94,7 +94,10 @@ class Batcher:
             return entry.result
         server = self._server
         if not server.is_connected and not entry.open_tries:
-            last = server.last_error if server.phase not in (Phase.CLOSING, Phase.CLOSED) else "the transport is closed"
+            if server.phase not in (Phase.CLOSING, Phase.CLOSED):
+                last = server.last_error
+            else:
+                last = "the transport is closed"
             reason = (last or "no answer").removeprefix(f"{server.name}: ")
             return entry.give_up(NotConnected(f"no connection to {server.name}: {reason}", hosts=(server.name,)))
         return entry.give_up(entry.error or TimedOut(f"{server.name}: no answer to {self._call.operation} in time"))
@@ -105,7 +108,8 @@ class Batcher:
         return [self._result_of(entry) for entry in entries]
 
     async def _run(self, entries: list[BatchEntry]) -> None:
-        server, pauses = self._server, count()
+        server = self._server
+        pauses = count()
         while entries := self._still_wanted(entries):
             if not server.is_connected:
                 await server.wait_connected(max(entry.deadline for entry in entries))
@@ -132,7 +136,8 @@ class Batcher:
             entry.fields["Id"] = str(at)
             entry.tries += 1
             entry.open_tries += 1
-        call, fields = self._call, [entry.fields for entry in batch]
+        call = self._call
+        fields = [entry.fields for entry in batch]
         try:
             if call.operation == "PublishBatch":
                 sending = self._server.call(

@@ -1,4 +1,4 @@
-"""What SQS and SNS can do, in general and for one queue or topic."""
+"""The capabilities of SQS and SNS, in general and for one queue or topic."""
 
 from __future__ import annotations
 

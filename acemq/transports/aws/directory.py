@@ -9,6 +9,7 @@ from typing import Any, TypeVar
 
 import msgspec
 
+from acemq._util.dicts import drop_oldest
 from acemq.core.transport import AccessDenied, Capabilities, ExchangeMissing, Kind, QueueMissing
 
 from .capabilities import of_queue, of_topic
@@ -118,15 +119,16 @@ class AwsDirectory:
         if kind == "queue":
             answer = await self._server.call("sqs", "GetQueueAttributes", QueueUrl=address, AttributeNames=["All"])
             attributes = answer["Attributes"]
-            arn, can = attributes["QueueArn"], of_queue(attributes, is_fifo=is_fifo)
+            arn = attributes["QueueArn"]
+            can = of_queue(attributes, is_fifo=is_fifo)
             self._account = self._account or arn.split(":")[4]
         else:
             attributes = (await self._server.call("sns", "GetTopicAttributes", TopicArn=address))["Attributes"]
-            arn, can = address, of_topic(attributes, is_fifo=is_fifo)
+            arn = address
+            can = of_topic(attributes, is_fifo=is_fifo)
         self.known.pop((kind, name), None)
-        if len(self.known) >= MAX_KNOWN_TARGETS:
-            del self.known[next(iter(self.known))]
         self.known[kind, name] = target = AwsTarget(kind, name, address, arn, is_fifo, attributes, can)
+        drop_oldest(self.known, keep=MAX_KNOWN_TARGETS)
         return target
 
 

@@ -88,7 +88,8 @@ def write_message(out: Outgoing, limit: float = inf, filtered: Container[str] = 
     for name, attribute in attributes_for(out.headers, filtered):
         larger = size + _size_of(name, attribute)
         if len(attributes) < MAX_ATTRIBUTES and (larger <= limit or name in filtered):
-            attributes[name], size = attribute, larger
+            attributes[name] = attribute
+            size = larger
     return body, attributes, size
 
 
@@ -140,8 +141,12 @@ def read_message(message: Mapping[str, Any], queue: str, lease: DeliveryLease, g
     if ENVELOPE not in attributes and '"TopicArn"' in text:
         with suppress(*_UNREADABLE):  # then it is an ordinary body
             inner = _decode_notification(text)
-            text, attributes, message_id = inner.message, _attributes_in(inner), inner.message_id or message_id
-    body, envelope, fault = text.encode(errors="surrogatepass"), _NO_ENVELOPE, None
+            text = inner.message
+            attributes = _attributes_in(inner)
+            message_id = inner.message_id or message_id
+    body = text.encode(errors="surrogatepass")
+    envelope = _NO_ENVELOPE
+    fault = None
     headers: Headers = NONE
     if ENVELOPE in attributes:
         try:
@@ -151,7 +156,8 @@ def read_message(message: Mapping[str, Any], queue: str, lease: DeliveryLease, g
     if envelope is _NO_ENVELOPE:
         headers = {name: _read_attribute(attribute) for name, attribute in attributes.items()}
     system: Mapping[str, str] = message.get("Attributes", {})
-    deliveries, sent_at = int(system.get("ApproximateReceiveCount", 1)), system.get("SentTimestamp")
+    deliveries = int(system.get("ApproximateReceiveCount", 1))
+    sent_at = system.get("SentTimestamp")
     return Delivery(
         queue=queue,
         body=body,

@@ -107,11 +107,17 @@ def _of_answer(answer: Mapping[str, Any], service: str, operation: str, server: 
     codes = {name, details.get("Code", "")}
     if codes & (_EXPIRED | _NOT_AUTHENTICATED):
         # The text of AWS may quote the request, with its session token.
-        advice = "Renew them" if codes & _EXPIRED else "Check the key, the secret and the clock of this machine"
+        if codes & _EXPIRED:
+            advice = "Renew them"
+        else:
+            advice = "Check the key, the secret and the clock of this machine"
         return CredentialsRefused(f"{server} refuses the credentials ({name}). {advice}", code=status)
     text = f"{operation}: {name}: {details.get('Message', 'no reason given').rstrip('.')}"
     if codes & (NOT_AUTHORIZED | _COMMON_NOT_AUTHORIZED):
-        right = "the use of the KMS key" if name.upper().startswith("KMS") else right_for(service, operation)
+        if name.upper().startswith("KMS"):
+            right = "the use of the KMS key"
+        else:
+            right = right_for(service, operation)
         return AccessDenied(f"{text}. Allow {right} in the policy of the role or user", code=status)
     if codes & {QUEUE_MISSING, "AWS.SimpleQueueService.NonExistentQueue"}:
         return QueueMissing(text, code=status)

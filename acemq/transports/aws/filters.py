@@ -58,7 +58,9 @@ def filter_for(binding: Binding, kind: ExchangeKind) -> Filter:
     wild = [at for at, word in enumerate(words) if word in ("*", "#")] if kind == "topic" else []
     if not wild:
         return _one_of([FilterCondition(KEY, "is", key) if key else FilterCondition(WORDS, "=", 0)])
-    head, middle, tail = words[: wild[0]], words[wild[0] : wild[-1] + 1], words[wild[-1] + 1 :]
+    head = words[: wild[0]]
+    middle = words[wild[0] : wild[-1] + 1]
+    tail = words[wild[-1] + 1 :]
     if len(middle) != len(wild):
         advice = "Bind a pattern with words only at its ends, such as 'a.*.z', and let the handler pass over the rest"
         raise _inexpressible(binding, "patterns with a word between two wildcards", advice)

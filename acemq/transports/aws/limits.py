@@ -7,8 +7,11 @@ import re
 MAX_BATCH_ENTRIES = 10
 """SendMessageBatch, DeleteMessageBatch, ChangeMessageVisibilityBatch, PublishBatch and ReceiveMessage."""
 MAX_ATTRIBUTES = 10
-"""Of one message. SNS accepts more, and then drops the message for each subscription with raw delivery (SNS Developer
-Guide, "Amazon SNS message attributes")."""
+"""The most attributes of one message.
+
+SNS accepts more, and then drops the message for each subscription with raw delivery (SNS Developer Guide, "Amazon SNS
+message attributes").
+"""
 MAX_QUEUE_MESSAGE_BYTES = 1_048_576
 """CreateQueue: default and maximum of MaximumMessageSize. SendMessageBatch: also the limit of a whole batch."""
 DEFAULT_TOPIC_MESSAGE_BYTES = 262_144

@@ -35,7 +35,9 @@ def is_topic_arn(name: str) -> bool:
 def name_in(text: str, prefix: str) -> str:
     """Return the name that is meant by what boto3 takes: a queue's URL, an ARN, or a name with `.fifo`."""
     found = re.fullmatch(r"(?:https?://.*/|arn:.*:)?([A-Za-z0-9_-]+)(?:\.fifo)?", text)
-    return text if found is None or found[1] == text else found[1].removeprefix(prefix)
+    if found is None or found[1] == text:
+        return text
+    return found[1].removeprefix(prefix)
 
 
 def with_legal_characters(text: str) -> str:

@@ -49,7 +49,8 @@ class AwsParts:
         self.server.open_at_once()
 
     async def close(self, grace: float, /) -> None:
-        server, private = self.server, self.topology.private
+        server = self.server
+        private = self.topology.private
         until = server.time() + grace
         self.is_closing = True
         private.stop()

@@ -13,7 +13,7 @@ from .reconnector import AwsReconnector
 class _OpenPoll(NamedTuple):
     queue: str
     ends_at: float
-    """By the event loop's clock, if no message comes before."""
+    """When the poll ends if no message comes before, by the event loop's clock."""
     is_wanted: Callable[[], bool]
 
 

@@ -1,4 +1,7 @@
-"""Exclusive queues. SQS has none, so the transport deletes its own at the end, and those of crashed processes later."""
+"""Emulates exclusive queues.
+
+SQS has none, so the transport deletes its own at the end, and those of crashed processes later.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,7 @@ UNTIL_TAG = "acemq:until"
 RENEWAL_SECONDS = 3_600
 ABANDONED_AFTER_SECONDS = 86_400
 MAX_STEM_LENGTH = 24
-"""So much of a name is never cut."""
+"""This many characters of a name are never cut."""
 
 log = logging.getLogger("acemq.aws")
 

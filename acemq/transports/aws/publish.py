@@ -151,7 +151,10 @@ class AwsPublisher:
             raise CapabilityError(_title(target), "delayed publishes of this length", f"delay={delay}")
         # The engine checks this too, but before the first publish it does not know the queue's retention.
         due_at = h.integer(out.headers.get(h.DUE_AT))
-        seconds = due_at / 1000 - self._server.options.clock.now().timestamp() if due_at else delay.total_seconds()
+        if due_at:
+            seconds = due_at / 1000 - self._server.options.clock.now().timestamp()
+        else:
+            seconds = delay.total_seconds()
         if target.can.retention and 2 * seconds > target.can.retention.total_seconds() and not out.is_copy:
             advice = f"SQS deletes its messages after {target.can.retention}. Use a job for such a wait"
             raise CapabilityError(_title(target), "twice that retention", f"a delay of {seconds:,.0f} s", advice)

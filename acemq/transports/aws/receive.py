@@ -42,7 +42,8 @@ class SqsReceiver:
 
     async def receive(self, most: int, wait_seconds: int) -> dict[SqsLease, Delivery]:
         """Make one long poll. SQS has no call that ends one, so a cancelled poll may hide messages for a lease."""
-        server, directory = self._parts.server, self._parts.directory
+        server = self._parts.server
+        directory = self._parts.directory
         queue = await directory.find("queue", self._queue, server.time() + CALL_SECONDS)
         length = self._lease or (queue.can.lease and queue.can.lease.default)
         seconds = ceil(length.total_seconds()) if length else DEFAULT_VISIBILITY_SECONDS
@@ -82,7 +83,9 @@ class SqsPull:
     """It polls in a task of its own, so that it can return the messages of a cancelled caller to their queue."""
 
     def __init__(self, parts: AwsParts, queue: str, most: int, wait: timedelta, lease: timedelta | None) -> None:
-        self._parts, self._server, self._most = parts, parts.server, most
+        self._parts = parts
+        self._server = parts.server
+        self._most = most
         self._receiver = SqsReceiver(parts, queue, parts.pulled, lease)
         self._until = parts.server.time() + wait.total_seconds()
         self._now = parts.server.options.clock.monotonic
@@ -146,9 +149,14 @@ class SqsPull:
                 return
 
     async def _try(self, seconds: int) -> dict[SqsLease, Delivery]:
-        """After a lost connection it returns nothing, so that the wait for the next one ends with that of the pull."""
+        """Receive once.
+
+        After a lost connection, return nothing, so that the wait for the next one ends with the pull's.
+        """
         try:
-            return await self._receiver.receive(self._most, seconds) if self._is_wanted else {}
+            if self._is_wanted:
+                return await self._receiver.receive(self._most, seconds)
+            return {}
         except (NotConnected, TimedOut):
             if self._server.is_connected:
                 raise

@@ -53,7 +53,8 @@ class AwsClients:
     def __init__(self, session: AwsSession, wait_seconds: int) -> None:
         self._session, self._wait_seconds = session, wait_seconds
         self._made: dict[tuple[Service, bool], Any] = {}
-        self._stack, self._making = AsyncExitStack(), asyncio.Lock()
+        self._stack = AsyncExitStack()
+        self._making = asyncio.Lock()
         self._is_closed = False
 
     async def get(self, service: Service, *, for_polls: bool = False) -> Any:
@@ -123,7 +124,8 @@ class AwsReconnector(BaseReconnector):
 
     async def retry(self, work: Callable[[], Awaitable[T]], until: float) -> T:
         """Run work once connected, and again after passing failures. `until`: by the event loop's clock."""
-        seconds, tries = until - self.time(), count()
+        seconds = until - self.time()
+        tries = count()
         while True:
             await self.wait_connected(until)
             try:
@@ -208,14 +210,18 @@ class AwsReconnector(BaseReconnector):
 
     async def _start_session(self) -> None:
         """A new session reads the credentials again. botocore refreshes only those whose end it knows."""
-        credentials = await self._credentials() if isinstance(self._credentials, Source) else self._credentials
+        if isinstance(self._credentials, Source):
+            credentials = await self._credentials()
+        else:
+            credentials = self._credentials
         await self._end_session()
         try:
             session = AwsSession(self.region, self.options.endpoint, credentials)
         except BotoCoreError as error:
             raise no_credentials(error) from None
         self._session_credentials = credentials
-        self._clients, self._needs_new_session = AwsClients(session, self.options.wait_seconds), False
+        self._clients = AwsClients(session, self.options.wait_seconds)
+        self._needs_new_session = False
 
     async def _end_session(self) -> None:
         if self._clients is not None:

@@ -24,7 +24,8 @@ def replacement_of(delivery: Delivery, limit: int | None, clock: Clock) -> Outgo
     receives = delivery.deliveries or 1
     if limit is None or receives < limit or delivery.fault is not None:
         return None
-    copy, earlier = equal_copy(delivery, clock), h.count(delivery.headers, h.EARLIER_DELIVERIES) + receives
+    copy = equal_copy(delivery, clock)
+    earlier = h.count(delivery.headers, h.EARLIER_DELIVERIES) + receives
     # As after a requeue, its deliveries still count towards `max_deliveries`.
     counts = {h.EARLIER_DELIVERIES: h.cap_integer(earlier), h.POSTPONED: h.count(delivery.headers, h.POSTPONED)}
     return replace(copy, headers={**copy.headers, **counts})
@@ -34,7 +35,8 @@ def delayed(copy: Outgoing, queue: AwsTarget, seconds: int) -> Outgoing | None:
     """Return the copy for a requeue with this delay. `None`: it would be handled too early."""
     if not seconds:
         return copy
-    delay, longest = timedelta(seconds=seconds), queue.can.publish_delay
+    delay = timedelta(seconds=seconds)
+    longest = queue.can.publish_delay
     if longest is None or (delay > longest and h.DUE_AT not in copy.headers):
         return None
     postponed = h.cap_integer(h.count(copy.headers, h.POSTPONED) + 1)

@@ -22,14 +22,17 @@ from .reconnector import Answer, AwsReconnector
 
 MAX_AGE_SECONDS = 300.0
 MAX_AGE_FOR_CHOICE_SECONDS = 30.0
-"""For the choice among more headers than fit. A topic may need it for each message, and SNS throttles listings."""
+"""Greatest age of a listing that decides among more headers than fit.
+
+A topic may need it for each message, and SNS throttles listings.
+"""
 MAX_AGE_FOR_REFUSAL_SECONDS = 5.0
 
 
 class TopicListing(NamedTuple):
     at: float
     policies: list[FilterPolicy] | None
-    """Those of all subscriptions. `None`: the role or user may not read them."""
+    """The filter policies of all subscriptions. `None`: the role or user may not read them."""
     filtered: frozenset[str] = frozenset()
     """The attributes on which they depend."""
 
@@ -65,13 +68,15 @@ class TopicRoutes:
     ) -> TopicListing:
         """It must be more recent `to_refuse` a message by it, or `to_choose` the headers that become attributes."""
         max_age = MAX_AGE_FOR_CHOICE_SECONDS if to_choose else MAX_AGE_SECONDS
-        listing, max_age = self._listings.get(topic.arn), MAX_AGE_FOR_REFUSAL_SECONDS if to_refuse else max_age
+        listing = self._listings.get(topic.arn)
+        max_age = MAX_AGE_FOR_REFUSAL_SECONDS if to_refuse else max_age
         if listing is not None and self._server.time() - listing.at < max_age:
             return listing
         return await self._directory.share((topic.arn, self._version), lambda: self._list(topic), until)
 
     async def _list(self, topic: AwsTarget) -> TopicListing:
-        listings, policies = self._listings, None  # after `forget`, the result goes to the discarded dict
+        policies = None
+        listings = self._listings  # after `forget`, the result goes to the discarded dict
         with suppress(AccessDenied):
             subscriptions = await list_subscriptions(self._server, topic.arn)
             found = await all_of([self._policy_of(each["SubscriptionArn"]) for each in subscriptions])

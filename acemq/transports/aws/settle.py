@@ -80,7 +80,8 @@ class AwsSettler:
                 results.append(report_stale(item, log))
                 continue
             if item.verb is not Verb.REQUEUE or _can_requeue(item):
-                lease.is_released, wanted[len(results)] = True, lease
+                lease.is_released = True
+                wanted[len(results)] = lease
                 changes[lease] = ceil(item.delay.total_seconds()) if item.verb is Verb.REQUEUE else None
             results.append(Settled.FAILED)
         if changes:
@@ -108,7 +109,8 @@ class AwsSettler:
             self.requeue(successors)
 
     async def renew(self, batch: Sequence[Delivery], length: timedelta) -> list[Renewal]:
-        now, seconds = self._now(), ceil(length.total_seconds())
+        now = self._now()
+        seconds = ceil(length.total_seconds())
         leases = [_live_lease(delivery, now) for delivery in batch]
         entries = await self._send(self.renewals, {lease: seconds for lease in leases if lease is not None})
         return [_LOST if lease is None else self._renewal(lease, entries[lease], now) for lease in leases]
@@ -170,7 +172,8 @@ class AwsSettler:
             elif self._is_gone(lease, entry) and not entry.open_tries:
                 results[lease] = Settled.STALE
             else:
-                results[lease], lease.is_released = Settled.FAILED, False  # the caller may try again
+                results[lease] = Settled.FAILED
+                lease.is_released = False  # the caller may try again
             lease.holder.release(lease)
         return results
 
@@ -192,7 +195,8 @@ class AwsSettler:
 
     async def _send(self, batchers: Batchers, changes: dict[SqsLease, Any]) -> dict[SqsLease, BatchEntry]:
         """`changes`: the seconds for which each message is to stay invisible. `None` deletes it."""
-        now, loop_time = self._now(), self._server.time()
+        now = self._now()
+        loop_time = self._server.time()
         entries: dict[SqsLease, BatchEntry] = {}
         by_call: dict[tuple[str, str], list[BatchEntry]] = {}
         for lease, seconds in changes.items():

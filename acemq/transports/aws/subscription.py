@@ -41,14 +41,16 @@ log = logging.getLogger("acemq.aws")
 class SqsSubscription(LeasedSubscription[SqsLease]):
     def __init__(self, parts: AwsParts, queue: str, sink: Sink, *, prefetch: int, lease: timedelta | None) -> None:
         super().__init__(queue, sink, prefetch, parts.server.options.clock, log, exclusive=False)
-        self._parts, self._server = parts, parts.server
+        self._parts = parts
+        self._server = parts.server
         self._receiver = SqsReceiver(parts, queue, self, lease, self._give_up_successors)
         self._polls: dict[asyncio.Task[None], int] = {}
         """Open polls, with the number of messages that each has asked for."""
         self._wanted_polls = 1
         self._worthwhile_room = max(min(prefetch // 2, MAX_BATCH_ENTRIES), 1)
         self._small_poll_at = inf
-        self._failures, self._resume_at = 0, 0.0
+        self._failures = 0
+        self._resume_at = 0.0
         self._closing: asyncio.Task[object] | None = None
         parts.subscriptions.add(self)
         self._task = supervise(self._keep_polling, f"acemq receives from {queue}")
@@ -172,7 +174,8 @@ class SqsSubscription(LeasedSubscription[SqsLease]):
         super()._end_leases()
 
     def _give_up_successors(self, first: SqsLease) -> list[SqsLease]:
-        now, later = self._clock.monotonic(), dropwhile(lambda lease: lease is not first, self.held)
+        now = self._clock.monotonic()
+        later = dropwhile(lambda lease: lease is not first, self.held)
         next(later, None)
         successors = [lease for lease in later if lease.group == first.group and lease.is_live(now)]
         self._lose(successors, LostBy.QUEUE)

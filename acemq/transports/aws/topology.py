@@ -102,7 +102,8 @@ class AwsTopology:
         target = await self._directory.read_if_present(kind, name)
         if target is None or (only_if_empty and kind == "queue" and any(counts_of(target))):
             return False
-        with suppress(QueueMissing, ExchangeMissing):  # also after a try whose answer was lost
+        # It may be gone already, also by a try whose answer was lost.
+        with suppress(QueueMissing, ExchangeMissing):
             if kind == "queue":
                 await self._bindings.delete_with_queue(target.address)
                 self.private.urls.pop(name, None)
@@ -140,10 +141,13 @@ class AwsTopology:
     ) -> Iterator[Finding]:
         is_fifo = described.ordered if target is None else target.is_fifo
         if described.ordered:  # a FIFO queue also serves a topology that asks for no order
-            wanted, found = {**wanted, "ordered": True}, {**found, "ordered": is_fifo}
+            wanted = {**wanted, "ordered": True}
+            found = {**found, "ordered": is_fifo}
         at_aws = self._directory.name_at_aws(kind, described.name, is_fifo=is_fifo)
         for finding in compare(kind, described.name, wanted, None if target is None else found):
-            remedy = _CHANGE_IN_PLACE if kind == "queue" and finding.argument not in (None, "ordered") else ""
+            remedy = ""
+            if kind == "queue" and finding.argument not in (None, "ordered"):
+                remedy = _CHANGE_IN_PLACE
             yield replace(finding, note="" if at_aws == described.name else f"at AWS: {at_aws}", remedy=remedy)
 
     # Creating

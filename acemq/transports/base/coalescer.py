@@ -48,15 +48,14 @@ class Coalescer(Generic[Item, Answer]):
         `on_timeout` may give a late request its results. Otherwise its future raises `TimeoutError`.
         """
         self._on_timeout = on_timeout
-        self._run_batch, self._max_concurrent, self._max_items, self._may_send = (
-            run_batch,
-            max_concurrent,
-            max_items,
-            may_send,
-        )
+        self._run_batch = run_batch
+        self._max_concurrent = max_concurrent
+        self._max_items = max_items
+        self._may_send = may_send
         self._waiting: deque[BatchRequest[Item, Answer]] = deque()
         self._tasks: set[asyncio.Task[None]] = set()
-        self._loop = asyncio.get_running_loop()  # once, as it is a system call on Python 3.11
+        # The loop is kept, because asking for it is a system call on Python 3.11.
+        self._loop = asyncio.get_running_loop()
         self._is_scheduled = False
         self._open: dict[BatchRequest[Item, Answer], None] = {}
         self._timer: asyncio.TimerHandle | None = None
@@ -88,7 +87,8 @@ class Coalescer(Generic[Item, Answer]):
     def _time_out_requests(self) -> None:
         assert self._timer is not None
         # A timer may fire slightly early, and on a busy loop much too late.
-        now, self._timer = max(self._timer.when(), self._loop.time()), None
+        now = max(self._timer.when(), self._loop.time())
+        self._timer = None
         self._time_out([request for request in self._open if request.deadline <= now])
         later = [request.deadline for request in self._open if request.deadline > now]
         if later:
@@ -134,7 +134,7 @@ class Coalescer(Generic[Item, Answer]):
                 await asyncio.sleep(0)
 
     def _schedule(self) -> None:
-        # At the end of this turn of the loop, so that all calls of the turn share the round trip.
+        # The batch is sent at the end of this turn of the loop, so that all calls of the turn share the round trip.
         if not self._is_scheduled and len(self._tasks) < self._max_concurrent:
             self._is_scheduled = True
             self._loop.call_soon(self._send_next)
@@ -175,7 +175,8 @@ class Coalescer(Generic[Item, Answer]):
                 del self._open[request]
         at = 0
         for request in batch:
-            first, at = at, at + len(request.items)
+            first = at
+            at = at + len(request.items)
             if not request.future.done():
                 request.future.set_result(answers[first:at])
 

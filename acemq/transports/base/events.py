@@ -6,7 +6,7 @@ import asyncio
 
 
 class TimedEvent:
-    """Like `asyncio.Event`, with a time limit for `wait`. It stays set until it is cleared."""
+    """An event whose `wait` has a time limit. It stays set until it is cleared."""
 
     __slots__ = ("_is_set", "_waiting")
 

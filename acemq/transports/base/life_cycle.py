@@ -52,7 +52,8 @@ class LifeCycle(ABC, Generic[P]):
         if on_change is not None:
             check_plain_function("on_change", on_change, "takes a TransportState")
         self._name, self._clock, self._on_change, self._log = name, clock, on_change, log
-        self._phase, self._since = Phase.NEW, clock.now()
+        self._phase = Phase.NEW
+        self._since = clock.now()
         self._parts: P | None = None
         self._opening: asyncio.Task[None] | None = None
         self._closing: asyncio.Task[None] | None = None
@@ -140,7 +141,8 @@ class LifeCycle(ABC, Generic[P]):
     def _enter_phase(self, phase: Phase) -> None:
         """Set the phase and report the state, even if the phase is the same."""
         if phase is not self._phase:
-            self._phase, self._since = phase, self._clock.now()
+            self._phase = phase
+            self._since = self._clock.now()
         if self._on_change is not None:
             try:
                 self._on_change(self.state)

@@ -30,7 +30,9 @@ class FailureLog:
     """Logs the failed attempts of a transport's connections: the first as an error, then a count every 30 s."""
 
     def __init__(self, log: logging.Logger, text: str = "%s: cannot connect, %d rounds so far: %s") -> None:
-        self._log, self._text, self._logged_at = log, text, float("-inf")
+        self._log = log
+        self._text = text
+        self._logged_at = float("-inf")
 
     def log(self, name: str, rounds: int, error: str | None, now: float) -> None:
         if now - self._logged_at >= _LOG_INTERVAL_SECONDS:
@@ -132,7 +134,8 @@ class BaseReconnector(ABC):
         self._changed.notify_all()
 
     async def _keep_connected(self) -> None:
-        clock, rounds = self._pause_clock, 0
+        clock = self._pause_clock
+        rounds = 0
         while True:
             up_at = clock.monotonic()
             await self._wait_for_loss()
@@ -159,7 +162,8 @@ class BaseReconnector(ABC):
         return self._backoff.pause(rounds - 1)
 
     def _connected(self) -> None:
-        self.attempts, self.has_failed_permanently = 0, False
+        self.attempts = 0
+        self.has_failed_permanently = False
         self.generation += 1
         self._failures.reset()
         self._enter_phase(Phase.CONNECTED)
@@ -182,7 +186,9 @@ class BaseReconnector(ABC):
             raise error
 
     def _record_error(self, text: str, *, is_permanent: bool = False) -> None:
-        self.last_error, self.last_error_at, self.has_failed_permanently = text, self._clock.now(), is_permanent
+        self.last_error = text
+        self.last_error_at = self._clock.now()
+        self.has_failed_permanently = is_permanent
 
     def _enter_phase(self, phase: Phase) -> None:
         self.phase = phase

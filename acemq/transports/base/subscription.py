@@ -22,9 +22,12 @@ class PolledSubscription(ABC):
         self.queue, self._sink, self._prefetch, self._clock, self._log = queue, sink, prefetch, clock, log
         self.wake_up = TimedEvent()
         """Set when the fetch loop has a reason to look again."""
-        self._phase, self._since = SubscriptionPhase.ACTIVE, clock.now()
+        self._phase = SubscriptionPhase.ACTIVE
+        self._since = clock.now()
         self._is_paused = self._is_stopped = self._is_closed = False
-        self._generation, self._has_gap, self._last_contact = 1, False, clock.monotonic()
+        self._generation = 1
+        self._has_gap = False
+        self._last_contact = clock.monotonic()
         self._error: str | None = None
 
     @abstractmethod
@@ -51,17 +54,20 @@ class PolledSubscription(ABC):
         )
 
     def pause(self) -> None:
-        self._is_paused, self._since = True, self._clock.now()
+        self._is_paused = True
+        self._since = self._clock.now()
         self._interrupt_fetch()
 
     def resume(self) -> None:
-        self._is_paused, self._since = False, self._clock.now()
+        self._is_paused = False
+        self._since = self._clock.now()
         self.wake_up.set()
 
     def stop_fetching(self) -> None:
         """Begin no further fetch. The current one may still be in progress."""
         if not self._is_stopped:
-            self._is_stopped, self._since = True, self._clock.now()
+            self._is_stopped = True
+            self._since = self._clock.now()
             self._interrupt_fetch()
         self.wake_up.set()
 
@@ -75,7 +81,8 @@ class PolledSubscription(ABC):
             return
         if phase is not self._phase:
             self._since = self._clock.now()
-        self._phase, self._error = phase, error
+        self._phase = phase
+        self._error = error
         if not self._is_stopped:
             self._notify_sink(self._sink.changed, self.state)
 
@@ -105,11 +112,15 @@ class LeasedSubscription(PolledSubscription, Generic[L]):
         self._active_until = inf
         """From this time on, a standby consumer may have the exclusive queue and its messages."""
         self.kept_until = -inf
-        """Until when the thread of a `LeaseStandby` has kept the exclusive queue. It lets no handler start."""
+        """The time until which the thread of a `LeaseStandby` has kept the exclusive queue.
+
+        It lets no handler start.
+        """
 
     def needs_keeping(self, since: float, lease: float) -> bool:
         """Whether that thread should let the lease of the exclusive queue run from `since`."""
-        now, ends_at = self._clock.monotonic(), max(self._active_until, self.kept_until)
+        now = self._clock.monotonic()
+        ends_at = max(self._active_until, self.kept_until)
         return bool(self.held) and ends_at < now + lease / 2 and max(ends_at, now) < since + lease
 
     def release(self, lease: L, *, has_failed: bool = False) -> None:
@@ -162,7 +173,8 @@ class LeasedSubscription(PolledSubscription, Generic[L]):
             self._lease_timer = self._clock.call_later(until - self._clock.monotonic(), self._end_leases)
 
     def _end_leases(self) -> None:
-        now, self._next_lease_end = self._clock.monotonic(), inf
+        now = self._clock.monotonic()
+        self._next_lease_end = inf
         lapsed = [lease for lease in self.held if lease.until <= now and not lease.is_released]
         self._lose(lapsed, LostBy.LEASE)
         if lapsed and self._is_exclusive:

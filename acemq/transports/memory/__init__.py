@@ -52,7 +52,9 @@ def transport(url: str, /, **options: Unpack[MemoryOptions]) -> Transport:
     if (on_change := options.get("on_change")) is not None:
         check_plain_function("on_change", on_change, "takes a TransportState")
     shared = _name_in(url)
-    clock, profile, broker = options.get("clock"), options.get("profile"), options.get("broker")
+    clock = options.get("clock")
+    profile = options.get("profile")
+    broker = options.get("broker")
     if broker is None and not shared:
         broker = MemoryBroker(clock=clock or SYSTEM, profile=profile)
     if broker is not None:

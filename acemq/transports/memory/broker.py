@@ -57,7 +57,9 @@ class Broker:
         max_message: int = MAX_MESSAGE_BYTES,
     ) -> None:
         lease = optional_duration("lease", lease)
-        self.clock, self.profile, self.lease = clock, profile or Profile.FULL, lease
+        self.clock = clock
+        self.profile = profile or Profile.FULL
+        self.lease = lease
         self.max_message = min(max_message, self.profile.capabilities.max_message or max_message)
         if lease is not None and not (self.profile.fences or self.profile.capabilities.lease):
             raise ConfigurationError(f"lease={lease}: profile {self.profile.name} has no leases")
@@ -112,7 +114,10 @@ class Broker:
         return [self.queues[name] for name in found.route(key)]
 
     def missing_text(self, queue: str) -> str:
-        alone = "" if self.name else " here (each memory:// is a broker of its own, those of memory://name share one)"
+        if self.name:
+            alone = ""
+        else:
+            alone = " here (each memory:// is a broker of its own, those of memory://name share one)"
         return f"there is no queue {queue!r}{alone}"
 
     def cannot(self, capability: str, option: str) -> CapabilityError:
@@ -146,13 +151,15 @@ class Broker:
             self.feed(queue)
 
     def _put_with_times(self, message: QueuedMessage, delay: timedelta, expires_in: timedelta | None) -> None:
-        queue, now = message.queue, self.clock.monotonic()
+        queue = message.queue
+        now = self.clock.monotonic()
         lives = [] if expires_in is None else [expires_in.total_seconds()]
         if queue.ttl is not None:
             # Counted from the end of the delay: a queue whose ttl is shorter than the delay still delivers the message.
             lives.append(max(delay, timedelta()).total_seconds() + queue.ttl.total_seconds())
         if lives:
-            message.expires_in, message.expires_at = expires_in, now + min(lives)
+            message.expires_in = expires_in
+            message.expires_at = now + min(lives)
             self._timers.add(message.expires_at, TimerKind.EXPIRY, message)
         if delay > timedelta():
             self._delay(message, delay)
@@ -161,7 +168,8 @@ class Broker:
             self.feed(queue)
 
     def _delay(self, message: QueuedMessage, delay: timedelta) -> None:
-        message.state, message.until = DELAYED, self.clock.monotonic() + delay.total_seconds()
+        message.state = DELAYED
+        message.until = self.clock.monotonic() + delay.total_seconds()
         message.queue.delayed[message.position] = message
         self._timers.add(message.until, TimerKind.DUE, message)
 
@@ -189,7 +197,9 @@ class Broker:
         self._token = token = self._token + 1
         queue = message.queue
         queue.held[token] = message
-        message.state, message.token, message.holder = HELD, token, holder
+        message.state = HELD
+        message.token = token
+        message.holder = holder
         message.deliveries += 1
         until = None
         hold = holder.lease or queue.hold_seconds
@@ -313,7 +323,8 @@ class Broker:
         if queue is None:
             return
         subscription.leave_turn()
-        subscription.memory_queue, subscription.active = None, False
+        subscription.memory_queue = None
+        subscription.active = False
         queue.subscriptions.remove(subscription)
         if by is None or not self.profile.keeps_leases:
             self._return_all(subscription.held, by)
@@ -416,7 +427,8 @@ class Broker:
 
     def _release(self, message: QueuedMessage, by: LostBy | None) -> bool:
         """Take a message from its holder. Returns whether the holder's sink has seen it."""
-        holder, token = message.holder, message.token
+        holder = message.holder
+        token = message.token
         assert holder is not None
         del message.queue.held[token]
         message.holder = message.until = None
@@ -456,7 +468,8 @@ class Broker:
         with self.lock:
             if not isinstance(receipt, DeliveryHandle) or not receipt.is_valid_for(link):
                 return Renewal("lost")
-            message, until = receipt.message, self.clock.monotonic() + lease
+            message = receipt.message
+            until = self.clock.monotonic() + lease
             limit = self.capabilities.hold_limit
             if limit is not None and until > message.delivered_at + limit.total_seconds():
                 return Renewal("lost")  # it returns at the end of its last lease
@@ -511,7 +524,9 @@ class Broker:
 
     def _give_up(self, message: QueuedMessage) -> None:
         """Dead-letter a message if its queue has a dead-letter queue, else delete it."""
-        queue, flat, dead_letter = message.queue, message.has_flat_headers, message.queue.dead_letter_of(message)
+        queue = message.queue
+        flat = message.has_flat_headers
+        dead_letter = message.queue.dead_letter_of(message)
         queue.remove(message)
         if dead_letter is not None:
             headers = dict(dead_letter.headers)
@@ -525,7 +540,10 @@ class Broker:
         """Create a queue, and continue subscriptions that waited for it, with a gap. Called under the lock."""
         name = described.name
         owner = link if described.exclusive else None
-        kind = GroupedQueue if described.ordered and self.profile.has_groups else MemoryQueue
+        if described.ordered and self.profile.has_groups:
+            kind = GroupedQueue
+        else:
+            kind = MemoryQueue
         self.queues[name] = kind(described, self.profile, self.capabilities, owner)
         if owner is not None:
             owner.owned.append(self.queues[name])
@@ -540,7 +558,9 @@ class Broker:
         for exchange in self.exchanges.values():
             exchange.unbind(name)
         for subscription in queue.subscriptions:
-            subscription.memory_queue, subscription.active, subscription.in_turn = None, False, False
+            subscription.memory_queue = None
+            subscription.active = False
+            subscription.in_turn = False
         for message in tuple(queue.held.values()):
             self.discard(message, LostBy.QUEUE)
         for message in (*queue.ready_messages(), *queue.delayed.values()):

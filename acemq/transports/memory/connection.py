@@ -48,12 +48,14 @@ class MemoryConnection:
         self.endpoint, self._name, self._backoff, self._on_change = endpoint, name, reconnect, on_change
         self._loop: asyncio.AbstractEventLoop | None = None
         self.link: ClientLink | None = None
-        self.phase, self._since = Phase.NEW, self.clock.now()
+        self.phase = Phase.NEW
+        self._since = self.clock.now()
         self._reported_state: tuple[Phase, str | None] = (Phase.NEW, None)
         self.last_error: str | None = None
         self._last_error_at = self._since
         self._generation = self._attempts = self._outstanding = self._restores = 0
-        self._tries, self._connected_at = 0, 0.0
+        self._tries = 0
+        self._connected_at = 0.0
         self._epoch = 0
         """The number of the broker's wipes after which the topology was last declared."""
         self._reconnect_timer: Timer | None = None
@@ -64,8 +66,10 @@ class MemoryConnection:
         self._warned: WeakSet[Delivery] = WeakSet()
 
     def _bind(self, broker: Broker) -> Broker:
-        self.broker, self.clock = broker, broker.clock
-        self.capabilities, self.title = broker.capabilities, broker.profile.title
+        self.broker = broker
+        self.clock = broker.clock
+        self.capabilities = broker.capabilities
+        self.title = broker.profile.title
         return broker
 
     @property
@@ -116,7 +120,8 @@ class MemoryConnection:
         broker = self._bind(self.broker or self._find_broker())
         self._loop = asyncio.get_running_loop()
         self._tries = self._attempts = self._restores = 0
-        self.applied, self._epoch = Topology(), broker.wipes
+        self.applied = Topology()
+        self._epoch = broker.wipes
         self._enter_phase(Phase.CONNECTING)
         return broker
 
@@ -125,7 +130,8 @@ class MemoryConnection:
         self.link = ClientLink(
             broker, self._name, lost=self._on_link_lost, changed=self._notify_change, restore=self._restore
         )
-        self._attempts, self._connected_at = 0, self.clock.monotonic()
+        self._attempts = 0
+        self._connected_at = self.clock.monotonic()
         self._generation += 1
         broker.link(self.link, left)
         self._enter_phase(Phase.CONNECTED)
@@ -226,7 +232,8 @@ class MemoryConnection:
     # Phases
 
     def _enter_phase(self, phase: Phase) -> None:
-        self.phase, self._since = phase, self.clock.now()
+        self.phase = phase
+        self._since = self.clock.now()
         self._notify_change()
 
     def _notify_change(self) -> None:
@@ -241,7 +248,8 @@ class MemoryConnection:
                 log.exception("on_change of %s has failed", self._name)
 
     def _record_error(self, error: str) -> None:
-        self.last_error, self._last_error_at = error, self.clock.now()
+        self.last_error = error
+        self._last_error_at = self.clock.now()
 
     def is_past(self, until: float) -> bool:
         return self.clock.monotonic() >= until - CLOCK_RESOLUTION_SECONDS

@@ -48,8 +48,10 @@ class MemoryBroker(Broker):
     `faults.next` plans how single operations end. `expired` counts expired messages by queue.
     """
 
-    away, lose, rest = Broker.discard, Broker.return_held, Broker.withhold
-    """Names of released versions."""
+    # Released versions use these names.
+    away = Broker.discard
+    lose = Broker.return_held
+    rest = Broker.withhold
 
     @staticmethod
     def named(
@@ -77,7 +79,8 @@ class MemoryBroker(Broker):
                 broker.name = name
         for option, wanted in options.items():
             found: object = getattr(broker, option)
-            if wanted is not (UNSET if option == "lease" else None) and found != wanted:
+            omitted = UNSET if option == "lease" else None
+            if wanted is not omitted and found != wanted:
                 raise ConfigurationError(
                     f"memory broker {name!r} exists with {option}={found!r}, not {wanted!r}; leave it out to share it"
                 )
@@ -123,7 +126,7 @@ class MemoryBroker(Broker):
                 self.return_held(message, LostBy.LEASE)
 
     if not TYPE_CHECKING:
-        lapse = expire_leases  # its released name
+        lapse = expire_leases  # released versions use this name
 
     def remove(self, queue: str, count: int) -> int:
         """Delete up to `count` unacknowledged messages, those delivered first, as an operator might. Returns their

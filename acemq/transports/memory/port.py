@@ -324,9 +324,9 @@ class MemoryTransport:
                 results.append(Renewal("failed", error=error))
                 continue
             result = link.broker.renew(delivery, seconds, link)
-            results.append(
-                Renewal("failed", error=TimedOut("no answer to renew")) if effect == "lose_answer" else result
-            )
+            if effect == "lose_answer":
+                result = Renewal("failed", error=TimedOut("no answer to renew"))
+            results.append(result)
         return results
 
     # Topology

@@ -90,7 +90,9 @@ class Profile(msgspec.Struct, frozen=True, kw_only=True):
         if self.capabilities.retention is not None and not self.capabilities.expiry:
             return None
         if not self.capabilities.dead_letter_routes:
-            return ("", target) if (target := queue_for_expired(queue)) else None
+            if target := queue_for_expired(queue):
+                return ("", target)
+            return None
         arguments = queue.arguments()
         exchange, key = (text(arguments.get(f"x-dead-letter-{name}")) for name in ("exchange", "routing-key"))
         return None if exchange is None else (exchange, key)
@@ -158,7 +160,8 @@ Profile.RABBITMQ_4 = replace(
     ),
 )
 
-_SECOND, _LONGEST_VISIBILITY = timedelta(seconds=1), timedelta(hours=12)
+_SECOND = timedelta(seconds=1)
+_LONGEST_VISIBILITY = timedelta(hours=12)
 
 Profile.AWS = Profile(
     name="AWS",

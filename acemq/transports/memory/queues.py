@@ -62,7 +62,9 @@ class QueuedMessage(msgspec.Struct, eq=False):
 
     def discard(self) -> None:
         self.state = GONE
-        self.body, self.headers = b"", {}  # a timer may refer to it until its time
+        # The content is freed now, because a timer may refer to the message until its time.
+        self.body = b""
+        self.headers = {}
 
 
 class MemoryQueue:
@@ -77,8 +79,10 @@ class MemoryQueue:
         """An exclusive queue is deleted with the connection that owns it."""
         self.name = declaration.name
         self.capabilities = profile.of_queue(general, declaration)
-        self.levels, self.counts_deliveries = self.capabilities.priorities, self.capabilities.counts_deliveries
-        self.limit, self.ttl = declaration.max_length, declaration.ttl or self.capabilities.retention
+        self.levels = self.capabilities.priorities
+        self.counts_deliveries = self.capabilities.counts_deliveries
+        self.limit = declaration.max_length
+        self.ttl = declaration.ttl or self.capabilities.retention
         self.loses_places = profile.has_groups and not declaration.ordered
         """Every message that returns goes to the end."""
         self.hold_seconds = profile.hold(general, declaration)
@@ -168,7 +172,8 @@ class MemoryQueue:
         return -min(message.priority or 0, self.levels - 1) if self.levels else 0
 
     def take(self, holder: DeliveryHolder) -> QueuedMessage | None:
-        fresh, placed = self._in_order, self._out_of_order
+        fresh = self._in_order
+        placed = self._out_of_order
         while self.ready:
             if placed and (not fresh or placed[0][1] < fresh[0].position):
                 message = heappop(placed)[2]
@@ -214,7 +219,8 @@ class MemoryQueue:
 def check_headers(headers: Headers) -> tuple[dict[str, HeaderValue], int, bool]:
     """Check the headers and return a private copy, its size in bytes, and whether it is flat. Raises `BadHeader`."""
     copy = dict(headers)
-    size, flat = 0, True
+    size = 0
+    flat = True
     for name, value in copy.items():
         try:
             # Most are ASCII text and small integers with known names: those need no further check.

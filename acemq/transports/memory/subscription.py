@@ -118,8 +118,12 @@ class Subscription(DeliveryHolder):
         self.in_turn = False
         self.was_standby = False
         """Was on standby behind an exclusive subscription."""
-        self.generation, self.gap, self.error = 0, False, ""
-        self._broker, self._queue, self._sink = link.broker, queue, sink
+        self.generation = 0
+        self.gap = False
+        self.error = ""
+        self._broker = link.broker
+        self._queue = queue
+        self._sink = sink
         self._since = self._broker.clock.now()
         self._contact = self._broker.clock.monotonic()
         self._awaits_calls = False
@@ -161,7 +165,8 @@ class Subscription(DeliveryHolder):
     # What the engine calls
 
     def pause(self) -> None:
-        self.paused, self._since = True, self._broker.clock.now()
+        self.paused = True
+        self._since = self._broker.clock.now()
         self._broker.withhold(self)
 
     async def give_back(self) -> None:
@@ -171,11 +176,13 @@ class Subscription(DeliveryHolder):
 
     def resume(self) -> None:
         self.is_paused_for_link = False
-        self.paused, self._since = False, self._broker.clock.now()
+        self.paused = False
+        self._since = self._broker.clock.now()
         self._broker.resume(self)
 
     async def stop(self) -> None:
-        self.stopped, self._since = True, self._broker.clock.now()
+        self.stopped = True
+        self._since = self._broker.clock.now()
         self._broker.withhold(self)
 
     async def close(self) -> None:

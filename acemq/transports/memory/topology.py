@@ -22,9 +22,10 @@ from acemq.transports.memory.subscription import ClientLink
 
 def apply(broker: Broker, link: ClientLink, topology: Topology, mode: ApplyMode) -> list[Finding]:
     """Compare, verify or create the topology. An error leaves everything as it was."""
-    whole = (
-        topology.spelled_out() if broker.profile.capabilities.dead_letter_routes else with_dead_letter_queues(topology)
-    )
+    if broker.profile.capabilities.dead_letter_routes:
+        whole = topology.spelled_out()
+    else:
+        whole = with_dead_letter_queues(topology)
     with broker.lock:
         _check_capabilities(broker, whole)
         findings = list(_find_differences(broker, link, whole))

@@ -49,18 +49,18 @@ def transport(url: str, /, **options: Any) -> Transport:
     for option in options:
         if option not in _OPTIONS:
             raise ConfigurationError(f"option {option!r} of RabbitMQ is unknown; the options are {', '.join(_OPTIONS)}")
-    name, clock, reconnect = (
-        options.get("name", "acemq"),
-        options.get("clock", SYSTEM),
-        options.get("reconnect", Backoff()),
-    )
-    on_change, connections = options.get("on_change"), options.get("connections", 2)
+    name = options.get("name", "acemq")
+    clock = options.get("clock", SYSTEM)
+    reconnect = options.get("reconnect", Backoff())
+    on_change = options.get("on_change")
+    connections = options.get("connections", 2)
     if not isinstance(name, str) or not name:
         raise ConfigurationError(f"name={name!r} must be text")
     check_kind("reconnect", reconnect, Backoff)
     if connections not in (1, 2):
         raise ConfigurationError(f"connections={connections!r} must be 2, or 1 to share one for everything")
-    credentials, tls = options.get("credentials"), options.get("tls")
+    credentials = options.get("credentials")
+    tls = options.get("tls")
     if credentials is not None:
         check_credentials(credentials)
     return RabbitMQTransport(

@@ -46,7 +46,7 @@ class BrokerAddress(msgspec.Struct, frozen=True, kw_only=True):
     tls: bool
     heartbeat: int
     tls_settings: Tls | None = None
-    """Those of the query."""
+    """The TLS settings in the query of the URL."""
 
     def __repr__(self) -> str:
         return f"<BrokerAddress {', '.join(map(self.endpoint, self.hosts))}>"
@@ -93,7 +93,8 @@ def _host(text: str, default: int) -> Host:
     found = _HOST.fullmatch(text)
     if found is None:
         raise ConfigurationError("a host in the URL must read name, name:port or [IPv6 address]:port")
-    name, port = found["v6"] or found["name"], found["port"]
+    name = found["v6"] or found["name"]
+    port = found["port"]
     if not name:
         raise ConfigurationError(f"a host is empty in the URL; it reads {_FORM!r}, with commas between several hosts")
     if found["name"]:

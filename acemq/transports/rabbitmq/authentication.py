@@ -34,7 +34,7 @@ class Authenticator:
         self._requests: set[asyncio.Task[Credentials]] = set()
 
     async def credentials(self, connection_name: str) -> Credentials:
-        """Current credentials. A connection never gets the same answer twice."""
+        """Return the current credentials. A connection never gets the same answer twice."""
         if isinstance(self._source, Credentials):
             return self._source
         latest = self._latest
@@ -57,7 +57,9 @@ class Authenticator:
                 self._served_connections.add(connection_name)
 
     async def tls_context(self) -> ssl.SSLContext | None:
-        return None if self.tls is None else await asyncio.wrap_future(run_in_own_thread(self.tls.context, "acemq TLS"))
+        if self.tls is None:
+            return None
+        return await asyncio.wrap_future(run_in_own_thread(self.tls.context, "acemq TLS"))
 
     def server_name(self, host: Host) -> str | None:
         """Name that the certificate must have."""

@@ -48,7 +48,8 @@ async def look_up(
         # One silent queue is seldom alone, and a consumer checks several before it starts.
         await asyncio.wait({asking}, timeout=patience / 10 if silent else patience)
         if not asking.done():
-            async with connection.temporary_channel():  # which takes as long if the whole broker is slow
+            # Opening a channel takes as long if the whole broker is slow.
+            async with connection.temporary_channel():
                 await asyncio.wait({asking}, timeout=_LAST_WAIT_SECONDS)
     except BaseException:
         asking.cancel()
@@ -71,7 +72,8 @@ async def look_up(
 
 async def count_on_own_channel(connection: AmqpConnection, queue: str) -> spec.Queue.DeclareOk:
     """`look_up` on a temporary channel."""
-    channel, is_silent = await connection.open_channel(), False
+    channel = await connection.open_channel()
+    is_silent = False
     try:
         return await look_up(connection, channel, queue)
     except SilentQueue:

@@ -37,9 +37,11 @@ from .reconnector import Reconnector
 
 log = logging.getLogger("acemq.rabbitmq")
 
-_PAUSE_WRITING_BYTES, _RESUME_WRITING_BYTES = 1024 * 1024, 256 * 1024
-"""Publishers pause when the first amount waits for the connection, and resume at the second."""
-_pack_header, _pack_delivery = Struct(">HHQ").pack, Struct(">QB").pack
+_PAUSE_WRITING_BYTES = 1024 * 1024
+"""Publishers pause when this amount waits for the connection."""
+_RESUME_WRITING_BYTES = 256 * 1024
+_pack_header = Struct(">HHQ").pack
+_pack_delivery = Struct(">QB").pack
 
 _LOOK_SECONDS = 1.0
 """Pause between two checks whether the broker blocks the connection. aiormq does not report that."""
@@ -135,7 +137,8 @@ class _BorrowedConnection(AmqpConnection):
         if handler is not None:
             self.protocol.attach(channel.number, handler)
             ours = cast("Any", channel)
-            ours.write_queue, ours.frames = self._writer, _Frames(channel.number, ours.frames, self.protocol)
+            ours.write_queue = self._writer
+            ours.frames = _Frames(channel.number, ours.frames, self.protocol)
         return channel
 
     async def close(self, within: float) -> None:
@@ -157,7 +160,10 @@ class _BorrowedConnection(AmqpConnection):
         if not self.is_alive:
             return
         self.protocol.last_received_at = asyncio.get_running_loop().time()  # aiormq closes a silent connection
-        blocked = None if _is_ready(self._driver) else "the broker does not accept publishes on this connection"
+        if _is_ready(self._driver):
+            blocked = None
+        else:
+            blocked = "the broker does not accept publishes on this connection"
         if blocked != self.blocked:
             self.blocked = blocked
             self._on_blocked(self)
@@ -244,7 +250,8 @@ def _short(text: str | None) -> bytes:
 
 def _encoded_properties(properties: Basic.Properties) -> bytes:
     """Encode the flags and values of properties. pamqp itself would write floats with half of their digits."""
-    flags, values = 0, b""
+    flags = 0
+    values = b""
     for name, value in cast("Iterable[tuple[str, Any]]", properties):
         if value is not None and value != "":
             flags |= properties.flags[name]
@@ -277,7 +284,8 @@ class _Frames:
 
     def __init__(self, channel: int, queue: asyncio.Queue[tuple[int, FrameType]], protocol: _BorrowedProtocol) -> None:
         self._channel, self._queue, self._protocol = channel, queue, protocol
-        self.get, self.task_done = queue.get, queue.task_done
+        self.get = queue.get
+        self.task_done = queue.task_done
 
     async def put(self, received: tuple[int, FrameType]) -> None:
         if not self._protocol.receive(self._channel, received[1]):

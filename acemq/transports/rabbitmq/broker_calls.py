@@ -24,7 +24,8 @@ class BrokerCalls:
     """A temporary channel, replaced whenever an error has closed it."""
 
     def __init__(self, connection: AmqpConnection) -> None:
-        self._connection, self.version = connection, connection.version
+        self._connection = connection
+        self.version = connection.version
         self.compares_topology = connection.compares_topology
         self.channel: Channel | None = None
         self.on_answer: Callable[[], None] = lambda: None

@@ -54,7 +54,8 @@ def queue_unavailable(queue: str, reason: object) -> QueueUnavailable:
 def channel_error(text: str, code: int | None) -> TransportError:
     """The error for a closed channel. RabbitMQ also says "not found" of a queue whose node is down."""
     if code == NOT_FOUND and (found := _UNAVAILABLE.match(text)):
-        return queue_unavailable(found[1], text.removeprefix("NOT_FOUND - "))  # without the code of a missing queue
+        # The text loses its code, which would suggest a missing queue.
+        return queue_unavailable(found[1], text.removeprefix("NOT_FOUND - "))
     return TransportError(text, code=code)
 
 
@@ -182,4 +183,6 @@ def _value(text: str, argument: str) -> object:
     value = found["word"] if found["word"] is not None else found["value"]
     if value in ("true", "false"):
         return value == "true"
-    return int(value) if re.fullmatch(r"-?\d+", value) and found["type"] != "longstr" else value
+    if re.fullmatch(r"-?\d+", value) and found["type"] != "longstr":
+        return int(value)
+    return value

@@ -1,4 +1,4 @@
-"""What RabbitMQ can do, in general and per queue, and advice on a topology."""
+"""The capabilities of RabbitMQ, in general and per queue, and advice on a topology."""
 
 from __future__ import annotations
 

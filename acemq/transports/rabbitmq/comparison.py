@@ -53,7 +53,10 @@ class CheckedObject(NamedTuple):
 
 
 async def check_object(broker: BrokerCalls, declared: Declaration) -> CheckedObject:
-    classic = None if capabilities.dead_letters_at_least_once(broker.version) else classic_retry_queue(declared)
+    if capabilities.dead_letters_at_least_once(broker.version):
+        classic = None
+    else:
+        classic = classic_retry_queue(declared)
     if classic is None:
         return await _check_exact(broker, declared)
     there = await _check_exact(broker, classic)
@@ -67,7 +70,8 @@ async def _check_exact(broker: BrokerCalls, declared: Declaration) -> CheckedObj
     Passive first: that needs no permission to declare, and creates nothing. To compare it, AMQP has no other way than
     to declare it again.
     """
-    kind, name = declared.kind, declared.name
+    kind = declared.kind
+    name = declared.name
     try:
         await broker.check(kind, name)
     except QueueUnavailable:
@@ -87,7 +91,8 @@ async def _check_exact(broker: BrokerCalls, declared: Declaration) -> CheckedObj
 
 
 async def _compare(broker: BrokerCalls, declared: Declaration) -> CheckedObject:
-    kind, name = declared.kind, declared.name
+    kind = declared.kind
+    name = declared.name
     try:
         await broker.call(partial(methods.declare, declared=declared))
     except QueueUnavailable:
@@ -119,7 +124,8 @@ async def _compare(broker: BrokerCalls, declared: Declaration) -> CheckedObject:
 
 async def _declare(broker: BrokerCalls, declared: Declaration) -> None:
     """Declare an object. While a quorum queue that another client has declared starts, RabbitMQ 4 calls it missing."""
-    for pause in _STARTING_PAUSES if declared.kind == "queue" else ():
+    pauses = _STARTING_PAUSES if declared.kind == "queue" else ()
+    for pause in pauses:
         try:
             await broker.call(partial(methods.declare, declared=declared))
         except TransportError as error:

@@ -10,6 +10,7 @@ from typing import cast
 
 from msgspec.structs import replace
 
+from acemq._util.dicts import drop_oldest
 from acemq.core.transport import ROUTED, Nacked, Outgoing, Published, PublishResult, TimedOut, Unroutable
 from acemq.errors import AcemqError
 from acemq.transports.base.events import Condition
@@ -42,7 +43,7 @@ class PendingBatch:
                 self._answered.set_result(None)
 
     def set_lost(self, index: int, result: PublishResult) -> None:
-        """Like `set_result`, for a closed channel: `wait` raises, so that the caller can publish again."""
+        """Set the result of a message whose channel has closed. `wait` raises, so that the caller can publish again."""
         if self._answered is not None and not self._answered.done():
             self._answered.set_exception(ChannelLost())
         self.set_result(index, result)
@@ -176,16 +177,16 @@ class UnconfirmedPublishes:
             self.pending_count -= 1
             pending.set_result(index, _CONFIRM_TIMED_OUT)
             self._expired[tag] = _without_body(pending, index), 0
-        while len(self._expired) > MAX_EXPIRED_PUBLISHES:
-            del self._expired[next(iter(self._expired))]
-            self._forgotten_count += 1
+        self._forgotten_count += max(len(self._expired) - MAX_EXPIRED_PUBLISHES, 0)
+        drop_oldest(self._expired, keep=MAX_EXPIRED_PUBLISHES)
         self._notify_if_idle()
         return following
 
     def _count_expired(self, count: int) -> None:
         answered = self._next_tag - len(self._pending) - len(self._expired) - self._forgotten_count
         if answered != self._answered_before:
-            self._answered_before, self.expired_in_row = answered, 0
+            self._answered_before = answered
+            self.expired_in_row = 0
         self.expired_in_row += count
 
     def fail_all(self, result_of: Callable[[Outgoing], PublishResult]) -> None:

@@ -220,7 +220,8 @@ async def connect(
     limit = asyncio.timeout(within)
     try:
         async with limit:
-            credentials, context = await authenticator.credentials(name), await authenticator.tls_context()
+            credentials = await authenticator.credentials(name)
+            context = await authenticator.tls_context()
             subject = endpoint
             transport, _ = await asyncio.get_running_loop().create_connection(
                 lambda: protocol,
@@ -299,7 +300,8 @@ def _aiormq_connection(
         f"amqp://{who}@{host}/?heartbeat={address.heartbeat}",
         transport_factory=_ExistingTransport(protocol),
     )
-    driver.vhost = address.vhost  # not in the URL: aiormq would unescape it differently
+    # The virtual host is not in the URL, because aiormq would unescape it differently.
+    driver.vhost = address.vhost
     driver.endpoint = address.endpoint(host)
     driver.protocol = protocol
     return driver
@@ -312,7 +314,10 @@ def _connect_error(
         return error
     if isinstance(error, ssl.SSLCertVerificationError):
         return refused_certificate(endpoint, error)
-    text = failure_text(error) if reason is None or reason.text == CLOSED_LOCALLY else reason.text
+    if reason is None or reason.text == CLOSED_LOCALLY:
+        text = failure_text(error)
+    else:
+        text = reason.text
     if _CLIENT_CERTIFICATE_REFUSED.search(text):
         return SecurityError(
             f"{endpoint} does not accept the client certificate, cert_file: {text}", setting="cert_file"
@@ -327,7 +332,9 @@ def _connect_error(
         return refusal
     with_hint = _with_hint(text, _PROTOCOL_HINTS)
     # RabbitMQ resets plain text on its TLS port. A server that starts or stops may do the same.
-    question = ". Is this a port for TLS? Then write amqps://" if is_plain and "reset by peer" in text else ""
+    question = ""
+    if is_plain and "reset by peer" in text:
+        question = ". Is this a port for TLS? Then write amqps://"
     lost = NotConnected(f"{endpoint}: {with_hint}{question}")
     lost.retryable = with_hint == text and (not isinstance(error, TransportError) or error.retryable)
     return lost
@@ -369,7 +376,8 @@ _ERROR_CODES: dict[type[Exception], int] = {
 async def call_aiormq(answer: Awaitable[T]) -> T:
     """Await an answer of aiormq. Its errors become errors of the port with the broker's code, and its log lines are
     dropped."""
-    token, cancellations = _is_called_by_acemq.set(True), _cancellations()
+    token = _is_called_by_acemq.set(True)
+    cancellations = _cancellations()
     try:
         try:
             return await answer
@@ -377,7 +385,8 @@ async def call_aiormq(answer: Awaitable[T]) -> T:
             # If a channel fails while its caller is cancelled, aiormq raises that error instead of the cancellation.
             if _cancellations() > cancellations:
                 raise asyncio.CancelledError from None
-            if type(error) is Exception:  # its error for calls that the orderly close of their connection ends
+            # aiormq raises a bare `Exception` for calls that the orderly close of their connection ends.
+            if type(error) is Exception:
                 raise NotConnected("the connection was closed before the broker answered") from None
             raise
     except asyncio.CancelledError:
@@ -405,7 +414,7 @@ def _cancellations() -> int:
 async def close_channel(channel: aiormq.Channel, within: float = 2.0) -> None:
     """Close a channel that is still open. Errors are left to the connection, which will show them."""
     if not channel.is_closed:
-        # Never cancelled: aiormq would send a second close, for which the broker closes the connection.
+        # The close is never cancelled: aiormq would send a second one, for which the broker closes the connection.
         closing = asyncio.ensure_future(call_aiormq(channel.close()))
         closing.add_done_callback(mark_as_read)
         await asyncio.wait({closing}, timeout=within)

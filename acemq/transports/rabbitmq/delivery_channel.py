@@ -32,7 +32,7 @@ class DeliveryChannel(ABC):
     """Turns Basic.Deliver and Basic.GetOk of one queue into deliveries. A subclass handles them."""
 
     delays_acks = False
-    """See `UnackedDeliveries`."""
+    """Whether acknowledgements may wait, as `UnackedDeliveries` describes."""
 
     def __init__(self, connection: AmqpConnection, queue: str, *, counts_deliveries: bool | None) -> None:
         """`counts_deliveries`: whether the queue does, or `None` if that is not known."""
@@ -51,7 +51,8 @@ class DeliveryChannel(ABC):
 
     def on_method(self, method: int, arguments: bytes) -> bool:
         if method == frames.BASIC_DELIVER:
-            at = 1 + arguments[0]  # after the consumer tag: a channel has one consumer only
+            # The consumer tag is skipped, because a channel has one consumer only.
+            at = 1 + arguments[0]
             self._route = frames.read_route(arguments[at + 9 :])
         elif method == frames.BASIC_GET_OK:
             at = 0
@@ -71,7 +72,8 @@ class DeliveryChannel(ABC):
         try:
             read = frames.read_properties(properties)
         except (IndexError, StructError):
-            read, fault = frames.NO_PROPERTIES, "its properties cannot be read"
+            read = frames.NO_PROPERTIES
+            fault = "its properties cannot be read"
         exchange, routing_key = self._route
         delivery = Delivery(
             queue=self.queue,
@@ -133,7 +135,7 @@ class DeliveryChannel(ABC):
         if self._counts_deliveries:
             return 1
         if self._tag == 1 and STREAM_OFFSET in headers:
-            self._counts_deliveries = False  # a stream
+            self._counts_deliveries = False  # the queue is a stream
         return None
 
 
@@ -149,7 +151,8 @@ class ConsumerChannel(DeliveryChannel):
         self.was_cancelled = False
         """The broker has cancelled the consumer, because the queue was deleted or its leader has moved."""
         self._subscription = subscription
-        self._consumer_tag, self._registrations = subscription.name, 0
+        self._consumer_tag = subscription.name
+        self._registrations = 0
         self._buffered: list[Delivery] = []
         """Deliveries that have arrived and that the engine has not got yet."""
         self._returning: list[Delivery] = []
@@ -198,7 +201,9 @@ class ConsumerChannel(DeliveryChannel):
 
     @property
     def delivered_count(self) -> int:
-        return len(self.unacked.deliveries) - len(self._buffered) - len(self._returning) if self.is_open else 0
+        if self.is_open:
+            return len(self.unacked.deliveries) - len(self._buffered) - len(self._returning)
+        return 0
 
     @property
     def is_returning(self) -> bool:
@@ -256,7 +261,8 @@ class ConsumerChannel(DeliveryChannel):
         """
         room = self._subscription.free_prefetch(self)
         if room > 0 and self._buffered:
-            batch, self._buffered = self._buffered[:room], self._buffered[room:]
+            batch = self._buffered[:room]
+            self._buffered = self._buffered[room:]
             self._subscription.deliver(batch)
         waits_for_room = not self.is_registered and self.has_enough
         self.unacked.on_settled = self._schedule_delivery if self._buffered or waits_for_room else None
@@ -264,7 +270,7 @@ class ConsumerChannel(DeliveryChannel):
             self._subscription.on_room()
 
     def _schedule_delivery(self) -> None:
-        # In the next turn of the event loop, because settlements may be written from within `deliver`.
+        # This waits for the next turn of the event loop, because settlements may be written from within `deliver`.
         asyncio.get_running_loop().call_soon(self.deliver_buffered)
 
     def flush(self) -> None:
@@ -275,8 +281,11 @@ class ConsumerChannel(DeliveryChannel):
     def take_unsettled(self) -> Sequence[Delivery]:
         """Return what the engine has not settled. Settling it has no effect from now on."""
         unseen = {id(delivery) for delivery in (*self._buffered, *self._returning)}
-        self._buffered, self._returning = [], []
-        return [delivery for delivery in self.unacked.take_all() if id(delivery) not in unseen] if self.is_open else ()
+        self._buffered = []
+        self._returning = []
+        if self.is_open:
+            return [delivery for delivery in self.unacked.take_all() if id(delivery) not in unseen]
+        return ()
 
     def on_closed(self, reason: CloseReason) -> None:
         super().on_closed(reason)
@@ -287,7 +296,8 @@ class ConsumerChannel(DeliveryChannel):
         """Close the channel, after sending what was settled. The broker then requeues the rest in its place."""
         if self.is_open and self.close_reason is None:
             self.flush()
-            self.take_unsettled()  # before the close is sent: an ack after it would cost the whole connection
+            # This comes before the close is sent: an ack after it would cost the whole connection.
+            self.take_unsettled()
             await close_channel(self.channel)
 
 

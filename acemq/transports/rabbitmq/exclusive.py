@@ -121,17 +121,19 @@ class ExclusiveLock:
         A connection may declare its own exclusive queue again, so the broker does not keep two subscriptions of one
         connection apart.
         """
-        self.queue, self.name = queue, _lock_name(queue)
-        self._spare, self._marker = _spare_name(queue), _marker_name(queue)
+        self.queue = queue
+        self.name = _lock_name(queue)
+        self._spare = _spare_name(queue)
+        self._marker = _marker_name(queue)
         self._locks, self._topology, self._is_orphaned = locks, topology, is_orphaned
         self._held_on: AmqpConnection | None = None
         self._declared_on: dict[str, AmqpConnection] = {}
-        """Where the queues of the lock may exist, even if the broker did not answer in time."""
+        """The connection on which each queue of the lock may exist, even if the broker did not answer in time."""
         self._sole_consumer_on: AmqpConnection | None = None
         self._channels: dict[str, aiormq.Channel] = {}
         """They consume from the queues of the lock."""
         self._crash_seen_at: float | None = None
-        """Since when the only other consumer seems to be on a node that is down."""
+        """The time since which the only other consumer seems to be on a node that is down."""
         self._marking: asyncio.Task[None] | None = None
         self._changing = asyncio.Lock()
 
@@ -172,8 +174,10 @@ class ExclusiveLock:
             if other is not self and (other.is_held or other.is_changing):
                 return False
             # Set before the call, so that no two subscriptions of this connection ask at once.
-            self._locks[self.queue], self._held_on = self, connection
-            is_held, self._crash_seen_at = False, None
+            self._locks[self.queue] = self
+            self._held_on = connection
+            is_held = False
+            self._crash_seen_at = None
             try:
                 is_held = await self._take_either(connection)
             finally:
@@ -182,15 +186,17 @@ class ExclusiveLock:
             return is_held
 
     async def _take_either(self, connection: AmqpConnection) -> bool:
-        await self._delete_all()  # what a failed attempt has left
+        await self._delete_all()  # a failed attempt may have left queues
         if await self._declare(connection, self.name):
-            own, other = self.name, self._spare
+            own = self.name
+            other = self._spare
         elif (
             _keeps_orphans(connection)
             and await _state_of(connection, self.name, self._is_orphaned) == "orphaned"
             and await self._declare(connection, self._spare)
         ):
-            own, other = self._spare, self.name
+            own = self._spare
+            other = self.name
         else:
             return False
         if _keeps_orphans(connection) and await _state_of(connection, other, self._is_orphaned) == "held":
@@ -241,7 +247,8 @@ class ExclusiveLock:
 
         If its holder was only cut off from the cluster, give way to it.
         """
-        channel, times_held = self._channels.get(self._spare), 0
+        channel = self._channels.get(self._spare)
+        times_held = 0
         # The usual lock must be held at two checks in a row. At a single check, its holder may be a standby consumer
         # that is about to find the spare lock, and then deletes the usual one again.
         while times_held < 2:
@@ -288,7 +295,8 @@ class ExclusiveLock:
                 await self._delete(name)
 
     async def _delete(self, name: str) -> None:
-        connection, consuming = self._declared_on.pop(name, None), self._channels.pop(name, None)
+        connection = self._declared_on.pop(name, None)
+        consuming = self._channels.pop(name, None)
         if connection is not None and connection.is_alive:
             async with _temporary_channel(connection) as channel:
                 await connection.call(methods.delete(channel, "queue", name))
@@ -304,7 +312,8 @@ class ExclusiveLock:
             wait = DEAD_CONSUMER_SECONDS_FROM_4_3 if connection.version >= (4, 3) else DEAD_CONSUMER_SECONDS
             if now - self._crash_seen_at < wait:
                 return False
-            consumers, self._sole_consumer_on = 0, connection
+            consumers = 0
+            self._sole_consumer_on = connection
         self._crash_seen_at = None
         if not consumers and connection.version and self._marking is None:
             self._marking = self._topology.run_background(self._mark_node(connection))
@@ -350,7 +359,8 @@ class ReaderLock(ExclusiveLock):
         is_orphaned: IsOrphaned,
     ) -> None:
         super().__init__(f"{stream}.reader.{shared.name}", locks, topology, is_orphaned)
-        self._stream, self._position = stream, shared.position
+        self._stream = stream
+        self._position = shared.position
 
     def recheck_consumers(self) -> None:
         """A stream requeues nothing."""
@@ -389,7 +399,9 @@ async def is_in_use(
 
 
 def _lock_names(connection: AmqpConnection, queue: str) -> tuple[str, ...]:
-    return (_lock_name(queue), _spare_name(queue)) if _keeps_orphans(connection) else (_lock_name(queue),)
+    if _keeps_orphans(connection):
+        return (_lock_name(queue), _spare_name(queue))
+    return (_lock_name(queue),)
 
 
 async def _has_node_failed(connection: AmqpConnection, queue: str, is_orphaned: IsOrphaned) -> bool:

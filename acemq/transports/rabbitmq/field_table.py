@@ -176,7 +176,7 @@ def _encode_value(value: HeaderValue | Decimal) -> bytes:
             if value.microsecond:
                 raise ValueError("AMQP carries whole seconds only")
             return _TIMESTAMP.pack(b"T", (value - _EPOCH) // timedelta(seconds=1))
-        case Decimal():  # comes from another client
+        case Decimal():  # only other clients write decimals
             sign, digits, exponent = value.as_tuple()
             unscaled = int("".join(map(str, digits)))
             return _DECIMAL.pack(b"D", -int(exponent), -unscaled if sign else unscaled)
@@ -209,7 +209,8 @@ class _Layout:
 
     def __init__(self, like: Mapping[str, HeaderValue]) -> None:
         sizes = {name: len(value.encode()) for name, value in like.items() if type(value) is str}
-        self._names, self._texts = tuple(like), tuple(sizes)
+        self._names = tuple(like)
+        self._texts = tuple(sizes)
         self._heads = tuple(
             _encode_text_head(name, sizes[name]) if name in sizes else _encode_name(name) + b"l" for name in like
         )
@@ -237,7 +238,7 @@ _layouts: dict[int, _Layout] = {}
 
 
 def read_headers(raw: bytes) -> dict[str, HeaderValue]:
-    """Like `decode`, and quicker for the messages of one sender, whose tables mostly differ in their values only."""
+    """Decode a table. This beats `decode` for the messages of one sender, which mostly differ in values only."""
     layout = _layouts.get(len(raw))
     if layout is not None:
         return layout.read(raw) or decode(raw)
@@ -250,7 +251,8 @@ def read_headers(raw: bytes) -> dict[str, HeaderValue]:
 def decode(raw: bytes, depth: int = 0) -> dict[str, HeaderValue]:
     """Decode the entries of a table without its length, up to the first malformed one."""
     out: dict[str, HeaderValue] = {}
-    at, end = 0, len(raw)
+    at = 0
+    end = len(raw)
     try:
         while at < end:
             name_end = at + 1 + raw[at]
@@ -280,7 +282,7 @@ def read_text(raw: bytes) -> str:
 
 
 cached_text = lru_cache(4096)(read_text)
-"""Like `read_text`, cached, for texts that are repeated."""
+"""A cached `read_text`, for texts that are repeated."""
 
 
 def _decode_string(raw: bytes) -> str | bytes:
@@ -297,7 +299,8 @@ it."""
 
 def _fixed_size(layout: str, make: Callable[..., HeaderValue] | None = None) -> _Reader:
     shape = Struct(f">{layout}")
-    unpack, size = shape.unpack_from, shape.size
+    unpack = shape.unpack_from
+    size = shape.size
 
     def read(raw: bytes, at: int, _: int) -> tuple[HeaderValue, int]:
         values = unpack(raw, at)
@@ -317,7 +320,9 @@ def _length_prefixed(make: Callable[[bytes], HeaderValue]) -> _Reader:
 def _nested(kind: bytes, make: Callable[[bytes, int], HeaderValue]) -> _Reader:
     def read(raw: bytes, at: int, depth: int) -> tuple[HeaderValue, int]:
         end = _end_of(raw, at)
-        return (make(raw[at + 4 : end], depth + 1) if depth < _MAX_DEPTH else _UndecodedValue(kind + raw[at:end])), end
+        if depth >= _MAX_DEPTH:
+            return _UndecodedValue(kind + raw[at:end]), end
+        return make(raw[at + 4 : end], depth + 1), end
 
     return read
 
@@ -331,7 +336,9 @@ def _end_of(raw: bytes, at: int) -> int:
 
 
 def _decode_timestamp(seconds: int) -> HeaderValue:
-    return _EPOCH + timedelta(seconds=seconds) if seconds <= _MAX_TIMESTAMP_SECONDS else _OutOfRangeTimestamp(seconds)
+    if seconds <= _MAX_TIMESTAMP_SECONDS:
+        return _EPOCH + timedelta(seconds=seconds)
+    return _OutOfRangeTimestamp(seconds)
 
 
 def _decode_decimal(scale: int, unscaled: int) -> HeaderValue:

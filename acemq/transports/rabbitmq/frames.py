@@ -19,7 +19,10 @@ from acemq.errors import AcemqError, CapabilityError
 
 from . import field_table
 
-METHOD, HEADER, BODY, HEARTBEAT = 1, 2, 3, 8
+METHOD = 1
+HEADER = 2
+BODY = 3
+HEARTBEAT = 8
 FRAME_END = b"\xce"
 FRAME_END_BYTE = 0xCE
 HEARTBEAT_FRAME = b"\x08\x00\x00\x00\x00\x00\x00\xce"
@@ -50,7 +53,7 @@ MAX_RECEIVED_BODY_BYTES = 512 * 1024 * 1024
 MAX_SHORT_STRING_BYTES = 255
 """Longest name, routing key, content type or message id."""
 MAX_EXPIRY = timedelta(milliseconds=2**32 - 1)
-"""Longest expiry. RabbitMQ closes the channel for a longer one."""
+"""Longest lifetime of a message. RabbitMQ closes the channel for a longer one."""
 
 
 class MalformedFrameError(Exception):
@@ -137,7 +140,9 @@ class PublishFrames:
         Raises `TransportError` or `CapabilityError`, and appends nothing, if the message cannot be sent. The error
         becomes that of the result.
         """
-        channel, body, room = self._channel, message.body, self._room
+        channel = self._channel
+        body = message.body
+        room = self._room
         if message.delay:
             raise CapabilityError("rabbitmq", "delayed publishing", "delay")
         try:
@@ -196,7 +201,8 @@ def _properties(message: Outgoing) -> tuple[int, bytes]:
         out.append(_priority(message.priority))
     if amqp is not None and amqp.correlation_id is not None:
         flags |= 0x0400
-        raw = amqp.correlation_id.encode()  # not cached: each is used once
+        # Correlation ids are not cached, because each is used once.
+        raw = amqp.correlation_id.encode()
         if len(raw) > MAX_SHORT_STRING_BYTES:
             raise _too_long("correlation id", amqp.correlation_id)
         out.append(bytes((len(raw),)) + raw)
@@ -339,13 +345,16 @@ def _read_rare_properties(
     """Decode properties that only other clients write. Also returns the position after them."""
     timestamp = kind = app_id = None
     if flags & 0x0040:
-        timestamp, at = u64_at(raw, at)[0], at + 8
+        timestamp = u64_at(raw, at)[0]
+        at = at + 8
     if flags & 0x0020:
-        kind, at = cached_text(raw[at + 1 : at + 1 + raw[at]]), at + 1 + raw[at]
+        kind = cached_text(raw[at + 1 : at + 1 + raw[at]])
+        at = at + 1 + raw[at]
     if flags & 0x0010:  # user id
         at += 1 + raw[at]
     if flags & 0x0008:
-        app_id, at = cached_text(raw[at + 1 : at + 1 + raw[at]]), at + 1 + raw[at]
+        app_id = cached_text(raw[at + 1 : at + 1 + raw[at]])
+        at = at + 1 + raw[at]
     found = AmqpProperties(
         content_encoding=encoding, correlation_id=correlation_id, timestamp=timestamp, type=kind, app_id=app_id
     )
@@ -380,7 +389,10 @@ def read_return(arguments: bytes) -> tuple[Unroutable, tuple[str, str]]:
     """Error and route (exchange, routing key) of Basic.Return."""
     code, text = read_close(arguments)
     exchange, routing_key = read_route(arguments[3 + arguments[2] :])
-    where = f"queue {routing_key!r}" if not exchange else f"exchange {exchange!r} with key {routing_key!r}"
+    if not exchange:
+        where = f"queue {routing_key!r}"
+    else:
+        where = f"exchange {exchange!r} with key {routing_key!r}"
     return Unroutable(f"{code} {text}: no queue gets messages for {where}", code=code), (exchange, routing_key)
 
 

@@ -91,7 +91,7 @@ def declare(channel: aiormq.Channel, declared: Declaration) -> Awaitable[object]
                 )
             )
         case "queue":
-            # Also for classic queues: a virtual host may have another default type.
+            # Classic queues name their type, too: a virtual host may have another default type.
             of_type = _arguments({"x-queue-type": declared.type}) if declared.type else {}
             return channel.rpc(
                 _QueueDeclare(

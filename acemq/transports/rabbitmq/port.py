@@ -89,7 +89,7 @@ class _OpenTransport:
         self.pullers = PullerPool(self.reconnectors[-1], self.topology, self.unseen)
         self.publisher_task: asyncio.Task[None] | None = None
         self._abandoned: dict[asyncio.Task[None], str] = {}
-        """What a cancelled `subscribe` still has to finish, and its queue."""
+        """The tasks that cancelled calls of `subscribe` still have to finish, each with its queue."""
 
     async def run_shielded(self, work: Coroutine[Any, Any, T]) -> T:
         """Finish work with the broker even if the caller is cancelled."""
@@ -222,9 +222,10 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
         )
 
     def _connections_changed(self) -> None:
-        phases = (
-            {reconnector.phase for reconnector in self._parts.reconnectors} if self._parts is not None else set[Phase]()
-        )
+        if self._parts is not None:
+            phases = {reconnector.phase for reconnector in self._parts.reconnectors}
+        else:
+            phases = set[Phase]()
         if self._is_open and phases == {Phase.CONNECTED}:
             if self._phase is not Phase.CONNECTED:
                 self._generation += 1
@@ -247,7 +248,10 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
 
     def _make_reconnectors(self, changed: Callable[[], None]) -> Sequence[Reconnector]:
         """Make a reconnector for each connection. The first publishes, the last consumes."""
-        names = [f"{self._name} publish", f"{self._name} consume"] if self._connections == 2 else [self._name]
+        if self._connections == 2:
+            names = [f"{self._name} publish", f"{self._name} consume"]
+        else:
+            names = [self._name]
         failures = FailureLog(log)
         return [
             Reconnector(each, self._address, self._authenticator, self._clock, self._reconnect, changed, failures)
@@ -305,7 +309,9 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
             parts.topology.refuse_stream(queue, "consumed as a queue")
         elif exclusive:
             raise ConfigurationError(f"exclusive=True is not for stream {queue!r}: each reader gets every entry")
-        lock = ExclusiveLock(queue, parts.exclusive_locks, parts.topology, parts.is_orphaned) if exclusive else None
+        lock = None
+        if exclusive:
+            lock = ExclusiveLock(queue, parts.exclusive_locks, parts.topology, parts.is_orphaned)
         if wanted.lock is not None:
             lock = ReaderLock(queue, wanted.lock, parts.exclusive_locks, parts.topology, parts.is_orphaned)
         subscription = Subscription(

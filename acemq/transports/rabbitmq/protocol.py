@@ -35,8 +35,9 @@ So the broker works on the first of many publishes while the rest is encoded: wi
 a second than with 256 KiB. Below 8 KiB the system calls cost more than that gives.
 """
 _RECEIVE_BUFFER_BYTES = 64 * 1024
-_PAUSE_WRITING_BYTES, _RESUME_WRITING_BYTES = 1024 * 1024, 256 * 1024
-"""Publishers pause when the socket's buffer reaches the first size, and resume at the second."""
+_PAUSE_WRITING_BYTES = 1024 * 1024
+"""Publishers pause when the socket's buffer reaches this size."""
+_RESUME_WRITING_BYTES = 256 * 1024
 CLOSED_LOCALLY = "the connection was closed on our side"
 _MIN_FRAME_BYTES = 8
 _MIN_PAYLOAD_BYTES = {METHOD: 4, HEADER: 12, BODY: 0, HEARTBEAT: 0}
@@ -93,7 +94,7 @@ class _Assembler:
 
 
 class AmqpProtocol(StreamReaderProtocol, BufferedProtocol):
-    """One socket. Once `close_reason` is set, writes are dropped."""
+    """The protocol of one socket. Once `close_reason` is set, writes are dropped."""
 
     def __init__(self, heartbeat: int, on_control: Callable[[int, bytes], None]) -> None:
         """`on_control` also gets the methods of channel 0, which aiormq handles."""
@@ -228,12 +229,14 @@ class AmqpProtocol(StreamReaderProtocol, BufferedProtocol):
         self._missing_bytes = at + wanted - length
 
     def _max_frame_bytes_of(self, kind: int) -> int:
-        return max(self.max_frame_bytes, _MAX_HEADER_FRAME_BYTES) if kind == HEADER else self.max_frame_bytes
+        if kind == HEADER:
+            return max(self.max_frame_bytes, _MAX_HEADER_FRAME_BYTES)
+        return self.max_frame_bytes
 
     def _invalid_frame(self, head: bytes, kind: int, size: int) -> MalformedFrameError:
         if not self._speaks_amqp:
             return MalformedFrameError(_not_amqp(head))
-        # After that, errors never quote bytes: they may belong to a message.
+        # Once the server has spoken AMQP, errors never quote bytes: they may belong to a message.
         if kind not in _MIN_PAYLOAD_BYTES:
             return MalformedFrameError(f"the broker sent a frame of the unknown type {kind}")
         most = self._max_frame_bytes_of(kind) - _MIN_FRAME_BYTES
@@ -317,8 +320,8 @@ class AmqpProtocol(StreamReaderProtocol, BufferedProtocol):
             assembler.handler.on_content(assembler.properties, part)
 
     def _close_channel(self, assembler: _Assembler, reason: CloseReason) -> None:
-        # Before aiormq answers: until its answer the broker discards what comes on this channel, afterwards it closes
-        # the whole connection for it.
+        # The flush must precede aiormq's answer. Until then, the broker discards what comes on this channel.
+        # Afterwards, it closes the whole connection for it.
         self.flush()
         self._assemblers.pop(assembler.channel, None)
         assembler.handler.on_closed(reason)
@@ -396,7 +399,8 @@ class AmqpProtocol(StreamReaderProtocol, BufferedProtocol):
 
     def eof_received(self) -> bool:
         super().eof_received()
-        head, text = bytes(self._incomplete_frame), "the server closed the connection"
+        head = bytes(self._incomplete_frame)
+        text = "the server closed the connection"
         if not self._speaks_amqp and head and head[0] not in _MIN_PAYLOAD_BYTES:
             text = _not_amqp(head)  # a TLS alert is shorter than any frame
         self.mark_closed(CloseReason(LostBy.CONNECTION, text))
@@ -431,7 +435,7 @@ class AmqpProtocol(StreamReaderProtocol, BufferedProtocol):
             self._transport.abort()
 
     async def abort_and_wait(self, why: str) -> None:
-        """Like `abort`, and wait until the socket is closed, for 1 s at most."""
+        """Abort, and wait until the socket is closed, for 1 s at most."""
         self.abort(why)
         if self._transport is not None:
             await asyncio.wait({self.socket_closed}, timeout=1)

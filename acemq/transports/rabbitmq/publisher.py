@@ -83,7 +83,8 @@ class _PublishChannel:
     """A confirm channel: its unconfirmed publishes and the exchanges known to exist."""
 
     def __init__(self, connection: AmqpConnection, clock: Clock) -> None:
-        self.connection, self.protocol = connection, connection.protocol
+        self.connection = connection
+        self.protocol = connection.protocol
         self.unconfirmed = UnconfirmedPublishes()
         self.known_exchanges: set[str] = set()
         """Publishing to a missing exchange closes the channel and fails all that is unconfirmed on it."""
@@ -152,7 +153,10 @@ class _PublishChannel:
 
     def write(self, pending: PendingBatch, at: int) -> int:
         """Write messages from index `at` on until the socket is full. Returns the index of the next one."""
-        batch, results, out, add = pending.batch, pending.results, self.protocol.write_buffer, self.unconfirmed.add
+        batch = pending.batch
+        results = pending.results
+        out = self.protocol.write_buffer
+        add = self.unconfirmed.add
         # A single message shares its write with no other, so it need not wait for the end of the turn.
         is_alone = len(batch) == 1 and not self.unconfirmed.pending_count
         while at < len(batch):
@@ -180,7 +184,8 @@ class _PublishChannel:
         self._timer = self._clock.call_later(max(deadline - self._clock.monotonic(), 0), self._expire)
 
     def _expire(self) -> None:
-        self._next_expiry, self._timer = _NEVER, None
+        self._next_expiry = _NEVER
+        self._timer = None
         following = self.unconfirmed.expire(self._clock.monotonic())
         if self.unconfirmed.expired_in_row > _MAX_EXPIRED_IN_ROW:
             self.protocol.abort(f"{self.unconfirmed.expired_in_row} publishes in a row were never answered")
@@ -206,7 +211,9 @@ def _results_after_close(reason: CloseReason, *, is_alone: bool) -> Callable[[Ou
 
     def result_of(message: Outgoing) -> PublishResult:
         if refusal is not None and refusal.applies_to(message):
-            return PublishResult(Published.REFUSED, refusal.error_for(message)) if refusal.is_permanent else failed
+            if refusal.is_permanent:
+                return PublishResult(Published.REFUSED, refusal.error_for(message))
+            return failed
         return failed if is_alone else other_refused
 
     return result_of
@@ -334,7 +341,8 @@ class AmqpPublisher:
     async def _publish_rest(self, pending: PendingBatch, *, is_repeated: bool) -> Sequence[PublishResult]:
         """Publish the rest of a batch. Also repeat messages that lost their confirms to a refused one."""
         places = [at for at, result in enumerate(pending.results) if result is None or _was_other_refused(result)]
-        batch, left = [pending.batch[at] for at in places], pending.deadline - self._clock.monotonic()
+        batch = [pending.batch[at] for at in places]
+        left = pending.deadline - self._clock.monotonic()
         if is_repeated or any(_was_other_refused(result, is_culprit_unknown=True) for result in pending.results):
             results = await self._publish_one_by_one(batch, pending.deadline)
         else:

@@ -22,8 +22,9 @@ from .reconnector import Reconnector
 from .topology import DeclaredTopology
 from .unseen import UnseenDeliveries
 
-_MIN_POLL_SECONDS, _MAX_POLL_SECONDS = 0.02, 0.1
-"""Shortest and longest pause between two calls to an empty queue."""
+_MIN_POLL_SECONDS = 0.02
+"""Shortest pause between two calls to an empty queue."""
+_MAX_POLL_SECONDS = 0.1
 _MAX_GETS_AT_ONCE = 200
 """`basic.get` calls sent together."""
 _MAX_IDLE_CHANNELS = 32
@@ -99,7 +100,8 @@ class _QueuePuller:
     async def _pull(self, most: int, wait: float) -> Sequence[Delivery]:
         loop = asyncio.get_running_loop()
         deadline = loop.time() + wait
-        pause, is_restored = _MIN_POLL_SECONDS, False
+        pause = _MIN_POLL_SECONDS
+        is_restored = False
         while True:
             channel = await self._open_channel(deadline)
             got = await self._get(channel, most)
@@ -133,7 +135,8 @@ class _QueuePuller:
                     await shielded(request.answered)
             except BaseException as error:
                 request.abandon(self._unseen.give_back)
-                for delivery in taken if channel.close_reason is None else ():
+                on_open_channel = taken if channel.close_reason is None else ()
+                for delivery in on_open_channel:
                     self._unseen.give_back(delivery)
                 if isinstance(error, TimeoutError):
                     raise TimedOut(
@@ -188,7 +191,8 @@ class _QueuePuller:
         closed."""
         if self._channel is None or not self._channel.is_idle:
             return False
-        self._closing, self._channel = self._reconnector.track(_close(self._channel)), None
+        self._closing = self._reconnector.track(_close(self._channel))
+        self._channel = None
         return True
 
     async def close(self) -> None:

@@ -37,8 +37,9 @@ _SETTLE_TIMEOUT_SECONDS = 5.0
 _SILENCE_SECONDS = 0.2
 """An answer that takes so much longer than a round trip may come from the broker's wait for a silent leader."""
 _MAX_SILENT_ANSWERS = 16
-_WRITE_CHECKS, _WRITE_CHECK_SECONDS = 20, 0.01
-"""Together, the time that a leader which answers gets to write settlements."""
+_WRITE_CHECK_SECONDS = 0.01
+_WRITE_CHECKS = 20
+"""A leader that answers gets this many pauses of `_WRITE_CHECK_SECONDS` to write settlements."""
 
 
 class QueueCounts(NamedTuple):

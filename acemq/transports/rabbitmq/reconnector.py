@@ -50,7 +50,9 @@ class Reconnector(BaseReconnector):
 
     @property
     def connection(self) -> AmqpConnection | None:
-        return self._connection if self._connection is not None and self._connection.is_alive else None
+        if self._connection is not None and self._connection.is_alive:
+            return self._connection
+        return None
 
     async def wait_for_connection(self) -> AmqpConnection:
         """Wait for the connection. Raises `NotConnected` when the transport is closed meanwhile."""
@@ -100,13 +102,15 @@ class Reconnector(BaseReconnector):
             return False
         if deadline is None:
             log.info("%s: connected to %s", self.name, connection.endpoint)
-        self._connection, self.endpoint = connection, connection.endpoint
+        self._connection = connection
+        self.endpoint = connection.endpoint
         return True
 
     async def _try_hosts(self, deadline: float | None = None) -> AmqpConnection | None:
         """Try every host once, beginning with the next in turn. Each gets its part of the time that is left."""
         for hosts_after in reversed(range(len(self.address.hosts))):
-            host, limit = self._take_next_host(), CONNECT_TIMEOUT_SECONDS
+            host = self._take_next_host()
+            limit = CONNECT_TIMEOUT_SECONDS
             if deadline is not None:
                 left = max(deadline - asyncio.get_running_loop().time(), 0) / (hosts_after + 1)
                 if left < MIN_CONNECT_SECONDS and self.attempts >= len(self.address.hosts):

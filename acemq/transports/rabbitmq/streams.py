@@ -59,9 +59,13 @@ class StreamChannel(ConsumerChannel):
         self._buffered.append(delivery)
 
     def take_unsettled(self) -> Sequence[Delivery]:
-        """Also let the next channel begin at the oldest unsettled entry, or else behind the newest one."""
-        # Only once: entries that arrive after the first call lie behind those that it has taken.
-        newest, self._has_ended = None if self._has_ended else self._newest, True
+        """Take the unsettled entries.
+
+        The next channel begins at the oldest of them, or else behind the newest entry.
+        """
+        # Only the first call seeks: entries that arrive later lie behind those that it has taken.
+        newest = None if self._has_ended else self._newest
+        self._has_ended = True
         if newest is not None:
             oldest = next(iter(self.unacked.deliveries.values()), None)
             offset = (oldest or newest).headers.get(STREAM_OFFSET)

@@ -58,7 +58,7 @@ _CANCEL_REASONS = "deleted or moved, or from RabbitMQ 4.3 on a message was held 
 
 
 class _Target(IntEnum):
-    """What the engine wants of a subscription. STOP and CLOSE are final."""
+    """The state that the engine wants a subscription to have. STOP and CLOSE are final."""
 
     DELIVERIES = 0
     PAUSE = 1
@@ -110,7 +110,8 @@ class Subscription:
 
     @property
     def state(self) -> SubscriptionState:
-        channel, connection = self._channel, self._reconnector.connection
+        channel = self._channel
+        connection = self._reconnector.connection
         return replace(
             self._state,
             held=channel.delivered_count if channel is not None else 0,
@@ -132,7 +133,8 @@ class Subscription:
 
     async def give_back(self) -> None:
         if self._reopening is None and self._target <= _Target.PAUSE:
-            self._target, self._resumes_by_itself = _Target.PAUSE, True
+            self._target = _Target.PAUSE
+            self._resumes_by_itself = True
             self._set_phase(SubscriptionPhase.PAUSED, soon=True)
             self._reopening = self._reconnector.track(self._reopen())
         if self._reopening is not None:
@@ -173,7 +175,8 @@ class Subscription:
 
     def resume(self) -> None:
         if self._target is _Target.PAUSE:
-            self._target, self._resumes_by_itself = _Target.DELIVERIES, False
+            self._target = _Target.DELIVERIES
+            self._resumes_by_itself = False
             is_waiting = self._state.phase is SubscriptionPhase.WAITING
             if not is_waiting and not (self._wants_deliveries and self._continue_on_channel()):
                 self._set_phase(SubscriptionPhase.RECOVERING, soon=True)
@@ -195,7 +198,8 @@ class Subscription:
             return False
         if self._state.phase is not SubscriptionPhase.ACTIVE:
             self._set_phase(SubscriptionPhase.ACTIVE, soon=True)
-            asyncio.get_running_loop().call_soon(channel.deliver_buffered)  # which registers once there is room
+            # `deliver_buffered` registers the consumer once there is room.
+            asyncio.get_running_loop().call_soon(channel.deliver_buffered)
         return True
 
     async def stop(self) -> None:
@@ -213,7 +217,7 @@ class Subscription:
 
     async def close(self) -> None:
         if self._closing is None:
-            # In a task of its own, so that channel and lock are given up even if the caller stops waiting.
+            # Closing has its own task, so that channel and lock are given up even if the caller stops waiting.
             self._closing = self._reconnector.track(self._leave())
             self._closing.add_done_callback(lambda _: self._on_closed(self))
         if not self._closing.done():
@@ -336,19 +340,25 @@ class Subscription:
         if self._target >= _Target.STOP:  # stopped meanwhile, like the pause below
             if channel is not self._channel:
                 await channel.close()
-            elif self._lock is None:  # as in `stop`
-                channel.cancel()  # and no more: handlers settle on this channel until `close`
+            elif self._lock is None:
+                # An exclusive consumer is not cancelled, for the reason given in `stop`.
+                # The channel stays open, because handlers settle on it until `close`.
+                channel.cancel()
             return
         if self._lock is not None and self._is_paused_standby:
-            await channel.close()  # not cancelled, as in `stop`
+            # The channel is closed without a cancel, for the reason given in `stop`.
+            await channel.close()
             self._lock.recheck_consumers()
             return
-        self._channel, self._is_queue_missing, self._was_queue_deleted = channel, False, False
+        self._channel = channel
+        self._is_queue_missing = False
+        self._was_queue_deleted = False
         self._state = replace(self._state, generation=self._state.generation + 1, gap=gap)
         if self._wants_deliveries:
             self._set_phase(SubscriptionPhase.ACTIVE)
             channel.deliver_buffered()
-        elif self._reopening is None:  # which would close the channel
+        elif self._reopening is None:
+            # A reopening would close the channel anyway.
             self._cancel(channel)
 
     async def _run(self) -> None:
@@ -496,7 +506,9 @@ class Subscription:
         """How many deliveries the engine may get now."""
         if self._state.phase is not SubscriptionPhase.ACTIVE or not self._may_deliver:
             return 0
-        return self.prefetch - channel.delivered_count if channel is self._channel and channel.is_usable else 0
+        if channel is self._channel and channel.is_usable:
+            return self.prefetch - channel.delivered_count
+        return 0
 
     def deliver(self, batch: Sequence[Delivery]) -> None:
         try:

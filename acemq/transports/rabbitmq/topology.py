@@ -223,7 +223,7 @@ class DeclaredTopology:
         except TimeoutError:
             refusals.append("no answer")
         if refusals:
-            self._restored_on = None  # so that the next attempt tries this again
+            self._restored_on = None  # the next attempt then tries this again
             log.error("%s: not everything could be declared again: %s", connection.endpoint, "; ".join(refusals))
 
     # Single calls
@@ -342,7 +342,8 @@ class DeclaredTopology:
             # There is no such option for quorum queues: RabbitMQ would close the whole connection with 540. So count
             # first; messages that arrive in between are deleted with the queue.
             async with self._broker_calls():
-                connection, is_quorum = await self._reconnector.wait_for_connection(), self.counts_deliveries(name)
+                connection = await self._reconnector.wait_for_connection()
+                is_quorum = self.counts_deliveries(name)
                 if (await count_reliably(connection, name, is_quorum=is_quorum)).ready:
                     return False
         try:

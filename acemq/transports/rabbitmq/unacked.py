@@ -29,7 +29,9 @@ _MIN_UNACKED_TO_DELAY = 32
 """With fewer unacknowledged deliveries no ack waits. With a small prefetch, the broker needs each to deliver more."""
 _MAX_REQUEUES_IN_PLACE = 100
 """For more requeues at once, a channel that is not used otherwise is closed instead."""
-_REQUEUE, _DONE = Verb.REQUEUE, Settled.DONE  # on Python 3.11, reading a member costs as much as a call
+# On Python 3.11, reading a member of an enum costs as much as a call.
+_REQUEUE = Verb.REQUEUE
+_DONE = Settled.DONE
 
 
 class DeliveryHandle(msgspec.Struct, eq=False):
@@ -81,7 +83,8 @@ class UnackedDeliveries:
         if delivery.redelivered:
             self._redelivered_count += 1
             if self._timer is not None:
-                self._write()  # so that the acks are sent before this delivery can be handled
+                # The delayed acks are sent before this delivery can be handled.
+                self._write()
 
     def settle(self, tag: int, verb: Verb) -> bool:
         """Settle a delivery at the end of this turn, or 5 ms later. False if the channel no longer has it."""
@@ -138,8 +141,10 @@ class UnackedDeliveries:
         """Send pending settlements: one frame for all below the lowest unacknowledged delivery, the others one by
         one."""
         self._cancel_timer()
-        accepted, requeued = self._acks, self._requeues
-        self._acks, self._requeues = [], []
+        accepted = self._acks
+        requeued = self._requeues
+        self._acks = []
+        self._requeues = []
         if self._is_closed:
             return
         lowest_unacked = next(iter(self.deliveries), None)
@@ -149,7 +154,8 @@ class UnackedDeliveries:
             and self.requeue_by_closing is not None
             and self.requeue_by_closing()
         ):
-            lowest_unacked, requeued = min(requeued), []
+            lowest_unacked = min(requeued)
+            requeued = []
         for frame in settlement_frames(self._channel, accepted, requeued, lowest_unacked):
             self._protocol.write(frame)
 
@@ -165,7 +171,8 @@ class UnackedDeliveries:
         self._lost_count += len(lost)
         self.deliveries.clear()
         self._redelivered_count = 0
-        self._acks, self._requeues = [], []
+        self._acks = []
+        self._requeues = []
         self._cancel_timer()
         return lost
 
@@ -209,7 +216,7 @@ def settle(settlement: Settlement) -> Settled:
 
 
 def dead_letter(delivery: Delivery) -> Settled:
-    """Like `settle`, for a queue that is known to have a dead-letter queue."""
+    """Let the broker dead-letter a delivery. Its queue must be known to have a dead-letter queue."""
     handle = delivery.receipt
     if isinstance(handle, DeliveryHandle) and handle.unacked.dead_letter(handle.tag):
         return Settled.DONE

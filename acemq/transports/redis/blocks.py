@@ -41,7 +41,9 @@ class RedisBlocks:
     @property
     def of_shards(self) -> str | None:
         """Why publishes to the queues of some shards are refused."""
-        return "; ".join(self._probe_keys) if self._server.has_shards and self._probe_keys else None
+        if self._server.has_shards and self._probe_keys:
+            return "; ".join(self._probe_keys)
+        return None
 
     def report(self, error: Blocked, queue: RedisQueue) -> None:
         if str(error) not in self._probe_keys:
@@ -58,7 +60,8 @@ class RedisBlocks:
 
     async def count_replicas(self, connection: RedisConnection) -> int:
         """Wait until enough replicas have the writes of this connection, and return how many have them."""
-        wanted, wait = self._server.options.replicas, self._server.options.replica_wait
+        wanted = self._server.options.replicas
+        wait = self._server.options.replica_wait
         found: int = await connection.call("WAIT", wanted, milliseconds(wait), blocks=wait.total_seconds())
         return found
 

@@ -1,4 +1,4 @@
-"""What the transport can do, and what the server keeps as it is configured."""
+"""The capabilities of the transport, and what the server keeps as it is configured."""
 
 from __future__ import annotations
 

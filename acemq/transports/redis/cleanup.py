@@ -27,7 +27,8 @@ CLEANUP_SECONDS = 30.0
 
 async def keep_declarations(parts: RedisParts) -> None:
     """Renew the marker. Loading the topology notices lost declarations that no consumer or publisher misses."""
-    server, topology = parts.server, parts.topology
+    server = parts.server
+    topology = parts.topology
     while True:
         await asyncio.sleep(RENEW_SECONDS)
         if server.is_connected:
@@ -49,7 +50,8 @@ async def keep_clean(parts: RedisParts) -> None:
 
 async def _clean(parts: RedisParts) -> None:
     """One client cleans up in each period."""
-    server, topology = parts.server, parts.topology
+    server = parts.server
+    topology = parts.topology
     keys = (*(topology_key(server.options.prefix, name) for name in ("turn", "turns")), parts.expiring.key)
     turn: tuple[int, int, list[bytes]] | None
     if (turn := await server.run(scripts.TAKE_TURN, keys, (int(CLEANUP_SECONDS * 1000),))) is None:

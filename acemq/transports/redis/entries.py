@@ -27,7 +27,7 @@ from acemq.transports.base.leases import DeliveryLease
 from .keys import RedisQueue
 
 MAX_MILLISECONDS = 2**50
-"""35,000 years. Sums of such lengths are still exact in the numbers of Lua."""
+"""The longest duration, 35,000 years. Sums of such lengths are still exact in the numbers of Lua."""
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MILLISECOND = timedelta(milliseconds=1)
 
@@ -84,7 +84,10 @@ def refused(error: AcemqError) -> PublishResult:
 
 def to_entry(out: Outgoing, limit: int) -> NewEntry | PublishResult:
     """Translate a message. Refuses what cannot be stored unchanged, before any I/O."""
-    exchange, key, priority, lifetime = out.exchange, out.routing_key, out.priority, out.expires_in
+    exchange = out.exchange
+    key = out.routing_key
+    priority = out.priority
+    lifetime = out.expires_in
     try:
         headers = to_text(out.headers, arrived=out.is_copy)
         _check_target(exchange, key)

@@ -56,7 +56,7 @@ MAX_WAIT_SECONDS = 5.0
 EXCLUSIVE_LEASE_SECONDS = 15.0
 """Each fetch of the active consumer renews it."""
 MAX_MESSAGES_PER_FETCH = 1_000
-"""As many as `pull_many` may ask for."""
+"""This is as many as `pull_many` may ask for."""
 MAX_UNANSWERED_FETCHES = 16
 _MAX_CLOCK_ERROR_SECONDS = 0.25
 _SERVER_TICK_SECONDS = 0.1
@@ -88,7 +88,9 @@ class RedisFetcher:
         *,
         exclusive: bool = False,
     ) -> None:
-        self._parts, self._server, self._holder = parts, parts.server, holder
+        self._parts = parts
+        self._server = parts.server
+        self._holder = holder
         self._clock = parts.server.options.clock
         self._lease_milliseconds = milliseconds(lease or queue.queue.lease or parts.server.options.lease)
         self.queue, self.is_exclusive = queue, exclusive
@@ -98,7 +100,8 @@ class RedisFetcher:
         self.repairs = 0
         """How often the queue's keys were missing."""
         self.has_found_expired = False
-        self._name, self._count = token_urlsafe(9).encode(), 0
+        self._name = token_urlsafe(9).encode()
+        self._count = 0
         self._unanswered: deque[bytes] = deque(maxlen=MAX_UNANSWERED_FETCHES)
         self._due_at = 0.0
         """Until this time of the event loop, a fetch finds something only after a wake-up."""
@@ -117,12 +120,15 @@ class RedisFetcher:
     async def fetch(self, most: int, wait: float = 0.0, purpose: Purpose = "consume") -> dict[EntryLease, Delivery]:
         """Lease up to `most` messages. Can return none before `wait` has passed. Raises `TransportError`."""
         self._is_withdrawn = False
-        wait, self._due_at = min(wait, self._due_at - self._server.time()), 0.0
+        wait = min(wait, self._due_at - self._server.time())
+        self._due_at = 0.0
         connection = await self._own_connection() if wait > 0 else None
         attempts: Attempts | None = None
         while True:
             self._count += 1
-            queue, fetch_id, began = self.queue, b"%s:%d" % (self._name, self._count), self._clock.monotonic()
+            queue = self.queue
+            fetch_id = b"%s:%d" % (self._name, self._count)
+            began = self._clock.monotonic()
             exclusive_lease = int(EXCLUSIVE_LEASE_SECONDS * 1000) if self.is_exclusive else 0
             most = 0 if self._is_withdrawn else min(most, MAX_MESSAGES_PER_FETCH)
             arguments = (
@@ -143,7 +149,8 @@ class RedisFetcher:
                 self._unanswered.append(fetch_id)
                 raise
             if result is None:
-                self.repairs, self.term = self.repairs + 1, 0
+                self.repairs = self.repairs + 1
+                self.term = 0
                 await (attempts := attempts or Attempts()).again()
                 self.queue = await self._parts.topology.repair(queue.name)
             elif not isinstance(result, Exception):
@@ -183,7 +190,7 @@ class RedisFetcher:
     async def _poll_instead(self, error: Exception) -> None:
         await asyncio.sleep(RETRY_SECONDS)
         if not self._server.is_connected:
-            await self._server.wait_connected(until=0)  # raises
+            await self._server.wait_connected(until=0)  # this raises, as there is no time to wait
         if not self._has_warned:
             self._has_warned = True
             log.warning("the consumer of %r polls until it can wait on a connection: %s", self.queue.name, error)
@@ -192,7 +199,8 @@ class RedisFetcher:
         self, connection: RedisConnection, wait: float, fetch_id: bytes, arguments: tuple[Argument, ...]
     ) -> Any:
         """Return the script's result, or the error with which the server has refused it."""
-        queue, timer = self.queue, None
+        queue = self.queue
+        timer = None
         self._waiting_key = own_key = queue.key("i:") + fetch_id
         wake_ups = queue.key("x" if self.is_standby else "b")
         woken = connection.send(b"BLPOP", own_key, wake_ups, MAX_WAIT_SECONDS, blocks=MAX_WAIT_SECONDS)
@@ -226,7 +234,8 @@ class RedisFetcher:
         self._server.answered_at = self._server.time()
         self._due_at = self._server.answered_at + reply.wait / 1000
         self._expects_message = not reply.entries and reply.wait < MAX_WAIT_SECONDS * 1000
-        self.term, self.has_found_expired = reply.term, bool(reply.expired)
+        self.term = reply.term
+        self.has_found_expired = bool(reply.expired)
         self._server.report_deleted(self.queue.name, reply.missing)
         ran_at = self._lease_start(reply, began, has_waited)
         until = ran_at + self._lease_milliseconds / 1000

@@ -23,7 +23,7 @@ _QUEUE_KEYS = (
     "b",  # list: wake-up for an idle consumer
     "x",  # list: wake-up for a standby consumer
 )
-"""In the order of `queue.lua`. The streams `s0` to `s9` follow, one for each priority level."""
+"""The keys of a queue, in the order of `queue.lua`. The streams `s0` to `s9` follow, one for each priority level."""
 
 
 def topology_key(prefix: str, name: str) -> str:
@@ -34,13 +34,15 @@ class RedisQueue:
     """A declared queue and its keys. A queue that is deleted and declared again has another `id`."""
 
     def __init__(self, prefix: str, queue: Queue, queue_id: str) -> None:
-        self.queue, self.name, self.id = queue, queue.name, queue_id
+        self.queue = queue
+        self.name = queue.name
+        self.id = queue_id
         self.levels = queue.priorities if isinstance(queue.priorities, int) else 0
         self._start = f"{prefix}:q:{{{quote(queue.name, safe='')}}}:"
         streams = [f"s{level}" for level in range(max(self.levels, 1))]
         self.keys = tuple(map(self.key, (*_QUEUE_KEYS, *streams)))
         self.publish_keys = tuple(map(self.key, ("m", "d", "dm", "b", *streams)))
-        """Only those that `publish.lua` uses, as each key adds to the latency."""
+        """The keys that `publish.lua` uses. The others are left out, as each key adds to the latency."""
         self.arguments = (queue_id.encode(), b"%d" % len(streams))
         """The first arguments of each script for this queue."""
 

@@ -20,7 +20,8 @@ _SIGN_OF_LIFE_SECONDS = 7 * 24 * 3600
 
 class RedisMarker:
     def __init__(self, server: RedisReconnector) -> None:
-        self._server, self._prefix = server, server.options.prefix
+        self._server = server
+        self._prefix = server.options.prefix
         self.client_id = token_hex(8)
         shared = (topology_key(self._prefix, name) for name in ("declarations", "markers", "renewals"))
         self._keys = (*shared, self._sign_of_life(self.client_id))

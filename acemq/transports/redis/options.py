@@ -64,7 +64,7 @@ def read_options(address: RedisAddress, query: Mapping[str, str], given: Mapping
             "replicas= is not supported on a cluster; to limit losses, set min-replicas-to-write on its nodes "
             "(Redis 7 or newer)"
         )
-    make_client(address, options)  # checks TLS and credentials
+    make_client(address, options)  # this checks TLS and credentials
     return replace(
         options,
         tls=options.tls or address.tls,

@@ -83,7 +83,8 @@ class RedisParts:
                 await self.settler.batches.wait_idle()
         for subscription in self.subscriptions:
             subscription.begin_closing()
-        with suppress(TimeoutError, AcemqError):  # what is left ends with its lease
+        # Anything that is not released in time ends with its lease.
+        with suppress(TimeoutError, AcemqError):
             async with asyncio.timeout_at(max(until, self.server.time()) + RELEASE_SECONDS):
                 await self.settler.release([each for each in self.pulled.held if not each.is_released], REQUEUE)
                 await self.server.finish_tasks()

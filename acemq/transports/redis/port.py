@@ -64,8 +64,13 @@ class RedisTransport(LifeCycle[RedisParts]):
         return self._capabilities
 
     def capabilities_of(self, kind: Kind, name: str, /) -> Capabilities:
-        queue = self._parts.topology.stored.queues.get(name) if kind == "queue" and self._parts is not None else None
-        return self._capabilities if queue is None else replace(self._capabilities, priorities=queue.levels)
+        if kind == "queue" and self._parts is not None:
+            queue = self._parts.topology.stored.queues.get(name)
+        else:
+            queue = None
+        if queue is None:
+            return self._capabilities
+        return replace(self._capabilities, priorities=queue.levels)
 
     @property
     def server(self) -> str:
@@ -147,8 +152,10 @@ class RedisTransport(LifeCycle[RedisParts]):
 
     async def purge(self, queue: str) -> int | None:
         parts = self._require_open()
-        ready, purged = (await self.depth(queue)).ready, 0
-        # In parts, as Redis serves no other client during a script. New messages must not keep it going for ever.
+        ready = (await self.depth(queue)).ready
+        purged = 0
+        # The purge runs in parts, as Redis serves no other client during a script. New messages must not keep it going
+        # for ever.
         while purged < ready and (some := await parts.call(lambda: parts.topology.run_on(queue, scripts.PURGE))):
             purged += some
         return purged
@@ -168,7 +175,10 @@ class RedisTransport(LifeCycle[RedisParts]):
                 entries.append(entry)
             else:
                 refusals[len(entries) + len(refusals)] = entry
-        results = await parts.publisher.publish(entries, within.total_seconds()) if entries else ()
+        if entries:
+            results = await parts.publisher.publish(entries, within.total_seconds())
+        else:
+            results = ()
         return _merge(results, refusals) if refusals else results
 
     async def subscribe(

@@ -48,10 +48,15 @@ class RedisPublisher:
     def __init__(
         self, server: RedisReconnector, topology: RedisTopology, expiring: ExpiringQueues, on_change: Callable[[], None]
     ) -> None:
-        self._server, self._topology, self._options = server, topology, server.options
+        self._server = server
+        self._topology = topology
+        self._options = server.options
         self._expiring = expiring
         # WAIT blocks its connection, and consumers must not wait behind it.
-        self.client = make_client(server.client.address, self._options) if self._options.replicas else server.client
+        if self._options.replicas:
+            self.client = make_client(server.client.address, self._options)
+        else:
+            self.client = server.client
         self.blocks = RedisBlocks(server, self.client, on_change)
         self.batches = QueueBatches(self._write, unsent=_UNSENT, unanswered=_UNANSWERED)
         self.outstanding = 0
@@ -80,7 +85,9 @@ class RedisPublisher:
 
     def _only_queue(self, entries: Sequence[NewEntry]) -> RedisQueue | None:
         """Return the queue if all messages go to the same one and can be sent now. Most calls are of this kind."""
-        stored, exchange, key = self._topology.stored, entries[0].exchange, entries[0].key
+        stored = self._topology.stored
+        exchange = entries[0].exchange
+        key = entries[0].key
         queues = stored.queues_for(exchange, key)
         if (
             queues is None
@@ -137,7 +144,10 @@ class RedisPublisher:
         """Return the messages that each queue still lacks. `is_current`: the topology was read during this call."""
         stored = self._topology.stored
         # All get the same version: if only some were sent again, their order would change.
-        version = stored.version if not is_current and any(entry.exchange for entry in entries) else b""
+        if not is_current and any(entry.exchange for entry in entries):
+            version = stored.version
+        else:
+            version = b""
         groups: dict[RedisQueue, list[NewEntry]] = {}
         for entry in entries:
             entry.version = version
@@ -158,7 +168,10 @@ class RedisPublisher:
         for part in _split(entries):
             # Later messages must not pass one that will be sent again.
             is_stopped = results and _is_open(results[-1])
-            results += results[-1:] * len(part) if is_stopped else await self._write_part(queue, part)
+            if is_stopped:
+                results += results[-1:] * len(part)
+            else:
+                results += await self._write_part(queue, part)
         return results
 
     async def _write_part(self, queue: RedisQueue, entries: list[NewEntry]) -> list[PublishResult]:
@@ -166,18 +179,23 @@ class RedisPublisher:
             return [refused(NotConnected(f"no connection to {self._server.name}"))] * len(entries)
         if self.blocks.lack_of_replicas is not None:
             return [refused(self.blocks.lack_of_replicas)] * len(entries)
-        ttl, max_length = queue.queue.ttl, queue.queue.max_length
+        ttl = queue.queue.ttl
+        max_length = queue.queue.max_length
         arguments: list[Argument] = [*queue.arguments, max_length or b"0", milliseconds(ttl) if ttl else b"0"]
-        version, expires = b"", ttl is not None
+        version = b""
+        expires = ttl is not None
         for entry in entries:
-            version, expires = version or entry.version, expires or entry.expires
+            version = version or entry.version
+            expires = expires or entry.expires
             arguments.append(entry.version)
             arguments += entry.arguments
         keys = queue.publish_keys
         if version and not self._server.has_shards:
             keys += (self._topology.key.encode(),)
         try:
-            connection = await self.client.connection_for(keys[0]) if self._options.replicas else None
+            connection = None
+            if self._options.replicas:
+                connection = await self.client.connection_for(keys[0])
             rejected: list[tuple[int, bytes]] | None = await self.client.run(scripts.PUBLISH, keys, arguments)
         except (NotConnected, Blocked, ForeignKeyFound, ConfigurationError) as error:
             if isinstance(error, Blocked):
@@ -193,11 +211,10 @@ class RedisPublisher:
         results = [ROUTED if connection is None else await self._wait_for_replicas(connection, queue)] * len(entries)
         for index, reason in rejected:
             is_full = reason == b"full"
-            results[index] = (
-                refused(QueueFull(f"queue {queue.name!r} is at its max_length of {max_length}"))
-                if is_full
-                else _OUTDATED
-            )
+            if is_full:
+                results[index] = refused(QueueFull(f"queue {queue.name!r} is at its max_length of {max_length}"))
+            else:
+                results[index] = _OUTDATED
         return results
 
     async def _repair(self, queue: RedisQueue) -> PublishResult:
@@ -210,7 +227,8 @@ class RedisPublisher:
 
     async def _wait_for_replicas(self, connection: RedisConnection, queue: RedisQueue) -> PublishResult:
         """WAIT covers only the writes of its own connection. If the script ran on a newer one, this one has ended."""
-        wanted, wait = self._options.replicas, self._options.replica_wait
+        wanted = self._options.replicas
+        wait = self._options.replica_wait
         try:
             found = await self.blocks.count_replicas(connection)
         except TransportError as error:
@@ -228,7 +246,8 @@ def _split(entries: list[NewEntry]) -> Iterator[list[NewEntry]]:
         size += entry.size
         if index > first and (size > MAX_BYTES_PER_SCRIPT or index - first == MAX_ITEMS_PER_SCRIPT):
             yield entries[first:index]
-            first, size = index, entry.size
+            first = index
+            size = entry.size
     yield entries[first:]
 
 

@@ -21,7 +21,8 @@ class RedisPull:
     """It fetches in a task of its own, so that it can return the messages of a cancelled caller to their queue."""
 
     def __init__(self, parts: RedisParts, queue: str, most: int, wait: timedelta, lease: timedelta | None) -> None:
-        self._parts, self._server = parts, parts.server
+        self._parts = parts
+        self._server = parts.server
         self._queue, self._most, self._lease = queue, most, lease
         self._until = parts.server.time() + wait.total_seconds()
         self._fetcher: RedisFetcher | None = None

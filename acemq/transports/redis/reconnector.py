@@ -88,7 +88,10 @@ class RedisReconnector(BaseReconnector):
             log.warning(
                 "another client has deleted %d unacknowledged messages of %r; never trim its streams", count, queue
             )
-            name = queue if queue in self.lost or len(self.lost) < MAX_QUEUES_WITH_LOSSES else "other"
+            if queue in self.lost or len(self.lost) < MAX_QUEUES_WITH_LOSSES:
+                name = queue
+            else:
+                name = "other"
             self.lost = {**self.lost, name: self.lost.get(name, 0) + count}
             self._on_change()
 

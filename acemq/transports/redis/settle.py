@@ -53,7 +53,8 @@ class RedisSettler:
         finally:
             for lease, _ in changes:
                 if has_failed := answers.get(lease) is Settled.FAILED:
-                    lease.is_released, lease.is_unanswered = False, True
+                    lease.is_released = False
+                    lease.is_unanswered = True
                 lease.holder.release(lease, has_failed=has_failed)
         results = [answers[each[0]] if isinstance(each, tuple) else each for each in prepared]
         if Settled.STALE in results:
@@ -85,7 +86,8 @@ class RedisSettler:
 
         async def write(leases: list[EntryLease]) -> list[EntryLease]:
             action = f"renew {milliseconds(timedelta(seconds=until - options.clock.monotonic()))} "
-            client, renewed = make_client(self._server.client.address, options), list[EntryLease]()
+            client = make_client(self._server.client.address, options)
+            renewed = list[EntryLease]()
             try:
                 for queue, changes in _by_queue([(lease, action) for lease in leases]).items():
                     for at in range(0, len(changes), MAX_ITEMS_PER_SCRIPT):
@@ -124,7 +126,8 @@ class RedisSettler:
             while part := changes[len(results) : len(results) + MAX_ITEMS_PER_SCRIPT]:
                 try:
                     results += await server.retry(partial(self._write_part, queue, part), until)
-                except Blocked:  # as a promoted primary is until it has a replica
+                except Blocked:
+                    # A promoted primary is blocked until it has a replica.
                     if server.time() + RETRY_SECONDS >= began + lease_left:
                         raise
                     await asyncio.sleep(RETRY_SECONDS)
@@ -142,7 +145,7 @@ class RedisSettler:
             stale, missing = await self._server.run(scripts.SETTLE, queue.keys, _arguments(queue, changes))
         except ReplyLost:
             for lease, _ in changes:
-                if lease.is_released:  # not a renewal
+                if lease.is_released:  # it is a settlement, not a renewal
                     lease.is_unanswered = True
             raise
         self._server.report_deleted(queue.name, missing)
@@ -179,12 +182,15 @@ async def _submit(batches: QueueBatches[Change, Settled], changes: list[Change])
 
 def _open_lease(delivery: Delivery) -> EntryLease | None:
     lease = delivery.receipt
-    return lease if isinstance(lease, EntryLease) and not lease.is_released else None
+    if isinstance(lease, EntryLease) and not lease.is_released:
+        return lease
+    return None
 
 
 def _prepare(item: Settlement) -> Change | Settled:
     """Return the change for the server, or the result if none is needed."""
-    lease, action = _open_lease(item.delivery), REMOVE
+    lease = _open_lease(item.delivery)
+    action = REMOVE
     if lease is None:
         return Settled.STALE
     if item.verb is Verb.REQUEUE:

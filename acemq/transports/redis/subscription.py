@@ -41,9 +41,11 @@ class RedisSubscription(LeasedSubscription[EntryLease]):
         exclusive: bool,
     ) -> None:
         super().__init__(queue.name, sink, prefetch, parts.server.options.clock, log, exclusive=exclusive)
-        self._parts, self._server = parts, parts.server
+        self._parts = parts
+        self._server = parts.server
         self._fetcher = RedisFetcher(parts, queue, self, lease, exclusive=exclusive)
-        self._failures, self._contact_due_at = 0, 0.0
+        self._failures = 0
+        self._contact_due_at = 0.0
         self._task: asyncio.Task[object] | None = None
         self._closing: asyncio.Task[None] | None = None
 
@@ -68,7 +70,8 @@ class RedisSubscription(LeasedSubscription[EntryLease]):
             self.begin_closing()
             raise
         self._note_active_until(self._fetcher.active_until)
-        self._phase, self._has_gap = self._working_phase(), self._fetcher.repairs > 0
+        self._phase = self._working_phase()
+        self._has_gap = self._fetcher.repairs > 0
         self._task = supervise(self._fetch_loop, f"acemq fetches from {self.queue}")
 
     def begin_closing(self) -> asyncio.Task[None]:
@@ -90,8 +93,12 @@ class RedisSubscription(LeasedSubscription[EntryLease]):
             self.wake_up.set()
 
     async def keep_queue_apart(self, since: float) -> bool:
-        """See `KeepsQueuesApart`. Return whether it has extended the lease."""
-        lease, queue = fetch.EXCLUSIVE_LEASE_SECONDS, self._fetcher.queue
+        """Extend the lease of the exclusive queue, as `KeepsQueuesApart` describes.
+
+        Return whether it has extended the lease.
+        """
+        lease = fetch.EXCLUSIVE_LEASE_SECONDS
+        queue = self._fetcher.queue
         if not self.needs_keeping(since, lease):
             return False
         arguments = (*queue.arguments, self._fetcher.term, int((since + lease - self._clock.monotonic()) * 1000))
@@ -134,14 +141,18 @@ class RedisSubscription(LeasedSubscription[EntryLease]):
                 raise NotConnected(f"no answer from {self._server.name}")
             del self._lapsed[: len(lapsed)]
             return
-        room = 0 if self._is_paused or self._is_stopped else self._prefetch - len(self.held)
+        if self._is_paused or self._is_stopped:
+            room = 0
+        else:
+            room = self._prefetch - len(self.held)
         is_recovering = self._phase is SubscriptionPhase.RECOVERING
         can_wait = (room > 0 or fetcher.is_standby) and not is_recovering
         # Without room, a fetch of nothing renews the exclusive queue and notices a deleted one.
         if not can_wait and not is_recovering and (pause := self._contact_due_at - self._server.time()) > 0:
             await self.wake_up.wait(pause)
             return
-        term, repairs = fetcher.term, fetcher.repairs
+        term = fetcher.term
+        repairs = fetcher.repairs
         try:
             fetched = await fetcher.fetch(room, MAX_WAIT_SECONDS if can_wait else 0)
         finally:
@@ -152,7 +163,8 @@ class RedisSubscription(LeasedSubscription[EntryLease]):
             elif fetcher.term != term:
                 self._lose(self.held, LostBy.LEASE)
         self._note_active_until(fetcher.active_until)
-        self._last_contact, self._failures = self._clock.monotonic(), 0
+        self._last_contact = self._clock.monotonic()
+        self._failures = 0
         self._contact_due_at = self._server.time() + MAX_WAIT_SECONDS
         if self._phase is SubscriptionPhase.RECOVERING:
             self._generation += 1
@@ -166,7 +178,10 @@ class RedisSubscription(LeasedSubscription[EntryLease]):
         self._fetcher.withdraw()
 
     async def _pause_after(self, error: TransportError | ClosedError) -> None:
-        text = f"{error}; consuming continues once it is declared" if isinstance(error, QueueMissing) else str(error)
+        if isinstance(error, QueueMissing):
+            text = f"{error}; consuming continues once it is declared"
+        else:
+            text = str(error)
         if text != self._error and not isinstance(error, NotConnected | ReplyLost | QueueMissing | ClosedError):
             log.warning("fetching from %r has failed: %s; tried again", self.queue, error)
         # The state of the transport explains an outage.

@@ -42,7 +42,7 @@ class RedisTopology:
         self.key = topology_key(self._prefix, "declarations")
         self.stored = StoredTopology(self._prefix, {})
         self.applied = Topology()
-        """What this client has declared."""
+        """The topology that this client has declared."""
         self.waiting_bindings: set[Binding] = set()
         """Lost bindings whose queue or exchange another program has yet to declare again."""
         self._declarations = 0
@@ -66,7 +66,8 @@ class RedisTopology:
 
     async def run_on(self, name: str, script: LuaScript, *arguments: Argument) -> Any:
         """Run a script on a queue. Raises `QueueMissing`."""
-        queue, attempts = self.stored.queues.get(name) or await self.repair(name), Attempts()
+        queue = self.stored.queues.get(name) or await self.repair(name)
+        attempts = Attempts()
         while (result := await self._server.run(script, queue.keys, (*queue.arguments, *arguments))) is None:
             await attempts.again()
             queue = await self.repair(name)
@@ -156,7 +157,8 @@ class RedisTopology:
     async def leave(self) -> None:
         """Delete this client's marker, and its private queues that have no other owner."""
         if self._declarations:
-            private, self.applied = private_part(self.applied), Topology()
+            private = private_part(self.applied)
+            self.applied = Topology()
             await self._marker.run(scripts.REMOVE_MARKER)
             if private.queues:
                 await self._load()
@@ -168,7 +170,8 @@ class RedisTopology:
         expected = self._declarations
         found, version, words = await self._marker.run(scripts.LOAD_TOPOLOGY, self.stored.version)
         if found < expected == self._declarations:
-            self._declarations, self._has_lost_declarations = found, True
+            self._declarations = found
+            self._has_lost_declarations = True
         if words is not None and version != self.stored.version:
             try:
                 self.stored = StoredTopology(self._prefix, dict(zip(words[::2], words[1::2], strict=True)), self.stored)
@@ -217,7 +220,8 @@ class RedisTopology:
 
     async def _declare(self, topology: Topology, stored: StoredTopology) -> bool:
         """Create what `stored` lacks. Returns False if another client has changed one of the objects meanwhile."""
-        version, count = token_hex(8), self._declarations + 1
+        version = token_hex(8)
+        count = self._declarations + 1
         for queue in topology.queues:
             if queue.name not in stored.queues:
                 new = RedisQueue(self._prefix, queue, version)

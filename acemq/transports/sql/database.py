@@ -111,7 +111,9 @@ class Database(ABC):
         check_flavour(self.dialect, self.server_info)
         create = self.options.create_schema
         version = schema.found(connection, self.dialect, self.tables, self.statements)
-        if version < schema.VERSION and (self.dialect.name == "sqlite" if create is None else create):
+        if create is None:
+            create = self.dialect.name == "sqlite"
+        if version < schema.VERSION and create:
             if self.dialect.name != "sqlite":
                 connection.rollback()  # otherwise the new transaction would see the old snapshot
             version = schema.create(connection, self.dialect, self.tables, self.statements)
@@ -121,9 +123,8 @@ class Database(ABC):
             # server, which is read-only.
             connection.execute(self.statements["delete_meta"], {"name": ""})
         except exc.DBAPIError as error:
-            if (
-                self.dialect.error_kind(error) is not ErrorKind.DENIED
-            ):  # a user who may only read can still count messages
+            # A user who may only read can still count messages.
+            if self.dialect.error_kind(error) is not ErrorKind.DENIED:
                 raise
 
     def translate(self, error: BaseException, *, within: float | None = None) -> TransportError:
@@ -131,7 +132,8 @@ class Database(ABC):
         where = self.address.endpoint
         if isinstance(error, TransportError):
             return error
-        text, step = error_text(error, within=within), advice_for(error)
+        text = error_text(error, within=within)
+        step = advice_for(error)
         match self.dialect.error_kind(error):
             case ErrorKind.DENIED if self.dialect.name == "sqlite":
                 return SchemaMissing(f"{where}: {text}. Name a file of SQLite, or a new one, where you may write")
@@ -356,12 +358,12 @@ class FileDatabase(Database):
                 f"{self.address.endpoint}: there is no file {str(path)!r}. The program that uses it creates it, or "
                 "`acemq tables create`"
             )
-        # By its absolute path: it is opened again after a fork, when the program may be in another folder.
+        # The path is absolute: the file is opened again after a fork, when the program may be in another folder.
         return SqliteFile(self.address.url.set(database=str(path)), self.options.durability)
 
     def _prepare(self, file: SqliteFile) -> None:
         file.run(self._check_server)
-        # After the check of the tables, because this changes the file, which may belong to another program.
+        # This follows the check of the tables, because it changes the file, which may belong to another program.
         file.use_write_ahead_log()
         self._file_id = _file_id_of(self.address.path)
 

@@ -146,7 +146,8 @@ class SqlTopology:
             log.warning("%s has lost declarations of this program (restored or emptied); they are made again", where)
         if not self.is_being_restored:
             self._restored_by = self._loop.time() + RESTORE_SECONDS
-            self._reconnector.report_restore()  # once, although a backup may come back in several steps
+            # The restore is reported once, although a backup may come back in several steps.
+            self._reconnector.report_restore()
             self._request_cleanup()
         # Two programs may each bind a queue to the other's exchange. Neither could begin with its bindings.
         for wanted in (self._applied, replace(self._applied, bindings=())):
@@ -226,7 +227,8 @@ class SqlTopology:
 
         def work(connection: Any) -> tuple[list[Finding], RoutingTable, bool, str | None]:
             findings, routes = topology.apply(connection, self._database.now(), self.context, known, wanted, mode)
-            was_intact, marker = anew or self._is_intact(connection, routes), self._marker
+            was_intact = anew or self._is_intact(connection, routes)
+            marker = self._marker
             if was_intact and mode is ApplyMode.CREATE and routes.epoch:
                 marker = topology.write_marker(connection, self._database.now(), self.context, routes)
                 self._unconfirmed_markers.append(marker)
@@ -281,7 +283,10 @@ class SqlTopology:
         def work(connection: Any) -> tuple[str, list[topology.DepthCounts | None]]:
             routes = load_routes(connection, self._database.statements, self._known_routes)
             ids = {queue: routes.queues[queue].id for queue in queues if queue in routes.queues}
-            counts = topology.depths(connection, self._database.now(), self.context, list(ids.values())) if ids else {}
+            if ids:
+                counts = topology.depths(connection, self._database.now(), self.context, list(ids.values()))
+            else:
+                counts = {}
             return routes.version, [counts[ids[queue]] if queue in ids else None for queue in queues]
 
         version, found = await self._reconnector.run(work, within=ANSWER_TIMEOUT_SECONDS, read_only=True)

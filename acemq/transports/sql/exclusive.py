@@ -49,11 +49,14 @@ def acquire_lease(
             return None
         connection.execute(statements["insert_exclusive"], parameters)
         return 1
-    holder, token, left = decode_text(row[0]), int(row[1]), int(row[2])
+    holder = decode_text(row[0])
+    token = int(row[1])
+    left = int(row[2])
     if holder == consumer_id and token == revoked:
         connection.execute(statements["take_exclusive"], parameters)
         return token + 1
-    if holder == consumer_id:  # after an outage, too, if no other consumer has taken over
+    # The lease is renewed after an outage, too, if no other consumer has taken over.
+    if holder == consumer_id:
         connection.execute(statements["renew_exclusive"], {**parameters, "fence": token})
         return token
     if left > 0:
@@ -73,7 +76,7 @@ def lease_holder(connection: sa.Connection, now: int, statements: Statements, qu
 
 
 async def keep_queues_apart(parts: SqlParts, since: float) -> list[str]:
-    """See `KeepsQueuesApart`."""
+    """Extend the overdue leases of exclusive queues, as `KeepsQueuesApart` describes. Return those queues."""
     overdue = [each for each in parts.subscriptions.copy() if each.needs_keeping(since, EXCLUSIVE_LEASE_SECONDS)]
     until = since + EXCLUSIVE_LEASE_SECONDS
 
@@ -98,7 +101,7 @@ class ExclusiveLease:
         self._asking: asyncio.Task[None] | None = None
         self._is_released = False
         self._may_be_held = False
-        """Also true when the answer to an acquisition was lost."""
+        """Whether the lease is held, or the answer to an acquisition was lost."""
 
     @property
     def is_held(self) -> bool:
@@ -115,14 +118,17 @@ class ExclusiveLease:
 
     def revoke_fence(self) -> None:
         """Get the next token before the next fetch. A fetch without an answer may still run, or arrive later."""
-        self._revoked, self._renew_at = self.fence, 0.0
+        self._revoked = self.fence
+        self._renew_at = 0.0
 
     def was_kept_since(self, fence: int | None) -> bool:
         """Whether no other consumer has had the queue. Losing it and getting it back takes two tokens."""
         return self.fence == fence or (fence is not None and self.fence == fence + 1)
 
     def reset(self) -> None:
-        self.fence, self._revoked, self._renew_at = None, None, 0.0
+        self.fence = None
+        self._revoked = None
+        self._renew_at = 0.0
 
     async def acquire(self, queue: int) -> None:
         """Acquire the lease if it is free, and renew it in time if it is held."""
@@ -136,15 +142,19 @@ class ExclusiveLease:
             await shielded(self._asking)
 
     async def _ask(self, queue: int) -> None:
-        parts, is_standby = self._parts, self.fence is None
-        began, ends_at = parts.loop.time(), parts.options.clock.monotonic() + EXCLUSIVE_LEASE_SECONDS
+        parts = self._parts
+        is_standby = self.fence is None
+        began = parts.loop.time()
+        ends_at = parts.options.clock.monotonic() + EXCLUSIVE_LEASE_SECONDS
 
         def is_taken(connection: sa.Connection) -> bool:
             holder = lease_holder(connection, parts.database.now(), parts.statements, queue)
             return holder not in (None, self.consumer_id)
 
         def acquire(connection: sa.Connection) -> int | None:
-            now, statements, lease = parts.database.now(), parts.statements, EXCLUSIVE_LEASE_SECONDS
+            now = parts.database.now()
+            statements = parts.statements
+            lease = EXCLUSIVE_LEASE_SECONDS
             return acquire_lease(connection, now, statements, queue, self.consumer_id, lease, self._revoked, is_standby)
 
         # A standby that locked the row would delay the fetches of the active consumer.
@@ -162,11 +172,13 @@ class ExclusiveLease:
                 cause = error.__cause__
                 if not isinstance(cause, exc.IntegrityError):
                     raise
-        self._renew_at, self._ends_at = began + EXCLUSIVE_RENEW_SECONDS, ends_at
+        self._renew_at = began + EXCLUSIVE_RENEW_SECONDS
+        self._ends_at = ends_at
 
     def extend(self, connection: sa.Connection, queue: int | None, until: float) -> bool:
         """Let a lease that is still held last at least until then. It waits for no lock, and suits any thread."""
-        parts, statements = self._parts, self._parts.statements
+        parts = self._parts
+        statements = self._parts.statements
         lease = int((until - parts.options.clock.monotonic()) * 1_000_000)
         parameters = {"queue": queue, "holder": self.consumer_id, "lease": lease, "now": parts.database.now()}
         row = connection.execute(statements["exclusive_unless_locked"], parameters).first()
@@ -181,8 +193,10 @@ class ExclusiveLease:
         self._is_released = True
         if self._asking is not None and not self._asking.done():
             await asyncio.wait({self._asking})  # otherwise it could take effect after the release
-        may_be_held, parts = self._may_be_held, self._parts
-        self.fence, self._may_be_held = None, False
+        may_be_held = self._may_be_held
+        parts = self._parts
+        self.fence = None
+        self._may_be_held = False
         if not may_be_held:
             return
         parameters = {"queue": queue, "holder": self.consumer_id}

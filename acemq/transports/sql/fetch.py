@@ -47,7 +47,7 @@ COMPLETE_FETCH_SECONDS = 0.25
 
 
 class FetchRequest(msgspec.Struct, frozen=True, kw_only=True):
-    """What to fetch, from which queue, and for which consumer."""
+    """The queue, the consumer and the limits of one fetch."""
 
     queue: int
     limit: int
@@ -61,7 +61,7 @@ class FetchRequest(msgspec.Struct, frozen=True, kw_only=True):
     fence: int | None = None
     """Fencing token of an exclusive consumer, which gets nothing once another one has taken over."""
     include_due: bool = True
-    """Also look for delayed messages that are due, and for those whose lease has ended."""
+    """Whether to look also for delayed messages that are due, and for those whose lease has ended."""
     first_seq: int = 0
     """Skip rows before this one, in a queue without priorities."""
     dead_letter_queue_id: int | None = None
@@ -92,7 +92,8 @@ def fetch_messages(
         if limit <= 0 and not found:
             break
         fresh, at = take(connection, now, dialect, statements, request, max(limit, 0), taken)
-        rows, found = [*found, *fresh], []
+        rows = [*found, *fresh]
+        found = []
         late = [row for row in rows if row[2] is not None and row[2] <= at]
         if not late:
             taken.rows.extend(rows)
@@ -299,7 +300,7 @@ def _to_delivery(row: Row, queue: str, handle: DeliveryHandle) -> Delivery:
 
 
 class LastFetch(msgspec.Struct):
-    """What the next fetch of a queue needs to know of earlier ones."""
+    """The facts that the next fetch of a queue needs from earlier ones."""
 
     first_seq: int | None = None
     """First row of the last fetch that found messages. Only for queues without priorities, where a fetch is one
@@ -339,7 +340,8 @@ class SqlFetcher:
         After `NotConnected`, messages may have been taken. To get them, fetch again with the same `fetch_id` and
         `is_retry`.
         """
-        dialect, statements = self._database.dialect, self._database.statements
+        dialect = self._database.dialect
+        statements = self._database.statements
         if not dialect.array_statements and not expects_messages and not is_retry:
             # Peeking takes no lock, and most times the queue is empty.
             seen = await self._reconnector.run_now(
@@ -349,14 +351,20 @@ class SqlFetcher:
                 self._topology.note_version(seen.topology_version)
                 return seen
         known = self._topology.routes.queues.get(queue)
-        last, now = self._last_fetches.setdefault(queue_id, LastFetch()), self._loop.time()
+        last = self._last_fetches.setdefault(queue_id, LastFetch())
+        now = self._loop.time()
         first_seq = last.first_seq if fence is None else None
         # Some fetches look for all messages. Those in between look only for new ones, from the first row of the last
         # fetch on.
-        is_complete = is_retry or now - last.complete_at >= COMPLETE_FETCH_SECONDS
-        is_complete = is_complete or (first_seq is None if dialect.array_statements else not expects_messages)
+        if is_retry or now - last.complete_at >= COMPLETE_FETCH_SECONDS:
+            is_complete = True
+        elif dialect.array_statements:
+            is_complete = first_seq is None
+        else:
+            is_complete = not expects_messages
         if is_complete:
-            last.complete_at, first_seq = now, None
+            last.complete_at = now
+            first_seq = None
         request = FetchRequest(
             queue=queue_id,
             limit=most,
@@ -373,7 +381,8 @@ class SqlFetcher:
         def work(connection: Any) -> FetchResult:
             nonlocal request
             # A second attempt must also return the messages that the first one has taken.
-            this_request, request = request, replace(request, is_retry=True)
+            this_request = request
+            request = replace(request, is_retry=True)
             return fetch_messages(connection, self._database.now(), dialect, statements, this_request)
 
         taken = await self._reconnector.run_now(with_idle_limit(work), autocommit=not is_retry)

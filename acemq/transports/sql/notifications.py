@@ -105,7 +105,8 @@ class FileNotifier:
     async def _watch(self, seen: object) -> None:
         while True:
             await asyncio.sleep(FILE_CHECK_SECONDS)
-            before, seen = seen, await self._version()
+            before = seen
+            seen = await self._version()
             if self.is_connected and seen != before:
                 self._on_notification(None)
 
@@ -202,7 +203,8 @@ class Debounce:
 
     def _flush(self) -> None:
         self._timer = None
-        scheduled, self._scheduled = set(self._scheduled), {}
+        scheduled = set(self._scheduled)
+        self._scheduled = {}
         if scheduled:
             self.sent(scheduled, time.monotonic())
             self._send(scheduled)

@@ -31,7 +31,8 @@ class SqlParts:
     def __init__(
         self, database: Database, capabilities: Callable[[], Capabilities], changed: Callable[[], None]
     ) -> None:
-        self.database, self.statements = database, database.statements
+        self.database = database
+        self.statements = database.statements
         self.options = database.options
         self._instance_id = new_id()[:18]
         self._ids = count(1)
@@ -112,7 +113,7 @@ class SqlParts:
 
     async def _disconnect(self, within: float) -> None:
         await self.wake_ups.notifier.stop()
-        self.wake_ups.wake_all()  # waiting pulls
+        self.wake_ups.wake_all()  # waiting pulls must notice the close
         try:
             await self.reconnector.close(within)
         finally:
@@ -144,7 +145,7 @@ class SqlParts:
 
     def _resume_work(self, gap: bool) -> None:
         self.publisher.batches.resume()
-        self.cleaner.request_cleanup()  # which first renews the ownership of private queues
+        self.cleaner.request_cleanup()  # a cleanup first renews the ownership of private queues
         for subscription in tuple(self.subscriptions):
             subscription.check_queue(gap=gap)
 

@@ -130,7 +130,9 @@ class SqlTransport(LifeCycle[SqlParts]):
         return self._capabilities
 
     def capabilities_of(self, kind: Kind, name: str, /) -> Capabilities:
-        row = self._parts.topology.routes.queues.get(name) if kind == "queue" and self._parts is not None else None
+        row = None
+        if kind == "queue" and self._parts is not None:
+            row = self._parts.topology.routes.queues.get(name)
         if row is None:
             return self._capabilities
         return replace(self._capabilities, priorities=row.levels)
@@ -162,7 +164,8 @@ class SqlTransport(LifeCycle[SqlParts]):
         return SqlParts(database, lambda: self._update_capabilities(database), self._on_connection_change)
 
     def _not_reached(self, parts: SqlParts, seconds: float) -> NotConnected:
-        where, last = self._address.endpoint, parts.reconnector.last_error or "no answer"
+        where = self._address.endpoint
+        last = parts.reconnector.last_error or "no answer"
         text = f"no database reached at {where} within {seconds:g} s. Is it running there? Last: {last}"
         return NotConnected(text, hosts=(where,), last=last)
 
@@ -223,7 +226,7 @@ class SqlTransport(LifeCycle[SqlParts]):
         parts = self._require_open()
         queue_id = await parts.topology.find_queue(queue)
         purged = 0
-        # In parts, because a transaction that deletes a million rows would block every consumer.
+        # The purge runs in parts, because a transaction that deletes a million rows would block every consumer.
         while some := await parts.reconnector.run(
             lambda connection: tables.purge_some(connection, parts.database.now(), parts.topology.context, queue_id),
             within=ANSWER_TIMEOUT_SECONDS,
@@ -298,7 +301,8 @@ class SqlTransport(LifeCycle[SqlParts]):
         parts.pulled.prune(self._clock.monotonic())
         wait, lease = check_pull(most, wait, lease)
         until = parts.loop.time() + wait.total_seconds()
-        wake_up, is_cancelled = TimedEvent(), asyncio.Event()
+        wake_up = TimedEvent()
+        is_cancelled = asyncio.Event()
         pulling = parts.reconnector.track(self._pull(parts, queue, most, until, lease, wake_up, is_cancelled))
         try:
             return list((await shielded(pulling)).values())
@@ -390,7 +394,8 @@ class SqlTransport(LifeCycle[SqlParts]):
             if settled[-1] is Settled.STALE:
                 report_stale(item, log)
             elif settled[-1] is Settled.FAILED:
-                each[0].is_released, each[0].is_unanswered = False, True
+                each[0].is_released = False
+                each[0].is_unanswered = True
         return settled
 
     def _settle_command(self, item: Settlement) -> tuple[DeliveryHandle, SettleCommand] | Settled:
@@ -445,7 +450,10 @@ class SqlTransport(LifeCycle[SqlParts]):
     async def renew_apart(self, batch: Sequence[Delivery], until: float) -> Sequence[Delivery]:
         async def write(handles: list[DeliveryHandle]) -> list[DeliveryHandle]:
             lease = timedelta(seconds=until - self._clock.monotonic())
-            rows = await self._parts.settler.renew(handles, lease, apart=True) if self._parts else ()
+            if self._parts:
+                rows = await self._parts.settler.renew(handles, lease, apart=True)
+            else:
+                rows = ()
             return [each for each in handles if each.seq in rows]
 
         return await renew_held(batch, DeliveryHandle, until, write)

@@ -45,7 +45,7 @@ from .wake_ups import WakeUps
 T = TypeVar("T")
 
 MAX_STATEMENT_BYTES = 16 * 1024 * 1024
-"""Largest statement. A larger message has a statement of its own."""
+"""Size of the largest statement. A larger message has a statement of its own."""
 MAX_STATEMENT_ROWS = 1_000
 
 
@@ -110,7 +110,7 @@ class PreparedMessage(msgspec.Struct):
     properties: str
     priority: int | None
     delay: int
-    """Microseconds."""
+    """Microseconds until it is due."""
     lifetime: int | None
     """Microseconds until it expires."""
     mandatory: bool
@@ -164,11 +164,13 @@ def prepare(out: Outgoing, limit: int, packet: int) -> PreparedMessage | Publish
 
 def split_batch(prepared: Sequence[PreparedMessage]) -> Iterator[Sequence[PreparedMessage]]:
     """Split a batch, in order, so that no statement is too large."""
-    begin, size = 0, 0
+    begin = 0
+    size = 0
     for number, each in enumerate(prepared):
         if number > begin and (size + each.size > MAX_STATEMENT_BYTES or number - begin >= MAX_STATEMENT_ROWS):
             yield prepared[begin:number]
-            begin, size = number, 0
+            begin = number
+            size = 0
         size += each.size
     if begin < len(prepared):
         yield prepared[begin:]
@@ -191,13 +193,15 @@ def write_messages(
         results, copies = _route(batch, routes)
         if not sure and any(result is not ROUTED for result in results):
             # Load the current routes before a message is reported as unroutable.
-            routes, sure = load_routes(connection, statements, routes), True
+            routes = load_routes(connection, statements, routes)
+            sure = True
             continue
         queue_ids = {row.id for _, row in copies}
         notified: set[int] = queue_ids - notice.recent if notice is not None else set()
         if not copies or put(connection, now, statements, routes, batch, copies, notified, notice):
             return WriteResult(results, queue_ids, notified, routes)
-        routes, sure = load_routes(connection, statements), True
+        routes = load_routes(connection, statements)
+        sure = True
     raise TimeoutError("the topology changes faster than it can be read")
 
 
@@ -225,7 +229,10 @@ def _refusal(each: PreparedMessage, rows: tuple[QueueRow, ...] | None) -> Publis
     if rows is None:
         return _refused(ExchangeMissing(f"there is no exchange {each.exchange!r}"))
     if not rows and each.mandatory:
-        where = f"key {each.key!r} of exchange {each.exchange!r}" if each.exchange else f"queue {each.key!r}"
+        if each.exchange:
+            where = f"key {each.key!r} of exchange {each.exchange!r}"
+        else:
+            where = f"queue {each.key!r}"
         what = "matches no binding" if each.exchange else "does not exist"
         return PublishResult(Published.UNROUTABLE, Unroutable(f"{where} {what}"))
     if each.exchange or each.message.is_copy:
@@ -383,7 +390,8 @@ class SqlPublisher:
         return results
 
     async def _write_portion(self, portion: Sequence[PreparedMessage]) -> Sequence[PublishResult]:
-        routes, began = self._topology.routes, time.monotonic()
+        routes = self._topology.routes
+        began = time.monotonic()
         notice = self._wake_ups.own_notification()
         database = self._database
 

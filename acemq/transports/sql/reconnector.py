@@ -163,7 +163,8 @@ class Reconnector(BaseReconnector):
                 return False
             log.info("connected to %s", self.name)
         self._lost.clear()
-        self.since, self.answered_at = self._clock.now(), self._loop.time()
+        self.since = self._clock.now()
+        self.answered_at = self._loop.time()
         return True
 
     async def _restored(self) -> bool:

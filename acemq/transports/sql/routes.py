@@ -18,7 +18,7 @@ from acemq.transports.base.topology import decode_queue, queue_for_expired
 
 _MICROSECOND = timedelta(microseconds=1)
 MAX_MICROSECONDS = 2**61
-"""73,000 years. Three such lengths and the time of day still fit a column of 64 bits."""
+"""The longest duration, 73,000 years. Three such lengths and the time of day still fit a column of 64 bits."""
 
 NO_TOPOLOGY = ""
 """Version of the topology before the first declaration."""

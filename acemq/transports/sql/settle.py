@@ -179,13 +179,15 @@ class SqlSettler:
     async def settle(self, commands: list[SettleCommand]) -> Sequence[Settled]:
         # Settle even if the caller has stopped waiting. Otherwise the messages would be handled again.
         await self._reconnector.wait_connected(float("inf"))
-        dialect, statements = self._database.dialect, self._database.statements
+        dialect = self._database.dialect
+        statements = self._database.statements
 
         def work(connection: Any) -> set[int]:
             return settle(connection, self._database.now(), dialect, statements, commands)
 
         repeated = [command for command in commands if command.is_repeated]
-        done, has_failed = set[int](), False
+        done = set[int]()
+        has_failed = False
         while True:
             try:
                 done |= await self._reconnector.run_now(with_idle_limit(work), autocommit=True)
@@ -199,7 +201,8 @@ class SqlSettler:
                     raise
             # The answer was lost, but the settlement may have taken effect. Settle again, then check what is left.
             await asyncio.sleep(SETTLE_AGAIN_SECONDS if has_failed else 0)
-            repeated, has_failed = commands, True
+            repeated = commands
+            has_failed = True
             await self._reconnector.wait_connected(float("inf"))
         back = {command.queue_id for command in commands if command.delay is not None}
         if back:
@@ -242,7 +245,8 @@ class SqlSettler:
 
     async def renew(self, handles: Sequence[DeliveryHandle], lease: timedelta, *, apart: bool = False) -> set[int]:
         """Return the rows that are renewed. `apart`: see `Database.run_apart`."""
-        dialect, statements = self._database.dialect, self._database.statements
+        dialect = self._database.dialect
+        statements = self._database.statements
         commands = [SettleCommand(each.seq, each.fetch_id, each.queue_id) for each in handles]
         work = with_idle_limit(
             lambda connection: renew(connection, self._database.now(), dialect, statements, commands, lease)

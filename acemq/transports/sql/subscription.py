@@ -37,7 +37,9 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         self.queue_id: int | None = None
         self.exclusive = ExclusiveLease(parts) if exclusive else None
         self._consumer_id = "" if self.exclusive is None else self.exclusive.consumer_id
-        self._phase, self._generation = SubscriptionPhase.RECOVERING, 0  # until `start` has found the queue
+        # The subscription is not active until `start` has found the queue.
+        self._phase = SubscriptionPhase.RECOVERING
+        self._generation = 0
         self._task: asyncio.Task[None] | None = None
         self._closing: asyncio.Task[None] | None = None
         self._fetch_done = asyncio.Event()
@@ -59,7 +61,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
     async def close(self) -> None:
         if self._closing is None and not self._is_closed:
             self.stop_fetching()
-            # In a task of its own, so that the queue is given up even if the caller stops waiting.
+            # Closing has its own task, so that the queue is given up even if the caller stops waiting.
             self._closing = self._parts.reconnector.track(self._close())
         if self._closing is not None and not self._closing.done():
             await shielded(self._closing)
@@ -197,7 +199,8 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
             self._idle_poll_seconds = min(self._idle_poll_seconds * 2, self._parts.wake_ups.poll_seconds)
 
     async def _fetch(self, room: int) -> FetchResult | None:
-        queue_id, fence = self.queue_id, None
+        queue_id = self.queue_id
+        fence = None
         assert queue_id is not None
         if self.exclusive is not None:
             fence = self.exclusive.fence
@@ -218,7 +221,8 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
                 consumer_id=self._consumer_id,
                 expects_messages=self._expects_messages,
             )
-            self._unanswered_fetch_id, self._expects_messages = None, bool(taken.rows)
+            self._unanswered_fetch_id = None
+            self._expects_messages = bool(taken.rows)
             self._last_contact = self._clock.monotonic()
             if taken.rows:
                 fetched = to_deliveries(taken.rows, self.queue, queue_id, fetch_id, self, began + self.lease)
@@ -241,7 +245,10 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
 
     def _poll_seconds(self) -> float:
         """Seconds until the next fetch without a wake-up."""
-        wait = self._parts.wake_ups.poll_seconds if self._parts.wake_ups.is_notified else self._idle_poll_seconds
+        if self._parts.wake_ups.is_notified:
+            wait = self._parts.wake_ups.poll_seconds
+        else:
+            wait = self._idle_poll_seconds
         if self.exclusive is not None:
             wait = min(wait, EXCLUSIVE_RENEW_SECONDS)
         if self._next_due_at is not None:

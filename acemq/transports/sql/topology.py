@@ -30,7 +30,7 @@ _MARKER_PREFIX = "declared:"
 
 
 class TopologyContext:
-    """What the functions here need from their transport."""
+    """The values that the functions here need from their transport."""
 
     def __init__(self, statements: Statements, capabilities: Capabilities, instance_id: str) -> None:
         self.statements, self.capabilities, self.instance_id = statements, capabilities, instance_id
@@ -46,9 +46,13 @@ def apply(
 ) -> tuple[list[Finding], RoutingTable]:
     """Compare, verify or create the topology, and return the findings and the routes after that. An error leaves
     everything as it was."""
-    statements, clock = context.statements, {"now": now}
+    statements = context.statements
+    clock = {"now": now}
     creating = mode is ApplyMode.CREATE
-    routes = _lock_routes(connection, context, known) if creating else load_routes(connection, statements, known)
+    if creating:
+        routes = _lock_routes(connection, context, known)
+    else:
+        routes = load_routes(connection, statements, known)
     for queue in topology.queues:
         row = routes.queues.get(queue.name)
         if row is not None and row.queue.exclusive:
@@ -106,7 +110,9 @@ def _lock(connection: sa.Connection, context: TopologyContext) -> str:
 
 def _lock_routes(connection: sa.Connection, context: TopologyContext, known: RoutingTable | None) -> RoutingTable:
     version = _lock(connection, context)
-    return known if known is not None and known.version == version else load_routes(connection, context.statements)
+    if known is not None and known.version == version:
+        return known
+    return load_routes(connection, context.statements)
 
 
 def _change_version(connection: sa.Connection, context: TopologyContext, locked: str) -> None:
@@ -222,7 +228,8 @@ def delete_queue(
 def remove_queue(connection: sa.Connection, now: int, context: TopologyContext, number: int) -> None:
     """Delete a queue. The cleanup removes its messages, so that a large queue is gone as quickly as a small one."""
     steps = ("delete_queue", "delete_queue_bindings", "delete_queue_exclusive", "delete_queue_owners", "add_meta")
-    for each in ("delete_whole_queue",) if connection.dialect.name == "postgresql" else steps:
+    deletions = ("delete_whole_queue",) if connection.dialect.name == "postgresql" else steps
+    for each in deletions:
         connection.execute(context.statements[each], {"queue": number, "name": f"gone:{number}", "value": str(now)})
 
 
@@ -256,7 +263,10 @@ def depths(connection: sa.Connection, now: int, context: TopologyContext, number
     statements = context.statements
     statements.use_indexes(connection)
     has_arrays = connection.dialect.name == "postgresql"
-    query = statements["count_queues"] if has_arrays else statements.union("count_queue", "queue", numbers)
+    if has_arrays:
+        query = statements["count_queues"]
+    else:
+        query = statements.union("count_queue", "queue", numbers)
     rows = connection.execute(query, {"queues": numbers, "now": now, "most": MAX_EXACT_DEPTH + 1})
     # Messages whose lease or delay has ended are ready for any consumer.
     return {

@@ -112,7 +112,8 @@ def create(connection: sa.Connection, dialect: Dialect, tables: TableNames, stat
         version = found(connection, dialect, tables, statements)
         create_schema(connection, tables.schema)
         try:
-            for statement in _statements_since(dialect, version, tables) if version < VERSION else ():
+            upgrades = _statements_since(dialect, version, tables) if version < VERSION else ()
+            for statement in upgrades:
                 connection.exec_driver_sql(statement)
         except exc.DBAPIError as error:
             if "already exists" in str(error.orig):

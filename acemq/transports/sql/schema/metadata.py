@@ -40,10 +40,13 @@ class _TableBuilder:
         if self._is_mysql:
             # In the default collation, names that differ only in case, accents or trailing blanks are equal.
             self._name = self._text = mysql.VARBINARY(255)
-            self._long, self._bytes = mysql.LONGTEXT(charset="utf8mb4"), mysql.LONGBLOB()
+            self._long = mysql.LONGTEXT(charset="utf8mb4")
+            self._bytes = mysql.LONGBLOB()
         elif database == "postgresql":
-            self._name, self._text = sa.Text(collation="C"), sa.Text()
-            self._long, self._bytes = sa.Text(), sa.LargeBinary()
+            self._name = sa.Text(collation="C")
+            self._text = sa.Text()
+            self._long = sa.Text()
+            self._bytes = sa.LargeBinary()
         else:
             self._name = self._text = self._long = sa.Text()
             self._bytes = sa.LargeBinary()
@@ -100,7 +103,8 @@ class _TableBuilder:
             self._column("body", self._bytes),
             **storage_parameters(fillfactor=85, autovacuum_vacuum_scale_factor=0.02),
         )
-        c, name = table.c, f"{self._prefix}message"
+        c = table.c
+        name = f"{self._prefix}message"
         if self._is_mysql:
             sa.Index(f"{name}_ready", c.queue_id, c.state, c.rank_key, c.seq)
             sa.Index(f"{name}_waiting", c.queue_id, c.state, c.visible_at, c.seq)
