@@ -275,7 +275,8 @@ class OutboxPublisher:
     async def _give_back(self, ids: Sequence[str], marking: _Marking) -> None:
         """End the lease of these records without counting an attempt."""
         if ids:
-            self.counters.given_back += await self._write(partial(self._store.give_back, ids), len(ids), marking)
+            changed = await self._write(partial(self._store.give_back, ids), len(ids), marking)
+            self.counters.given_back += changed
 
     async def _write(self, mark: Callable[[int], Awaitable[int]], count: int, marking: _Marking) -> int:
         """Call `mark` with the fencing token, and return how many of its `count` records the store has changed.

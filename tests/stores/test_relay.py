@@ -997,3 +997,15 @@ async def test_a_call_that_is_cancelled_while_its_file_opens_leaves_no_connectio
     assert call.cancelled()
     with pytest.raises(sqlite3.ProgrammingError, match="closed"):
         opened[0].execute("SELECT 1")
+
+
+@pytest.mark.parametrize("place", ["sqlite"], indirect=True)
+async def test_passes_that_give_records_back_at_the_same_time_are_all_counted(place, mq):
+    store = await place.outbox()
+    await place.add(store, record("a"), record("b"))
+    publisher = OutboxPublisher(runtime_of(mq), store)
+    batches = [await store.claim(1), await store.claim(1)]
+
+    await asyncio.gather(*(publisher.publish_and_mark(batch, lease_until=float("-inf")) for batch in batches))
+
+    assert publisher.counters.given_back == 2
