@@ -203,5 +203,5 @@ def connecting() -> Generator[None]:
         if isinstance(error, UnicodeError):
             reason = "the driver cannot encode its user or password"
         else:
-            reason = error
+            reason = str(error)
         raise ConnectionError(f"no connection could be opened: {reason}") from None

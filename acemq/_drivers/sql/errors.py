@@ -73,10 +73,9 @@ def error_text(error: BaseException, *, within: float | None = None) -> str:
 
     `within`: the time limit of the call in seconds.
     """
+    cause = error
     if isinstance(error, exc.DBAPIError) and error.orig is not None:
         cause = error.orig
-    else:
-        cause = error
     first = failure_text(cause, within=within).partition("\n")[0]
     if _ENDED_BY_SERVER in first:
         return "the server has ended the connection"

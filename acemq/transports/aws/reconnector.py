@@ -210,10 +210,8 @@ class AwsReconnector(BaseReconnector):
 
     async def _start_session(self) -> None:
         """A new session reads the credentials again. botocore refreshes only those whose end it knows."""
-        if isinstance(self._credentials, Source):
-            credentials = await self._credentials()
-        else:
-            credentials = self._credentials
+        given = self._credentials
+        credentials = await given() if isinstance(given, Source) else given
         await self._end_session()
         try:
             session = AwsSession(self.region, self.options.endpoint, credentials)

@@ -540,10 +540,9 @@ class Broker:
         """Create a queue, and continue subscriptions that waited for it, with a gap. Called under the lock."""
         name = described.name
         owner = link if described.exclusive else None
+        kind: type[MemoryQueue] = MemoryQueue
         if described.ordered and self.profile.has_groups:
             kind = GroupedQueue
-        else:
-            kind = MemoryQueue
         self.queues[name] = kind(described, self.profile, self.capabilities, owner)
         if owner is not None:
             owner.owned.append(self.queues[name])

@@ -450,10 +450,9 @@ class SqlTransport(LifeCycle[SqlParts]):
     async def renew_apart(self, batch: Sequence[Delivery], until: float) -> Sequence[Delivery]:
         async def write(handles: list[DeliveryHandle]) -> list[DeliveryHandle]:
             lease = timedelta(seconds=until - self._clock.monotonic())
-            if self._parts:
-                rows = await self._parts.settler.renew(handles, lease, apart=True)
-            else:
-                rows = ()
+            if self._parts is None:
+                return []
+            rows = await self._parts.settler.renew(handles, lease, apart=True)
             return [each for each in handles if each.seq in rows]
 
         return await renew_held(batch, DeliveryHandle, until, write)
