@@ -13,9 +13,7 @@ from acemq.errors import ConfigurationError, JobRefusedError, TaskDefinitionErro
 from acemq.jobs.enqueueing import Enqueuer
 from acemq.jobs.ids import new_job_id
 from acemq.jobs.task import Call, ConfiguredTask, Task, TaskOptions
-from acemq.jobs.values import (
-    JobRecord,
-)
+from acemq.jobs.values import JobRecord
 
 
 def register_task(

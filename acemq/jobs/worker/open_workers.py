@@ -14,9 +14,7 @@ from acemq.errors import AcemqError, ClosedError, LoopError
 from acemq.jobs.context import Middleware
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules
-from acemq.jobs.values import (
-    Retention,
-)
+from acemq.jobs.values import Retention
 from acemq.jobs.worker.options import WorkerSettings
 from acemq.jobs.worker.program_end import drain_at_program_end
 from acemq.jobs.worker.worker import Worker
