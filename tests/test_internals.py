@@ -40,6 +40,7 @@ UNSEEN = {
 
 
 def tricks_in(source, defined_in_package=frozenset()):
+    source = re.sub(r"`.*?`", "", source)  # A docstring or comment may mention any name.
     found = {match[0] for match in TRICK.finditer(source)}
     harmless = {*DEFINITION.findall(source), *DOCUMENTED, *OURS}
     for line in source.splitlines():
