@@ -360,11 +360,12 @@ class BlockingConsumer:
     def resume(self) -> None:
         self._do(self._consumer.resume)
 
-    def drain(self, timeout: Duration | None = None) -> DrainResult:
-        return self._mq.run(lambda _: self._consumer.drain(timeout))
+    def close(self, timeout: Duration | None = None) -> DrainResult:
+        return self._mq.run(lambda _: self._consumer.close(timeout))
 
-    def close(self) -> DrainResult:
-        return self._mq.run(lambda _: self._consumer.close())
+    def drain(self, timeout: Duration | None = None) -> DrainResult:
+        """Former name of `close()`."""
+        return self.close(timeout)
 
     def __enter__(self) -> Self:
         return self
@@ -440,11 +441,12 @@ class BlockingBusConsumers:
         for consumer in self.consumers.values():
             consumer.resume()
 
-    def drain(self, timeout: Duration | None = None) -> DrainResult:
-        return self._mq.run(lambda _: self._running.drain(timeout))
+    def close(self, timeout: Duration | None = None) -> DrainResult:
+        return self._mq.run(lambda _: self._running.close(timeout))
 
-    def close(self) -> DrainResult:
-        return self.drain()
+    def drain(self, timeout: Duration | None = None) -> DrainResult:
+        """Former name of `close()`."""
+        return self.close(timeout)
 
     def __enter__(self) -> Self:
         return self

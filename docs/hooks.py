@@ -63,6 +63,9 @@ def _with_docstrings(part: re.Match[str]) -> str:
 
 
 def _details(name: str) -> str:
-    hidden = "".join(f", '!^{member}$'" for member in INTERNAL.get(name, "").split())
+    members = INTERNAL.get(name, "").split()
+    if name != "WorkerOptions":  # Everywhere else, `drain` is the former name of `close`.
+        members.append("drain")
+    hidden = "".join(f", '!^{member}$'" for member in members)
     bases = "\n      inherited_members: true" if name in WITH_BASES else ""
     return f"::: {import_path(name)}\n    options:\n      filters: ['!^_'{hidden}]{bases}"

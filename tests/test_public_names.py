@@ -36,6 +36,15 @@ def test_a_misspelt_name_is_an_attribute_error_of_acemq():
         acemq.Jbos()
 
 
+def test_close_takes_the_arguments_of_its_former_name():
+    public = [getattr(acemq, name) for name in acemq.__all__]
+    with_drain = [kind for kind in public if hasattr(kind, "drain")]
+
+    assert acemq.Consumer in with_drain
+    for kind in with_drain:
+        assert inspect.signature(kind.close) == inspect.signature(kind.drain), kind
+
+
 WITHOUT_EXTRAS = """
 import inspect, sys
 sys.modules.update(dict.fromkeys(["aiobotocore", "botocore", "cryptography", "fastavro", "redis", "sqlalchemy"]))

@@ -41,7 +41,7 @@ class Input(msgspec.Struct, frozen=True, eq=False):
 
 
 class Started(Protocol):
-    async def drain(self, timeout: timedelta | None = None) -> object: ...
+    async def close(self, timeout: timedelta | None = None) -> object: ...
 
 
 class Part(ABC):

@@ -318,7 +318,7 @@ class Run:
             for jobs in self._program.jobs if self._runs_jobs else ():
                 await self._deadline.wait_for(jobs.close(), least=_CLOSING_SECONDS)
             await self._cancel_tasks_of_handlers()
-        drained = sum([await each.drain() for each in consumers], DrainResult(finished=drained.finished))
+        drained = sum([await each.close() for each in consumers], DrainResult(finished=drained.finished))
         drained += await drain_workers(workers)
         if self._ran_out_of_time:
             drained += DrainResult(finished=False)
@@ -333,12 +333,12 @@ class Run:
 
     async def _drain(self, stage: Stage) -> None:
         left = self._deadline_of_handlers.left
-        stops = [part.drain(left) for at, part in self._parts if at is stage]
+        stops = [part.close(left) for at, part in self._parts if at is stage]
         for consumer in self._consumers:
             if isinstance(consumer, MessageStream):
                 consumer.pause()  # a drain would take away the message that the program's loop is handling
             elif consumer.stage is stage:
-                stops.append(consumer.drain(left))
+                stops.append(consumer.close(left))
         await asyncio.gather(*stops, drain_workers(self._all_workers), return_exceptions=True)
 
     async def _wait_for_tasks_of_handlers(self) -> None:

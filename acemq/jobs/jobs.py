@@ -435,7 +435,7 @@ class Jobs:
         names = [check_job_name("queue", queue) for queue in queues]
         what = f"a worker on {', '.join(names)}"
         return Opening(
-            what, lambda: self._workers.open(names, settings, self.retention, self._connection), Worker.drain
+            what, lambda: self._workers.open(names, settings, self.retention, self._connection), Worker.close
         )
 
     async def run(

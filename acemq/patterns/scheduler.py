@@ -157,7 +157,7 @@ class Scheduler(Closable):
         """Stop forwarding messages, and finish those under way. Idempotent, bounded by `timeout`."""
         timeout = optional_duration("timeout", timeout, zero=True)
         self._is_closed = True
-        return sum(await asyncio.gather(*(each.drain(timeout) for each in self._consumers)), DrainResult())
+        return sum(await asyncio.gather(*(each.close(timeout) for each in self._consumers)), DrainResult())
 
     async def _schedule(
         self,

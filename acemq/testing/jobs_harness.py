@@ -128,7 +128,9 @@ async def worker_on(
     jobs: Jobs, patience: timedelta, kind: type[SteppedWorker] = SteppedWorker, **options: Any
 ) -> AsyncGenerator[SteppedWorker]:
     """Open a `SteppedWorker` with these `options`. The store of the jobs must be replaced."""
-    runtime, middlewares, schedules = runtime_of(jobs), jobs._middlewares, jobs._declared  # pyright: ignore[reportPrivateUsage]
+    runtime = runtime_of(jobs)
+    middlewares = jobs._middlewares  # pyright: ignore[reportPrivateUsage]
+    schedules = jobs._declared  # pyright: ignore[reportPrivateUsage]
     async with AsyncExitStack() as stack:
         stack.callback(setattr, schedules, "node", schedules.node)
         schedules.node = schedules.node or "harness"

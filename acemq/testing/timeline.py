@@ -97,7 +97,8 @@ class Timeline:
             return job
 
         async def unfinished(end: datetime) -> Sequence[JobRecord]:
-            job, reader = await read(), JobReader(handle._runtime)  # pyright: ignore[reportPrivateUsage]
+            job = await read()
+            reader = JobReader(handle._runtime)  # pyright: ignore[reportPrivateUsage]
             # Another job may send the signal. If none can, the clock stays, so that the test can send it in time.
             is_quiet = (ahead := self.ahead()) is None or ahead > min(end - self._clock.now(), stepped_worker.NEVER / 2)
             if is_quiet and (name := await awaited_signal(reader, job, end)):

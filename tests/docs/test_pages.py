@@ -95,7 +95,8 @@ def test_the_site_shows_the_programs_as_they_are_run(site: Path) -> None:
 @pytest.mark.full
 def test_the_api_reference_shows_signatures_and_hides_internal_members(site: Path) -> None:
     shown = (site / "reference" / "consumers" / "index.html").read_text()
-    assert 'id="acemq.Consumer.drain"' in shown
+    assert 'id="acemq.Consumer.close"' in shown
+    assert 'id="acemq.Consumer.drain"' not in shown
     assert "Duration | None" in _text(site / "reference" / "consumers" / "index.html")
     assert 'id="acemq.Consumer.deliver"' not in shown
     assert "CONTRACT.md" not in shown
@@ -265,6 +266,10 @@ def test_pages_and_examples_import_each_name_by_one_path() -> None:
         if name in public and f"{module}.{name}" != import_path(name)
     ]
     assert other_paths == []
+
+
+def test_only_the_list_of_former_names_has_the_method_drain() -> None:
+    assert [file for file, text in texts_for_users().items() if "drain(" in text] == ["docs/reference/index.md"]
 
 
 def test_the_reference_begins_with_the_names_that_the_readme_imports() -> None:

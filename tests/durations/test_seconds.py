@@ -218,11 +218,10 @@ PARTS = {
 @pytest.mark.parametrize("start", PARTS.values(), ids=PARTS)
 async def test_each_part_stops_within_seconds_and_refuses_what_is_no_duration(mq, start):
     async with start(mq) as part:
-        stop = getattr(part, "drain", None) or part.close
         for wrong in NO_DURATIONS:
             with pytest.raises(ConfigurationError, match="timeout="):
-                await stop(wrong)
-        await stop(3)
+                await part.close(wrong)
+        await part.close(3)
 
 
 @pytest.mark.virtual_time
@@ -280,7 +279,7 @@ async def test_schedules_and_queues_store_seconds_as_timedeltas():
         edited = await jobs.schedules.edit("saved", revision=saved.revision, by="amy", window=300)
         async with jobs.work("default", drain=8, stop_grace=1, heartbeat=2, heartbeat_timeout=60, poll=0.5) as worker:
             assert (await (await each.enqueue()).wait(30)).state is JobState.SUCCEEDED
-            await worker.drain(30)
+            await worker.close(30)
         declared = await jobs.schedules.get("declared")
         await jobs.queues.keep("default", done=60, dead=120, by="amy")
         (queue,) = await jobs.queues.all()

@@ -85,7 +85,7 @@ class LimitWatch:
         for consumer in consumers:
             consumer.pause()
             # A pause alone would withhold prefetched messages and exclusive queues from the successor.
-            self._drains.start(consumer.drain(timedelta.max), f"{consumer.name} leaves")
+            self._drains.start(consumer.close(timedelta.max), f"{consumer.name} leaves")
         parts: list[Worker | Consumer] = [*workers, *consumers]
         end = time.monotonic() + HANDLER_SECONDS
         # A reader may have no lock. Its successor would then begin before the offset is saved.

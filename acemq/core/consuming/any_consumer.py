@@ -30,7 +30,7 @@ class AnyConsumer(Closable):
     def __init__(
         self, subscriber: Subscriber, settler: Settler, stop: ShutdownOnce, drain_timeout: Callable[[], timedelta]
     ) -> None:
-        """`drain_timeout`: returns the default time limit of `drain`."""
+        """`drain_timeout`: returns the default time limit of `close`."""
         self.queue = subscriber.queue
         self.name = subscriber.name
         self.settler = settler
@@ -113,11 +113,11 @@ class AnyConsumer(Closable):
     async def start(self) -> Self: ...
 
     @abstractmethod
-    async def drain(self, timeout: Duration | None = None) -> DrainResult: ...
+    async def close(self, timeout: Duration | None = None) -> DrainResult: ...
 
-    async def close(self) -> DrainResult:
-        """The same as `drain()`."""
-        return await self.drain()
+    async def drain(self, timeout: Duration | None = None) -> DrainResult:
+        """Former name of `close()`."""
+        return await self.close(timeout)
 
     def within(self, budget: timedelta) -> None:
         """Shorten the time limit of a stop to `budget`, also of one that is under way."""

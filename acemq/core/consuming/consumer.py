@@ -228,7 +228,7 @@ class Consumer(AnyConsumer):
         return () if self._has_time_limit else self._workers.deliveries()
 
     async def start(self) -> Self:
-        """Return when the broker has accepted the subscription. Raises `ClosedError` after `close` or `drain`."""
+        """Return when the broker has accepted the subscription. Raises `ClosedError` after `close`."""
         if self._stop.is_asked:
             raise ClosedError(f"{self.name} was closed before it started")
         self._subscriber.state = ConsumerState.STARTING
@@ -266,11 +266,11 @@ class Consumer(AnyConsumer):
 
     # Stopping
 
-    async def drain(self, timeout: Duration | None = None) -> DrainResult:
+    async def close(self, timeout: Duration | None = None) -> DrainResult:
         """Stop fetching, wait for running handlers, cancel those left after `timeout`, requeue the rest. Idempotent.
 
         Messages that no handler has started, or that wait for a retry, are requeued and use no attempt. A cancelled
-        handler settles nothing. Cancelling `drain` cancels the handlers at once. A later call with a shorter `timeout`
+        handler settles nothing. Cancelling `close` cancels the handlers at once. A later call with a shorter `timeout`
         shortens the stop. Called in a handler, it returns when the other handlers have ended; the result of that
         handler still settles its message.
 

@@ -94,7 +94,7 @@ class ConsumerGroup(Closable):
         for member in self._members:
             member.resume()
 
-    async def drain(self, timeout: Duration | None = None) -> DrainResult:
+    async def close(self, timeout: Duration | None = None) -> DrainResult:
         """Drain all consumers at once, within one time limit. Idempotent."""
         timeout = optional_duration("timeout", timeout, zero=True)
         if timeout is None and not self._closed:
@@ -102,9 +102,9 @@ class ConsumerGroup(Closable):
         self._closed = True
         return await drain_all((*self._members, *self._leaving), timeout)
 
-    async def close(self) -> DrainResult:
-        """The same as `drain()`."""
-        return await self.drain()
+    async def drain(self, timeout: Duration | None = None) -> DrainResult:
+        """Former name of `close()`."""
+        return await self.close(timeout)
 
     async def _start(self, number: int) -> Consumer:
         member = await self._member(number, self._prefetch)
@@ -143,6 +143,6 @@ async def drain_all(consumers: Sequence[Consumer], timeout: Duration | None) -> 
         for consumer in consumers:
             consumer.within(timedelta())
 
-    stops = asyncio.gather(*(consumer.drain(timeout) for consumer in consumers))
+    stops = asyncio.gather(*(consumer.close(timeout) for consumer in consumers))
     await wait_until_done(stops, on_cancel=on_cancel)
     return sum(stops.result(), DrainResult())

@@ -43,7 +43,7 @@ def _drain_all() -> None:
     for stage in Stage:
         # The consumers of a stage stop together. Otherwise each would wait for the handlers of the one before it.
         finish_in_loops(
-            (consumer.drain(), loop) for consumer, loop in running if consumer.stage is stage and loop.is_running()
+            (consumer.close(), loop) for consumer, loop in running if consumer.stage is stage and loop.is_running()
         )
 
 

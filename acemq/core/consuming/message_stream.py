@@ -59,7 +59,7 @@ class MessageStream(AnyConsumer, AsyncIterator[PulledMessage[T_co]], Generic[T_c
         return len(self._buffer.ready)
 
     async def start(self) -> Self:
-        """Return when the broker has accepted the subscription. Raises `ClosedError` after `close` or `drain`."""
+        """Return when the broker has accepted the subscription. Raises `ClosedError` after `close`."""
         await self._subscriber.start()
         return self
 
@@ -106,7 +106,7 @@ class MessageStream(AnyConsumer, AsyncIterator[PulledMessage[T_co]], Generic[T_c
 
     # Stopping
 
-    async def drain(self, timeout: Duration | None = None) -> DrainResult:
+    async def close(self, timeout: Duration | None = None) -> DrainResult:
         """Stop fetching, finish copies that are being published, requeue the rest. Idempotent, bounded by `timeout`."""
         timeout = optional_duration("timeout", timeout, zero=True)
         return await self._stop.once(self._drain, timeout, self._drain_timeout())

@@ -112,7 +112,7 @@ class ConsumerRegistry:
         cancelled = None
         for self._stage in Stage:
             try:
-                stops = [each.drain(deadline.left) for each in self if each.stage is self._stage]
+                stops = [each.close(deadline.left) for each in self if each.stage is self._stage]
                 drained += await _drained([*stops, beside_first] if self._stage is Stage.CONSUMERS else stops)
             except asyncio.CancelledError as error:
                 cancelled = error

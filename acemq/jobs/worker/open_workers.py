@@ -76,7 +76,7 @@ class OpenWorkers:
             if connection is not None:
                 connection.add_worker(worker)
         except AcemqError:
-            await worker.drain()
+            await worker.close()
             raise
         add_worker_to_scope(worker)
         return worker
@@ -95,7 +95,7 @@ class OpenWorkers:
     async def drain(self) -> None:
         """Drain each worker whose event loop runs, including those that open meanwhile."""
         while workers := {each: loop for each, loop in self._loops.copy().items() if loop.is_running()}:
-            drains = (call_in(loop, worker.drain) for worker, loop in workers.items())
+            drains = (call_in(loop, worker.close) for worker, loop in workers.items())
             for outcome in await asyncio.gather(*drains, return_exceptions=True):
                 if isinstance(outcome, LoopError):  # the loop of that worker is blocked
                     raise outcome

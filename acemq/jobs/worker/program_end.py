@@ -22,7 +22,7 @@ def drain_at_program_end(worker: Worker) -> None:
 def _drain_all() -> None:
     running = [(worker, loop) for worker, loop in list(_running.items()) if loop.is_running()]
     _running.clear()
-    finish_in_loops((worker.drain(), loop) for worker, loop in running)
+    finish_in_loops((worker.close(), loop) for worker, loop in running)
 
 
 def _drain_if_last_thread() -> None:

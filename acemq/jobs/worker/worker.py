@@ -259,7 +259,7 @@ class Worker(Closable):
 
     # Stopping
 
-    async def drain(self, timeout: Duration | None = None) -> WorkerDrainResult:
+    async def close(self, timeout: Duration | None = None) -> WorkerDrainResult:
         """Stop: fetch no more, let running jobs end, and cancel them before the time limit. Safe to repeat.
 
         Time limit: the option `drain`, or `timeout` if that is shorter. A later call may shorten it. Cancelling the
@@ -274,9 +274,9 @@ class Worker(Closable):
         await wait_until_done(self._life, on_cancel=lambda: self.within(HURRIED_LIMIT))
         return self._life.result()
 
-    async def close(self) -> WorkerDrainResult:
-        """The same as `drain()`."""
-        return await self.drain()
+    async def drain(self, timeout: Duration | None = None) -> WorkerDrainResult:
+        """Former name of `close()`."""
+        return await self.close(timeout)
 
     async def stopped(self) -> WorkerDrainResult:
         """Return when the worker has drained, regardless of what has stopped it."""

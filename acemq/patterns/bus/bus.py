@@ -244,10 +244,10 @@ class BusConsumers(Closable):
         for consumer in self.consumers.values():
             consumer.resume()
 
-    async def drain(self, timeout: Duration | None = None) -> DrainResult:
-        """Drain all consumers at once. See `Consumer.drain`."""
+    async def close(self, timeout: Duration | None = None) -> DrainResult:
+        """Drain all consumers at once. See `Consumer.close`."""
         return await drain_all(tuple(self.consumers.values()), timeout)
 
-    async def close(self) -> DrainResult:
-        """The same as `drain()`."""
-        return await self.drain()
+    async def drain(self, timeout: Duration | None = None) -> DrainResult:
+        """Former name of `close()`."""
+        return await self.close(timeout)

@@ -160,10 +160,6 @@ class OrderedConsumer(Closable):
             consumer.resume()
 
     async def close(self, timeout: Duration | None = None) -> DrainResult:
-        """The same as `drain()`."""
-        return await self.drain(timeout)
-
-    async def drain(self, timeout: Duration | None = None) -> DrainResult:
         """Stop all partitions at once and leave them to other processes. Idempotent.
 
         A halted or waiting message returns to its place, and the next process starts with it. Called in a handler, it
@@ -177,6 +173,10 @@ class OrderedConsumer(Closable):
             return sum([await consumer.wait_for_others() for consumer in consumers], DrainResult())
         return await self._stop.once(self._drain, timeout, self._runtime.time_left())
 
+    async def drain(self, timeout: Duration | None = None) -> DrainResult:
+        """Former name of `close()`."""
+        return await self.close(timeout)
+
     def _within(self, budget: timedelta) -> None:
         for consumer in self._own.values():
             consumer.within(budget)
@@ -186,7 +186,7 @@ class OrderedConsumer(Closable):
             self._loop.cancel()
             await asyncio.wait({self._loop})
         try:
-            drained = await asyncio.gather(*(consumer.drain(deadline.left) for consumer in self._own.values()))
+            drained = await asyncio.gather(*(consumer.close(deadline.left) for consumer in self._own.values()))
         finally:
             self._closed()
         return sum(drained, DrainResult())
@@ -287,7 +287,7 @@ class OrderedConsumer(Closable):
         """Release a partition between two messages. Its handler may take long, so this happens in the background."""
 
         async def leave(partition: int) -> None:
-            await self._own[partition].drain(timedelta.max)
+            await self._own[partition].close(timedelta.max)
             now = self._clock.monotonic()
             self._offered[partition] = now + OFFER_SECONDS
             self._next_offer = now + self._offer_pauses.next()
@@ -297,5 +297,5 @@ class OrderedConsumer(Closable):
 
     async def _release(self, partition: int) -> None:
         # If this loop is cancelled, it stops waiting, and the running handler still finishes.
-        await shielded(self._own[partition].drain())
+        await shielded(self._own[partition].close())
         self._own.pop(partition, None)

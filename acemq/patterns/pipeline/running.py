@@ -129,7 +129,7 @@ class RunningPipeline(Closable, Generic[In, Out]):
         return await drain_all(self._consumers, self._runtime.time_left() if timeout is None else timeout)
 
     async def drain(self, timeout: Duration | None = None) -> DrainResult:
-        """The same as `close()`."""
+        """Former name of `close()`."""
         return await self.close(timeout)
 
     async def open_steps(self, steps: Sequence[PipelineStep]) -> Self:

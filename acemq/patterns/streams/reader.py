@@ -87,10 +87,10 @@ class StreamReader(Closable):
         if not self._entries.resume(skip=skip):
             raise ConfigurationError(f"the reader of stream {self._consumer.queue!r} has not stopped; see stopped_at")
 
-    async def drain(self, timeout: Duration | None = None) -> DrainResult:
-        """Stop reading, wait up to `timeout` for the running handler, and save the offset. Idempotent."""
-        return await self._consumer.drain(timeout)
-
     async def close(self, timeout: Duration | None = None) -> DrainResult:
-        """The same as `drain()`."""
-        return await self.drain(timeout)
+        """Stop reading, wait up to `timeout` for the running handler, and save the offset. Idempotent."""
+        return await self._consumer.close(timeout)
+
+    async def drain(self, timeout: Duration | None = None) -> DrainResult:
+        """Former name of `close()`."""
+        return await self.close(timeout)

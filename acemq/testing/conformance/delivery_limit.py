@@ -100,7 +100,7 @@ class DeliveryLimitScenarios(Hooks):
                 await workbench.eventually(lambda: consumer.orphaned_handlers, "the consumer notices the cut")
                 started.get_nowait().set()
             await workbench.eventually(started.qsize, "a handler starts", within=workbench.timing.recovery)
-            await consumer.drain(ZERO)
+            await consumer.close(ZERO)
             assert not consumer.counters.dead_lettered
             await _check_all_are_handled(workbench, mq, queue)
 

@@ -114,8 +114,8 @@ def ignore_pauses(patch):
 
 
 def stop_without_a_drain(patch):
-    drain = Worker.drain
-    patch.setattr(Worker, "drain", lambda worker: drain(worker, timedelta()))
+    close = Worker.close
+    patch.setattr(Worker, "close", lambda worker, timeout=None: close(worker, timedelta()))
 
 
 def forget_to_replace(patch):
