@@ -10,7 +10,7 @@ ARGS ?=
 # Tests and benchmarks start hundreds of programs. Without cached bytecode, each would compile acemq again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo demo-jobs deck test test-quick test-full test-slow test-versions fuzz simulate soak
+.PHONY: demo demo-jobs deck test test-quick test-full test-slow test-versions fuzz simulate soak bytecode
 .PHONY: check check-style check-pyright check-mypy check-docs bench bench-quick bench-peers docs docs-update screens dist clean
 
 # The extra with the driver that ACEMQ_URL needs, if the demo does not install it anyway.
@@ -31,9 +31,14 @@ deck: $(VENV)/deck.stamp
 PARALLEL := --numprocesses 4 --dist worksteal
 SHORT := not slow and not full
 
-# `ROTATING=1`, as in CI, adds a part of the other tests, chosen by the commit.
+# `ROTATING=1`, as in CI, adds a part of the other tests, and leaves out those of `make test-versions ROTATING=1`.
 test: $(VENV)/dev.stamp
-	@$(BIN)/python -m pytest $(PARALLEL) -m "$(SHORT)$(if $(ROTATING), or rotating)" $(ARGS)
+	@$(BIN)/python -m pytest $(PARALLEL) -m "$(SHORT)$(if $(ROTATING), and not in_version_set or rotating)" $(ARGS)
+
+# In a new clone, each process of a test run would otherwise compile the same files at the same time.
+bytecode: $(VENV)/dev.stamp
+	@$(BIN)/python -m compileall -q acemq
+	@$(BIN)/python -m pytest --collect-only -qqq -o python_functions=none -o python_classes=None >/dev/null || true
 
 test-quick: $(VENV)/dev.stamp
 	@$(BIN)/python -m pytest --numprocesses 2 --dist worksteal -m "$(SHORT) and not services" \
@@ -45,9 +50,10 @@ test-full: $(VENV)/dev.stamp
 test-slow: $(VENV)/dev.stamp
 	@$(BIN)/python -m pytest $(PARALLEL) --timeout 600 -m slow $(ARGS)
 
-# The oldest and the newest supported versions, which micromamba installs. `SET=oldest` or `SET=newest` runs one of them.
+# The oldest and the newest supported versions, which micromamba installs. `SET=oldest` or `SET=newest` runs one of them,
+# and `ROTATING=1` lets the commit choose it.
 test-versions: | $(BIN)/python
-	@$(BIN)/python -m tests.versions $(if $(SET),--set $(SET)) $(PARALLEL) $(ARGS)
+	@$(BIN)/python -m tests.versions $(if $(SET),--set $(SET)) $(if $(ROTATING),--rotating) $(PARALLEL) $(ARGS)
 
 # All targets in turn, ten minutes each. `TARGET=cron` runs one, and `ARGS=-max_total_time=60` sets the seconds.
 fuzz: $(VENV)/fuzz.stamp

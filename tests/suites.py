@@ -2,20 +2,15 @@
 
 from __future__ import annotations
 
-import subprocess
 from collections import Counter
 from pathlib import PurePosixPath
-from zlib import crc32
 
 import pytest
 
-ROTATING_PARTS = 40
+from tests.rotation import Rotation
+
 SERVER_IS_SUBJECT = ("tests/transports/", "tests/stores/", "tests/jobs/stores/")
 """Their code differs by server. Elsewhere, a server only repeats the logic that memory or SQLite has shown."""
-
-
-def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--rotation", type=int, metavar="PART", help="the rotating part; default: by the commit")
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -25,20 +20,24 @@ def pytest_configure(config: pytest.Config) -> None:
 
 def pytest_report_header(config: pytest.Config) -> str | None:
     if "rotating" in config.option.markexpr:
-        return f"rotating part: --rotation {_rotating_part(config)}, of {ROTATING_PARTS}"
+        return str(Rotation.current())
     return None
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Set `full` and `rotating`: after tests/conftest.py has set `services`, and before pytest applies `-m`."""
+    """Set the markers, after tests/conftest.py has set `services` and before pytest applies `-m`."""
     without_server = {_function_of(item) for item in items if not item.get_closest_marker("services")}
-    part = _rotating_part(config) if "rotating" in config.option.markexpr else None
+    rotation = Rotation.current() if "rotating" in config.option.markexpr else None
     for item in items:
         function = _function_of(item)
         is_repeat = item.get_closest_marker("services") and function in without_server
         if is_repeat and not function.startswith(SERVER_IS_SUBJECT) and not item.get_closest_marker("on_each_server"):
             item.add_marker("full")
-        if crc32(function.encode()) % ROTATING_PARTS == part and not _takes_minutes(item):
+        if rotation is None:
+            continue
+        if rotation.versions.has(item.nodeid, {marker.name for marker in item.iter_markers()}):
+            item.add_marker("in_version_set")
+        elif rotation.has(function) and not _takes_minutes(item):
             item.add_marker("rotating")
 
 
@@ -50,13 +49,6 @@ def _takes_minutes(item: pytest.Item) -> bool:
     """CI has no time for these."""
     limit = item.get_closest_marker("timeout")
     return limit is not None and limit.args[0] > 300
-
-
-def _rotating_part(config: pytest.Config) -> int:
-    if (part := config.getoption("--rotation")) is None:
-        head = subprocess.run(["git", "rev-parse", "HEAD"], cwd=config.rootpath, capture_output=True, check=False)
-        part = crc32(head.stdout)
-    return part % ROTATING_PARTS
 
 
 class _Seconds:

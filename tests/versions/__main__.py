@@ -6,15 +6,22 @@ import os
 import subprocess
 import sys
 from argparse import ArgumentParser
+from pathlib import Path
 
+from tests.rotation import Rotation
 from tests.versions.install import CannotInstall, install_libraries, install_program
 from tests.versions.sets import NEWEST, OLDEST, ROOT, SETS, VersionSet
 
 
+def install(versions: VersionSet) -> tuple[Path, dict[str, str]]:
+    """Return the Python of the set, and the variables that name its servers."""
+    folders = {server.variable: str(install_program(server)) for server in versions.servers if server.packages}
+    return install_libraries(versions), folders
+
+
 def run(versions: VersionSet, options: list[str]) -> bool:
     """Whether the tests of the set pass. A server that is missing fails its tests."""
-    folders = {server.variable: str(install_program(server)) for server in versions.servers if server.packages}
-    python = install_libraries(versions)
+    python, folders = install(versions)
     print(f"Testing the {versions.name} versions", flush=True)
     # As `testpaths`, so that a path among the options replaces them.
     selection = ["--version-set", versions.name, "--override-ini", f"testpaths={' '.join(versions.paths)}"]
@@ -26,12 +33,24 @@ def run(versions: VersionSet, options: list[str]) -> bool:
 def main() -> int | str:
     parser = ArgumentParser("python -m tests.versions", description=__doc__, allow_abbrev=False)
     parser.add_argument("--set", choices=(OLDEST.name, NEWEST.name), help="run only this set")
+    parser.add_argument("--rotating", action="store_true", help="run only the set that CI chooses for this commit")
+    parser.add_argument("--install", action="store_true", help="only install, and print the path of the oldest Python")
     chosen, options = parser.parse_known_args()
+    if chosen.set:
+        sets = [SETS[chosen.set]]
+    elif chosen.rotating:
+        print(Rotation.current(), flush=True)
+        sets = [Rotation.current().versions]
+    else:
+        sets = [OLDEST, NEWEST]
     os.umask(0o022)  # the databases may run as other users
     try:
-        failed = [
-            each.name for each in ([SETS[chosen.set]] if chosen.set else [OLDEST, NEWEST]) if not run(each, options)
-        ]
+        if chosen.install:
+            for each in sets:
+                install(each)
+            print(install_program(OLDEST.python) / "python")
+            return 0
+        failed = [each.name for each in sets if not run(each, options)]
     except CannotInstall as reason:
         return str(reason)
     except KeyboardInterrupt:

@@ -7,6 +7,7 @@ import tempfile
 
 import pytest
 
+from tests.rotation import PARTS, Rotation
 from tests.versions.sets import NEWEST, OLDEST, ROOT, SETS, lower_bounds
 
 
@@ -55,3 +56,9 @@ def test_it_says_in_one_line_why_it_cannot_install(mode, text):
     assert done.returncode == 1
     (line,) = done.stderr.splitlines()
     assert line.startswith(text)
+
+
+def test_each_test_rotates_once_beside_each_set():
+    rotations = [Rotation(number) for number in range(PARTS * len(SETS))]
+
+    assert [each.versions for each in rotations if each.has("tests/test_a.py::test_b")] == [NEWEST, OLDEST]
