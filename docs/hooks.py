@@ -12,7 +12,7 @@ INTERNAL = {
     "Codecs": "is_async are_builtin names_records encrypts write write_async reader_of unwrapper_of",
     "Consumer": "halts stage handler queues fetched_at stuck settler idempotency_guard handler_task_name set_lanes "
     "halted orphaned_handlers running_tasks is_prefetch_exhausted start report_failed_start deliver lost changed "
-    "within workers_ended exclude_current_task excuse_caller wait_for_others",
+    "within workers_ended exclude_current_task excuse_caller wait_for_others waits",
     "DbIdempotencyStore": "check_same",
     "DbOutboxStore": "check_same add_through",
     "Draft": "given delay written_headers differs_from complete options options_without_envelope",

@@ -163,6 +163,8 @@ class Consumer(AnyConsumer):
         """Name of the handler."""
         self.handler_task_name = self._runner.task_name
         """Name of the tasks in which messages are handled."""
+        self.waits = self._runner.waits
+        """What these tasks and the workers wait for."""
         self.stuck = self._runner.stuck
         """Messages whose handlers still run at twice their time limit."""
         self._call, self._ended, self._run_background = call, ended, run_background

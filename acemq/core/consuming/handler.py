@@ -12,7 +12,7 @@ from datetime import timedelta
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from acemq._util.aio import ThreadPool, shielded
+from acemq._util.aio import ThreadPool, shielded, waiting_for
 from acemq._util.inspection import is_async
 from acemq.core.message import callable_name
 from acemq.errors import ClosedError, HandlerTimeoutError
@@ -67,7 +67,7 @@ class HandlerCall:
         return await self._result_of(given, await self._start_thread(given))
 
     def _start_thread(self, given: Any) -> Awaitable[asyncio.Future[Any]]:
-        return self.threads.start(functools.partial(self._run, given))
+        return waiting_for("a free thread", self.threads.start(functools.partial(self._run, given)))
 
     def _run(self, given: Any) -> object:
         try:

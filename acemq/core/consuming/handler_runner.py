@@ -14,8 +14,9 @@ from typing import Any, TypeAlias, TypeVar
 
 from opentelemetry.trace import Span
 
-from acemq._util.aio import start_eagerly
+from acemq._util.aio import start_eagerly, waiting_for
 from acemq._util.aio.run_scope import run_scope
+from acemq._util.aio.waits import CURRENT_WAITS, Waits
 from acemq.core.ack import Ack
 from acemq.core.consuming.claim_failures import CURRENT_CLAIM_FAILURES, ClaimFailures
 from acemq.core.consuming.environment import Environment
@@ -58,6 +59,7 @@ class HandlerRunner:
         self.task_name = task_name
         self.stuck: set[object] = set()
         """Messages whose handlers still run at twice their time limit."""
+        self.waits = Waits()
         self.interceptors = interceptors
         self.claim_failures = ClaimFailures(env)
         self._call = call
@@ -81,6 +83,7 @@ class HandlerRunner:
         # A handler may start this consumer. Its message is not the current one here.
         self._context.run(CURRENT.set, None)
         self._context.run(IN_BATCH.set, None)
+        self._context.run(CURRENT_WAITS.set, self.waits)
         self._context.run(CURRENT_CALL.set, self._call)
         self._context.run(CURRENT_CLAIM_FAILURES.set, self.claim_failures)
 
@@ -175,9 +178,5 @@ class HandlerRunner:
 async def _call_and_follow_up(
     call: Callable[[Any], Awaitable[object]], follow_up: FollowUp, message: Message[Any]
 ) -> Ack | None:
-    return await run_follow_up(follow_up, message, await call(message))
-
-
-async def run_follow_up(follow_up: FollowUp, message: Message[Any], result: object) -> Ack | None:
-    """A frame of its own, by which the stall detector tells this wait from the handler's work."""
-    return await follow_up(message, result)
+    result = await call(message)
+    return await waiting_for("the broker to take their results", follow_up(message, result))

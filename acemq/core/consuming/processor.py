@@ -10,6 +10,7 @@ from typing import Any, TypeAlias
 
 from opentelemetry.trace import Span
 
+from acemq._util.aio import waiting_for
 from acemq.core.ack import Ack, Verdict
 from acemq.core.consuming.admission import Admission
 from acemq.core.consuming.environment import Environment
@@ -133,7 +134,8 @@ class MessageProcessor(Processor):
 
     async def try_decoding(self, message: Message[Any]) -> DecodeError | Ack | None:
         """Decode the payload of a message. If that fails, return what takes the place of the handler's result."""
-        failure = await self.admission.decode_payload(message)
+        decoding = self.admission.decode_payload(message)
+        failure = await waiting_for("their payloads, from a codec or the store of claim checks", decoding)
         if not isinstance(failure, PayloadStoreError):
             return failure
         if self.admission.note_store_failure(message, failure):
@@ -168,7 +170,7 @@ class MessageProcessor(Processor):
         decide: Callable[[object, Message[Any]], Decision],
     ) -> Decision | None:
         """Claim the message, run its handler and return the decision. `None`: the handler outlived its stop."""
-        held = await guard.claim(message)
+        held = await waiting_for("the idempotency store", guard.claim(message))
         if isinstance(held, Decision):
             return None if self.subscriber.state is ConsumerState.CLOSED else held
         try:
@@ -181,7 +183,7 @@ class MessageProcessor(Processor):
             held.has_accepted = decision.outcome.case is Case.ACCEPTED
             self._abandon(guard, held)
             return None
-        return await guard.finish(held, decision)
+        return await waiting_for("the idempotency store", guard.finish(held, decision))
 
     def _abandon(self, guard: IdempotencyGuard, held: HeldClaim) -> None:
         thread = self.runner.abandoned_thread(held.message)

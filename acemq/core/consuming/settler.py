@@ -124,6 +124,8 @@ class Settler:
         self._dead_letter_queue_of, self._may_keep, self._excuse = dead_letter_queue_of, may_keep, excuse
         self._retry_queue_delays = frozenset(policy.rungs())
         self._pauses = InterruptibleSleep(env.clock)
+        self.acknowledging = 0
+        """Calls that wait for the broker to take an acknowledgement. Counting them costs less than `waiting_for`."""
         self._stopping = False
         self._active = 0
         self._idle: asyncio.Future[None] | None = None
@@ -138,7 +140,11 @@ class Settler:
 
     async def acknowledge(self, delivery: Delivery) -> bool:
         """Acknowledge a delivery that needs no copy. Return whether that took effect."""
-        settled = await self._settle(Settlement(delivery, _ACCEPT))
+        self.acknowledging += 1
+        try:
+            settled = await self._settle(Settlement(delivery, _ACCEPT))
+        finally:
+            self.acknowledging -= 1
         return settled is _DONE or self._ended_without_copy(settled, delivery)
 
     async def _settle(self, settlement: Settlement) -> Settled:
@@ -155,7 +161,11 @@ class Settler:
 
     async def acknowledge_all(self, deliveries: Collection[Delivery]) -> None:
         """Acknowledge many deliveries in one call."""
-        settled = await self.settle_and_count([Settlement(delivery, Verb.ACCEPT) for delivery in deliveries])
+        self.acknowledging += 1
+        try:
+            settled = await self.settle_and_count([Settlement(delivery, Verb.ACCEPT) for delivery in deliveries])
+        finally:
+            self.acknowledging -= 1
         for each, delivery in zip(settled, deliveries, strict=True):
             self._ended_without_copy(each, delivery)
 

@@ -1,26 +1,16 @@
 """Detects stalled consumers, where messages wait and none is settled, and reports what they wait for.
 
-This adds nothing to the handling of a message. It compares counts once a second, and inspects the tasks of a consumer
-only when that is stalled.
+It compares counts once a second. Where a handler or its worker waits for the library, that code notes the reason with
+`waiting_for`. A handler without such a note does its own work, and may need the time.
 """
 
 from __future__ import annotations
 
-import asyncio
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
-from types import CodeType, FrameType, FunctionType
-from typing import cast
+from collections.abc import Iterable
 
-from acemq._util.aio import ThreadPool
-from acemq.core.consuming.admission import Admission
 from acemq.core.consuming.consumer import Consumer
-from acemq.core.consuming.handler_runner import run_follow_up
-from acemq.core.consuming.idempotency import IdempotencyGuard
-from acemq.core.consuming.interceptors import ConsumeChain
-from acemq.core.consuming.settler import Settler
 from acemq.core.consuming.subscriber import ConsumerState
-from acemq.core.publishing.producer import Producer
 from acemq.core.telemetry import CONSUMER_STALLED, Diagnostic, Reporter
 from acemq.core.transport import Transport
 
@@ -40,7 +30,8 @@ class StallDetector:
         if self._transport.state.blocked is not None:
             self._stalls.clear()  # the broker accepts no messages, which the connection reports
             return
-        before, self._stalls = self._stalls, {}
+        before = self._stalls
+        self._stalls = {}
         for consumer in self._consumers:
             if not isinstance(consumer, Consumer) or not _has_work(consumer):
                 continue
@@ -50,7 +41,8 @@ class StallDetector:
             self._stalls[consumer] = still
             still.checks += 1
             if still.checks % CHECKS_UNTIL_STALLED == 0:
-                was, still.reason = still.reason, _reason(consumer)
+                was = still.reason
+                still.reason = _reason(consumer)
                 if still.reason is not None and was is None:
                     text = f"no message was settled for {still.checks} s: {still.reason}"
                     self._report(Diagnostic(CONSUMER_STALLED, "error", text, consumer.queue))
@@ -67,7 +59,8 @@ class _Stall:
     """The checks since a consumer has last settled a message."""
 
     def __init__(self, consumer: Consumer) -> None:
-        self.consumer, self.settled = consumer, consumer.settled
+        self.consumer = consumer
+        self.settled = consumer.settled
         self.checks = 0
         self.reason: str | None = None
 
@@ -86,55 +79,19 @@ def _reason(consumer: Consumer) -> str | None:
         return "messages that wait for a retry use up its prefetch"
     if consumer.waiting and consumer.orphaned_handlers >= consumer.concurrency:
         return f"{consumer.orphaned_handlers} handlers still run for messages that the broker has taken back"
-    waits, tasks = Counter[str](), tuple(consumer.running_tasks())
+    tasks = tuple(consumer.running_tasks())
     if not tasks:
         return f"{consumer.waiting} messages are prefetched, and no worker takes one"
+    waits = Counter[str]()
     for task in tasks:
-        wait = _wait(task)
+        wait = consumer.waits.of(task)
         if wait is None and task.get_name() == consumer.handler_task_name:
             return None
         if wait is not None:
             waits[wait] += 1
+    if consumer.settler.acknowledging:
+        waits["the broker to take their acknowledgement"] = consumer.settler.acknowledging
     if waits:
         ((wait, count),) = waits.most_common(1)
         return f"{count} in work, waiting for {wait}"
     return None
-
-
-def _wait(task: asyncio.Task[object]) -> str | None:
-    """Return for which part of the library a task waits, at any depth."""
-    return next((_WAIT_REASONS[frame.f_code](frame) for frame in _frames(task) if frame.f_code in _WAIT_REASONS), None)
-
-
-def _frames(task: asyncio.Task[object]) -> Iterator[FrameType]:
-    """Yield the frames of the task's coroutines, the outermost first."""
-    at: object = task.get_coro()
-    while at is not None:
-        frame = getattr(at, "cr_frame", None) or getattr(at, "gi_frame", None)
-        if frame is not None:
-            yield frame
-        at = getattr(at, "cr_await", None) or getattr(at, "gi_yieldfrom", None)
-
-
-def _code(function: object) -> CodeType:
-    return cast("FunctionType", function).__code__
-
-
-def _destination(frame: FrameType) -> str:
-    asked = frame.f_locals
-    return f"a confirm from {asked['exchange'] or asked['routing_key']!r}"
-
-
-_WAIT_REASONS: dict[CodeType, Callable[[FrameType], str]] = {
-    _code(ThreadPool.start): lambda _: "a free thread",
-    _code(IdempotencyGuard.claim): lambda _: "the idempotency store",
-    _code(IdempotencyGuard.finish): lambda _: "the idempotency store",
-    _code(Admission.decode_payload): lambda _: "their payloads, from a codec or the store of claim checks",
-    _code(ConsumeChain.before): lambda _: "an interceptor",
-    _code(ConsumeChain.after): lambda _: "an interceptor",
-    _code(run_follow_up): lambda _: "the broker to take their results",
-    _code(Producer.publish): _destination,
-    _code(Producer.publish_many): _destination,
-    _code(Settler.acknowledge): lambda _: "the broker to take their acknowledgement",
-    _code(Settler.acknowledge_all): lambda _: "the broker to take their acknowledgement",
-}

@@ -25,7 +25,7 @@ from acemq import (
     PayloadStore,
     Topology,
 )
-from acemq.core.connection import blocked_loop
+from acemq.core.connection import blocked_loop, runtime_of
 from acemq.transports.memory import MemoryBroker
 from acemq.transports.memory.faults import delay
 from tests.waiting import until
@@ -89,6 +89,26 @@ def for_a_confirm(mq: AceMQ, queue: str) -> Opening[Consumer]:
     return mq.consume(queue, int, handler)
 
 
+def for_a_batch(mq: AceMQ, queue: str) -> Opening[Consumer]:
+    async def handler(message: Message[int]) -> None:
+        await mq.publish_batch([acemq.Draft("", "stuck", 1)])
+
+    return mq.consume(queue, int, handler)
+
+
+def for_an_acknowledgement(mq: AceMQ, queue: str) -> Opening[Consumer]:
+    async def handler(message: Message[int]) -> None:
+        transport = runtime_of(mq).transport
+
+        async def hang_once(settlements):
+            del transport.settle
+            await asyncio.Future()
+
+        transport.settle = hang_once
+
+    return mq.consume(queue, int, handler)
+
+
 def for_an_interceptor(mq: AceMQ, queue: str) -> Opening[Consumer]:
     class Hangs(ConsumeInterceptor):
         async def before_handle(self, message: Message[Any]) -> None:
@@ -111,6 +131,8 @@ def for_a_payload(mq: AceMQ, queue: str) -> Opening[Consumer]:
     [
         (for_a_thread, "a free thread"),
         (for_a_confirm, "a confirm from 'stuck'"),
+        (for_a_batch, "a confirm from 'stuck'"),
+        (for_an_acknowledgement, "the broker to take their acknowledgement"),
         (for_an_interceptor, "an interceptor"),
         (for_a_payload, "their payloads"),
     ],
