@@ -100,7 +100,7 @@ CONVERTERS = re.compile(
 """They return the `timedelta` for a number. A caller that goes on with its own value fails later."""
 
 
-CHECKED_AHEAD = {"encoding.py: check_duration(name, value, zero=name == 'delay')"}
+CHECKED_AHEAD = {"checks.py: check_duration(name, value, zero=name == 'delay')"}
 """This call refuses wrong options of a publish early. Each reader of such an option converts it."""
 
 
