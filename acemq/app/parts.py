@@ -48,7 +48,7 @@ class Part(ABC):
     """Something that an `App` declares and runs."""
 
     stage = Stage.CONSUMERS
-    """When a stop drains it."""
+    """The stage of a stop in which this part is drained."""
 
     def inputs(self) -> Sequence[Input]:
         return ()

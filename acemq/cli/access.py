@@ -1,4 +1,4 @@
-"""How a command works on a broker or an outbox. The parameters of each class are options of the command line."""
+"""Gives a command access to a broker or an outbox. The parameters of each class are options of the command line."""
 
 from __future__ import annotations
 

@@ -40,7 +40,7 @@ def set_up_logging(format: LogFormat | None, *, is_first: bool = True) -> None:
     if format is LogFormat.JSON:
         handler.addFilter(_add_context)
     root.addHandler(handler)
-    if root.level == logging.WARNING:  # Python's default
+    if root.level == logging.WARNING:  # this is Python's default level
         root.setLevel(logging.INFO)
 
 

@@ -1,4 +1,4 @@
-"""How `overview`, `explain` and `deck` work on all sources at once."""
+"""Lets `overview`, `explain` and `deck` work on all sources at once."""
 
 from __future__ import annotations
 

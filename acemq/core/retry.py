@@ -39,9 +39,11 @@ class RetryPolicy(msgspec.Struct, frozen=True, kw_only=True):
     """How often to try a message, and how long to wait in between. For consumers and for steps of a pipeline.
 
     `max_attempts` counts deliveries and includes the first; `None`: no limit. After attempt n, the wait is
-    `first × factor^(n−1)`, at most `ceiling` (default: 24 h, or `first` if that is longer). Waits from `broker_from` on
-    are spent in retry queues, if the broker has them: they are exact, and do not count towards the prefetch. Shorter
-    ones are spent in the consumer, spread by `jitter`.
+    `first × factor^(n−1)`, at most `ceiling` (default: 24 h, or `first` if that is longer).
+
+    On RabbitMQ, waits of whole seconds from `broker_from` on are spent in retry queues. These waits are exact, and do
+    not count towards the prefetch. Other waits are spent in the consumer, spread by `jitter`. Redis, SQL, SQS and
+    `memory://` need no retry queues, so `jitter` spreads every wait there.
     """
 
     max_attempts: int | None
@@ -124,7 +126,7 @@ class RetryPolicy(msgspec.Struct, frozen=True, kw_only=True):
         return replace(self, max_age=age)
 
     def wait_in_broker_from(self, threshold: Duration) -> RetryPolicy:
-        """Let the broker keep the message for waits from `threshold` on. Zero: never."""
+        """Use retry queues for waits from `threshold` on, if the broker needs them. Zero: never."""
         return replace(self, broker_from=threshold)
 
     def with_jitter(self, factor: float) -> RetryPolicy:
@@ -172,7 +174,7 @@ class RetryPolicy(msgspec.Struct, frozen=True, kw_only=True):
         return RetryDecision(delay=delay, where=where)
 
     def jittered(self, delay: timedelta) -> timedelta:
-        """Return `delay` ± `jitter`, at least 1 ms. Waits in the broker have no jitter: each has its retry queue."""
+        """Return `delay` ± `jitter`, at least 1 ms. A wait in a retry queue does not use this."""
         if not delay or not self.jitter:
             return delay
         low, high = jitter_bounds(delay, self.jitter)
@@ -195,7 +197,7 @@ def check_retry(policy: object) -> RetryPolicy:
 
 
 DEFAULT_RETRY = RetryPolicy.exponential(5, first=timedelta(seconds=1), ceiling=timedelta(minutes=1))
-"""Default policy of a connection: five attempts, with waits of 1, 2, 4 and 8 s, none of them in the broker."""
+"""Default policy of a connection: five attempts, with waits of 1, 2, 4 and 8 s ± 20 %. It needs no retry queue."""
 
 
 class Backoff(msgspec.Struct, frozen=True, kw_only=True):

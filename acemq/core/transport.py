@@ -218,7 +218,7 @@ class Delivery(msgspec.Struct, frozen=True, kw_only=True, eq=False, weakref=True
     expires_in: timedelta | None = None
     """The lifetime with which the message was published, if the broker reports it."""
     arrived_at: datetime | None = None
-    """When the broker delivered it as unexpired. Only for a message with `expires_in`."""
+    """The time at which the broker delivered it as unexpired. Only a message with `expires_in` has one."""
     ordering_key: str | None = None
     amqp: AmqpProperties | None = None
     """Properties that another AMQP client has set. `None`: it has set none of them."""

@@ -192,7 +192,8 @@ class Airline:
         end = end.replace(second=0, microsecond=0)
         for due in (hour + halves * 30 * MINUTE for halves in range(-46, 0)):
             if due <= end - HOUR:
-                await self._advance_to(due + 3 * MINUTE if due == hour - 5 * HOUR else due)  # too late once
+                # One occurrence is reached too late.
+                await self._advance_to(due + 3 * MINUTE if due == hour - 5 * HOUR else due)
                 for each in itertools.islice(self._upcoming, round(20 - 15 * math.cos(due.hour / 24 * math.tau))):
                     await self._notice.enqueue(each.flight, each.minutes_late)
                 await self._work_off()

@@ -1,4 +1,4 @@
-"""How templates write values. Users' text stays text, also if it has control characters."""
+"""Formats values for templates. Users' text stays text, also if it has control characters."""
 
 from __future__ import annotations
 

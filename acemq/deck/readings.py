@@ -37,7 +37,7 @@ class Snapshot(msgspec.Struct, frozen=True):
     taken: float
     """Time of the snapshot on the monotonic clock."""
     asked_at: datetime
-    """When the sources were asked. Their trends end with this minute."""
+    """The time at which the sources were asked. Their trends end with this minute."""
 
     @property
     def age(self) -> float:

@@ -65,7 +65,7 @@ class ResultCodec:
         return encoded if change is None else self._write({"result": value, "unfit": [repr(self._kind), change]}, what)
 
     def decode(self, encoded: EncodedResult, what: str) -> Any:
-        """Raises `UnreadableResultError`."""
+        """Return the value of a stored result, or raise `UnreadableResultError`."""
         read = self._read(encoded, what)
         if read.unfit is not None and read.unfit[0] == repr(self._kind):
             raise UnreadableResultError(
@@ -139,7 +139,7 @@ class ResultCodec:
 
 
 def write_fields(fields: dict[str, object], codecs: Codecs, what: str, verb: str = "return") -> EncodedResult:
-    """Raises `FatalError`."""
+    """Encode the fields of a result. Raises `FatalError` if they cannot be encoded, or are too large."""
     try:
         body, content_type = codecs.write(fields)
     except EncodeError as error:

@@ -198,7 +198,7 @@ class StoreLoop:
 
     async def _serve_other_loop(self, stay: Stay, work: Callable[[], Awaitable[T]]) -> T:
         """Serve a call. It may come after `asyncio.run` has cancelled all tasks, and before it closes generators."""
-        await asyncio.sleep(0)  # lets the guard go first
+        await asyncio.sleep(0)  # this lets the guard go first
         try:
             return await self._serve(stay, work)
         except Exception as error:

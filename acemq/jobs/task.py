@@ -71,7 +71,7 @@ class JobIdempotency(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class TaskOptions(msgspec.Struct, frozen=True, kw_only=True):
-    """How the jobs of a task run."""
+    """The options with which the jobs of a task run."""
 
     queue: str
     priority: int

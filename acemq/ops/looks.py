@@ -25,7 +25,7 @@ HIDDEN = "another process is reading them, or has just removed them"
 
 
 class Extent(msgspec.Struct, frozen=True):
-    """How far a look has come."""
+    """The numbers of messages that a look has read, and has left unread."""
 
     read: int
     unread: int

@@ -1,10 +1,10 @@
 """One pass of a relay: fetches records of an outbox, publishes them outside of any transaction, and marks them.
 
-A fetch leases the records. The result of its publish then decides how each record is marked in the store:
+A fetch (`OutboxStore.claim`) leases the records. The result of its publish then decides how each record is marked:
 
 - The broker has confirmed it: the record is published.
-- Nothing was written, because the broker is away or blocked, or the time ran out: the record is given back. It uses no
-  attempt, and can be fetched again at once.
+- Nothing was written, because the broker is away or blocked, or the time ran out before the write: the record is given
+  back. It uses no attempt, and can be fetched again at once.
 - The broker can never accept its content (`MessageRefused`): the record is retired at once, if the store can do that.
 - It has failed otherwise, such as by a missing queue or a missing confirm: the record uses one attempt. The store
   offers it again, after a backoff if it has one. When the attempts reach the store's `max_attempts`, it is retired.
@@ -85,6 +85,7 @@ class RelayCounters(msgspec.Struct):
     failed: int = 0
     given_back: int = 0
     sweeps: int = 0
+    """Number of fetches, including those that found no record."""
     lease_lost: int = 0
     """Records that were marked too late. Another relay had fetched them, and publishes them again."""
 

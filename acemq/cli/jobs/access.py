@@ -1,4 +1,4 @@
-"""How a command reaches a job store, and the options that all such commands share."""
+"""Gives a command access to a job store, and defines the options that all such commands share."""
 
 from __future__ import annotations
 

@@ -75,7 +75,7 @@ class _MountedDeck:
 
     def __init__(self, topology: Topology | None, jobs: Jobs | None, outbox: OutboxKeeper | None, title: str) -> None:
         self._make = partial(Deck, topology=topology, jobs=jobs, outbox=outbox, authorize=_operator_in, title=title)
-        self._make(None if named_url() is None else Sources())  # refuses bad arguments here
+        self._make(None if named_url() is None else Sources())  # This refuses bad arguments early.
         self._jobs = jobs
         self._reset()
         after_fork(self, _MountedDeck._reset)

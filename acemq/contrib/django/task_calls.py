@@ -94,7 +94,8 @@ class TaskCall(_Call):
         try:
             value = self._checked(call()) if self._atomic_in is None else self._call_atomic(job, call, committed)
         except BaseException as error:
-            self._finished(job, result, committed[0] if committed else error)  # here: receivers read `sys.exc_info()`
+            # This call is in the `except` block, because receivers read `sys.exc_info()`.
+            self._finished(job, result, committed[0] if committed else error)
             raise
         self._finished(job, result, value)
         return value

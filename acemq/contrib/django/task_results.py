@@ -79,7 +79,8 @@ def stored_result(alias: str, task: Task, history: History, arguments: dict[str,
         workers.append(job.worker or "")
     failures = [_error(each.reason, each.error_type, each.text, each.traceback) for each in runs]
     if job.state is JobState.DEAD and (not runs or runs[-1].retry_at is not None):
-        failures.append(_error(job.reason, job.error_type, job.last_error, job.traceback))  # outside of a run
+        # The job has died outside of a run.
+        failures.append(_error(job.reason, job.error_type, job.last_error, job.traceback))
     result = new_result(
         alias, _of_job(alias, task, job.queue, job.priority, job.created_at, job.scheduled_for), job.id,
         arguments.get("args", []), arguments.get("kwargs", {}),

@@ -85,7 +85,7 @@ class Connection(ReleasedMembers, Closable):
 
     @property
     def capabilities(self) -> Capabilities:
-        """What this broker can do."""
+        """The capabilities of this broker."""
         return self._runtime.transport.capabilities
 
     def __repr__(self) -> str:

@@ -18,7 +18,7 @@ class WorkLeft(Protocol):
 
 
 class AttachedWorker(Protocol):
-    """What a connection needs of such a worker."""
+    """The interface through which a connection checks and stops a worker."""
 
     @property
     def runs_caller(self) -> bool: ...

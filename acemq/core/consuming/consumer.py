@@ -164,7 +164,7 @@ class Consumer(AnyConsumer):
         self.handler_task_name = self._runner.task_name
         """Name of the tasks in which messages are handled."""
         self.waits = self._runner.waits
-        """What these tasks and the workers wait for."""
+        """The current waits of the handlers' tasks and of the workers."""
         self.stuck = self._runner.stuck
         """Messages whose handlers still run at twice their time limit."""
         self._call, self._ended, self._run_background = call, ended, run_background

@@ -23,7 +23,7 @@ from acemq.errors import FatalError
 
 
 class Case(StrEnum):
-    """What happened to a delivery."""
+    """The kinds of outcome of a delivery. Each has one row in `OUTCOMES`."""
 
     ACCEPTED = "accepted"
     DUPLICATE = "duplicate"

@@ -15,7 +15,7 @@ class RetryMethod(Enum):
     """The ways to wait, in the order of preference."""
 
     DELAYED_REQUEUE = auto()
-    """The broker takes the message back, and delivers it after the delay. Redis and SQL do this."""
+    """The broker takes the message back, and delivers it after the delay. Redis, SQL and `memory://` do this."""
     WAIT_IN_GROUP = auto()
     """The message waits in the consumer, ahead of the rest of its group. This is for the FIFO queues of SQS."""
     EARLY_COPY = auto()

@@ -1,4 +1,4 @@
-"""Applies the decision about a delivery. A copy is published and confirmed before the original is acknowledged.
+"""Applies the decision about a delivery. If it needs a copy, that is confirmed before the original is acknowledged.
 
 An example: a handler raises an exception at the first attempt of a message.
 
@@ -114,7 +114,8 @@ class Settler:
 
         `may_keep`: do the same for a failed copy where further requeues would come near the broker's delivery limit.
 
-        `excuse`: called with a good message that returns only because its settlement has failed.
+        `excuse`: called with a good message that returns only because its settlement has failed, so that its next
+        delivery does not count as a crash.
         """
         self.env: Final = env
         self.policy: Final = policy

@@ -57,7 +57,7 @@ def presented_chain(connection: ssl.SSLObject | ssl.SSLSocket) -> list[bytes]:
 
 
 _DER = 2
-"""`_ssl.ENCODING_DER`."""
+"""This is the value of `_ssl.ENCODING_DER`."""
 
 
 def is_for_development(certificate: bytes) -> bool:

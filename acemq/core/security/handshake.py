@@ -55,7 +55,7 @@ def handshake_error(endpoint: str, error: BaseException) -> SecurityError | None
         return SecurityError(
             f"{endpoint} offers no TLS version that is allowed here. Enable TLS 1.3 on it", setting="tls"
         )
-    if "certificate verify failed" in text:  # libpq's text
+    if "certificate verify failed" in text:  # libpq writes this text
         return SecurityError(
             f"the certificate of {endpoint} is refused: it is not trusted, or has expired. {AUTHORITY_ADVICE}",
             setting="ca_file",

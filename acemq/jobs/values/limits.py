@@ -97,7 +97,7 @@ class Breaker(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class BreakerReport(msgspec.Struct, frozen=True, kw_only=True):
-    """How runs of a task have ended since the worker's last report."""
+    """The outcomes of the runs of a task since the worker's last report."""
 
     task: str
     breaker: Breaker

@@ -241,7 +241,7 @@ class JobEdit(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Requeue(msgspec.Struct, frozen=True, kw_only=True):
-    """How dead jobs are put back."""
+    """The options with which dead jobs are requeued."""
 
     inspected: bool = False
     """Whether a person has checked what the lost or abandoned run has done."""

@@ -22,9 +22,9 @@ class Misfire(StrEnum):
     """Decides which occurrences of a schedule still get a job when they are late, for example after an outage."""
 
     SKIP = "skip"
-    """None."""
+    """No late occurrence gets a job."""
     LATEST = "latest"
-    """The newest one within the window."""
+    """The newest occurrence within the window gets a job."""
     ALL = "all"
     """Each occurrence within the window gets a job, the oldest first."""
 

@@ -57,9 +57,9 @@ class Failure(msgspec.Struct, frozen=True):
     retry_after: timedelta | None = None
 
     FATAL: ClassVar[Failure]
-    """Never retried."""
+    """The job is never retried."""
     TRANSIENT: ClassVar[Failure]
-    """Retried by the task's policy."""
+    """The job is retried by the task's policy."""
 
     if TYPE_CHECKING:  # the constructor also takes seconds
 

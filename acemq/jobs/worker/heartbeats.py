@@ -40,7 +40,7 @@ class Heartbeats:
         self._stored_at = datetime.min.replace(tzinfo=UTC)
         """The time of the store at the last heartbeat."""
         self._steady_since = inf
-        """When the first heartbeat succeeded after the last failure or gap."""
+        """The time of the first successful heartbeat after the last failure or gap."""
         self._store_ahead = timedelta()
         self.start_permit: StartPermit | None = None
 

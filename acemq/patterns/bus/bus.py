@@ -188,7 +188,7 @@ class Bus:
             return BusConsumers(consumers)
 
         for queue in queues:
-            consumer_of(queue).drop()  # refuses bad options here
+            consumer_of(queue).drop()  # This refuses bad options early.
         return Opening(f"bus on {', '.join(queue.name for queue in queues)}", open_consumers, lambda bus: bus.close())
 
     def _consumer_of(

@@ -101,7 +101,7 @@ class Subscriptions:
                 ended()
                 raise
 
-        opening().drop()  # refuses bad options here
+        opening().drop()  # This refuses bad options early.
         return Opening(f"consumer of {queue!r}", open_consumer, lambda consumer: consumer.close())
 
     def beside(self, queue: str, options: ConsumeOptions) -> Topology:

@@ -17,7 +17,11 @@ from acemq.core.consuming import Case, Decision
 
 
 class PartitionFailure(Enum):
-    """What happens to a partition when a handler fails."""
+    """What happens to a partition when a handler fails.
+
+    A `FatalError` is never retried: it halts the partition at once, unless the mode is `SKIP`. `Ack.reject()` and
+    `Ack.park()` halt it in no mode, so the next message is handled.
+    """
 
     STOP = auto()
     """Try it as often as allowed, then halt the partition until an operator decides."""
@@ -56,16 +60,17 @@ class OrderedCounters(msgspec.Struct):
 
 
 class PartitionContext(msgspec.Struct, frozen=True):
-    """What the consumer of a partition knows of its ordered queue."""
+    """The settings and counters that the consumer of a partition gets from its ordered queue."""
 
     name: str
     number: int
     failure: PartitionFailure
     hold: timedelta
+    """Time after which a halted message returns to its place in the broker. The partition stays halted."""
     key_of: Callable[[Any], str | None]
     counters: OrderedCounters
     control: Control
-    """Which commands of an operator this process obeys."""
+    """The commands of an operator that this process obeys."""
     interop: bool
     """A message that cannot be decoded is parked, as the wire contract says, although later ones then pass it."""
 

@@ -6,7 +6,7 @@ A failed message is neither settled nor republished. Its worker keeps it, so the
     1. `_try_once` runs the handler. The decision is a retry, so `_block_at` starts a timer for its delay.
     2. `_wait_until_due` returns when the timer has called `_retry_now`.
     3. `_try_once` fails again. The attempts are used up, so `_block_at` calls `_halt`, which starts no timer.
-    4. `_wait_until_due` now returns only when an operator calls `try_again` or `skip`.
+    4. `_wait_until_due` now waits until an operator calls `skip`, or `try_again` through `OrderedQueue.resume`.
     5. `_try_once` begins at the first attempt again, or `_skip` dead-letters the message.
     6. When the message is settled, `_unblock` forgets the failure, and the next message starts.
 
@@ -44,7 +44,10 @@ from acemq.patterns.ordered.redelivery import Redelivery
 log = logging.getLogger("acemq")
 
 MIN_RETRY_DELAY = timedelta(seconds=1)
-"""Shortest delay of a retry in place, such as after `Ack.release()`. Without it, retries would be a busy loop."""
+"""Pause before a redelivery, and after `Ack.release()` or a postponement without a delay. It prevents a busy loop.
+
+A retry after a failure has its own delay, which may be shorter.
+"""
 
 _KEEPS_PLACE: dict[Case, Literal["again", "halt"]] = {
     Case.RETRY: "again",

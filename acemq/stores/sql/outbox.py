@@ -118,6 +118,7 @@ class DbOutboxStore:
         given = _FIRST_BACKOFF if backoff is None else check_duration("backoff", backoff, zero=True)
         self._backoff = {
             "backoff": min(given // _MILLISECOND, MAX_BACKOFF_MILLISECONDS),
+            # The default pause grows fourfold with each failure. A given one doubles.
             "doublings": 2 if backoff is None else 1,
         }
         self._engine = database = StoreEngine(source.engine, "outbox")

@@ -115,7 +115,7 @@ async def _compare(broker: BrokerCalls, declared: Declaration) -> CheckedObject:
             case 403:
                 note = "not compared: no right to declare it"
                 return CheckedObject(declared, Finding(verdict="present", kind=kind, name=name, note=note))
-            case 404:  # deleted between the two calls
+            case 404:  # it was deleted between the two calls
                 return CheckedObject(declared, Finding(verdict="missing", kind=kind, name=name))
             case _:
                 raise

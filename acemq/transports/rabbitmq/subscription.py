@@ -92,7 +92,7 @@ class Subscription:
         self._target = _Target.DELIVERIES
         self._lock, self._unseen = lock, unseen
         self._waiting_since: float | None = None
-        """When this subscription got the lock while the queue still had other consumers."""
+        """The time at which this subscription got the lock while the queue still had other consumers."""
         self._may_deliver = self._resumes_by_itself = False
         self._reopening: asyncio.Task[None] | None = None
         self._closing: asyncio.Task[None] | None = None

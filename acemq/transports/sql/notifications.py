@@ -35,7 +35,7 @@ TOPOLOGY_CHANGED = "t"
 
 
 class Notification(msgspec.Struct, frozen=True):
-    """How to notify other processes, where the database can do that."""
+    """The settings for notifying other processes, where the database can do that."""
 
     channel: str
     sender: str

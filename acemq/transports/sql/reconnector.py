@@ -58,7 +58,7 @@ class Reconnector(BaseReconnector):
         )
         self.database = database
         self.since = options.clock.now()
-        """When the connection was last made or lost."""
+        """The time at which the connection was last made or lost."""
         self.answered_at = 0.0
         """When the database last answered, by the event loop's clock."""
         self._on_loss, self._on_reconnect, self._probe = on_loss, on_reconnect, probe

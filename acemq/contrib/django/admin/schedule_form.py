@@ -162,5 +162,5 @@ def _call_of(project: Project, name: str, args: Any, kwargs: Any) -> Call:
         return configured.call(*arguments)
     except REFUSALS:
         raise
-    except Exception as error:  # `TypeError`, `ValueError`, or Django's `InvalidTask`
+    except Exception as error:  # it may be `TypeError`, `ValueError`, or Django's `InvalidTask`
         raise ConfigurationError(str(error)) from error

@@ -29,7 +29,7 @@ _READ_AS: Mapping[str, type] = {"array": list, "map": dict, "record": dict, "err
 
 
 class Making:
-    """How the values of one schema become objects of one payload class."""
+    """Turns the values of one schema into objects of one payload class."""
 
     def __init__(self, into: Any, schema: object, named: Mapping[str, Node]) -> None:
         self._named = named

@@ -204,7 +204,8 @@ class Controls:
         data.check_room(sum(1 for job_id in set(ids) if job_id in data.dead))
         rows = [data.dead[job_id] for job_id in dict.fromkeys(ids) if job_id in data.dead]
         skipped["gone"] = len(ids) - len(rows)
-        rows.sort(key=lambda row: (row.created_at, row.id) if row.after else ())  # each after its dependencies
+        # Each job comes after its dependencies.
+        rows.sort(key=lambda row: (row.created_at, row.id) if row.after else ())
         with data.order.changes(now):
             for row in rows:
                 if row.needs_inspection and not how.inspected:

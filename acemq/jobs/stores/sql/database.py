@@ -37,7 +37,7 @@ _ABORT_SECONDS = 0.1
 
 class JobDatabase:
     def __init__(self, engine: AsyncEngine | sa.Engine, durability: Durability, *, is_own: bool) -> None:
-        """Connects nowhere."""
+        """The constructor opens no connection."""
         if durability not in ("power", "process"):
             raise ConfigurationError(f"durability={durability!r} must be 'power' or 'process'")
         self.engine = engine

@@ -29,7 +29,7 @@ def send(tx: JobTransaction, signal: Signal) -> bool:
     while (entry := entry_for(signal, state, steps)) is not None:
         with latest_rows(tx.connection):
             if not _insert(tx, {"job_id": job_id, "name": entry, **asdict(signal.value)}):
-                # With a lock, as the snapshot of a caller lacks the row.
+                # The row is read with a lock, because the snapshot of a caller lacks it.
                 for row in tx.lock(sa.select(t).where(t.c.job_id == job_id, t.c.name == entry)):
                     steps[entry] = to_encoded(row)
                 continue
