@@ -63,7 +63,7 @@ def has_begun(runs: Iterable[AttemptRecord]) -> bool:
 
 
 class SagaProgress(msgspec.Struct, frozen=True):
-    """How far the saga of a job has come."""
+    """The progress of the saga of a job."""
 
     steps: dict[str, SagaStepState]
     """The states of the steps that the saga has reached, in their order.

@@ -53,7 +53,7 @@ OLD_RECORD_AGE = timedelta(seconds=60)
 
 
 class RelayState(StrEnum):
-    """What a relay is doing."""
+    """The current state of a relay."""
 
     RUNNING = "running"
     HELD_UP = "held_up"

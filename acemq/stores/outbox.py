@@ -157,7 +157,7 @@ class OutboxBatch(msgspec.Struct, frozen=True):
 
 @runtime_checkable
 class OutboxStore(Protocol):
-    """What a relay needs from a store."""
+    """The port through which a relay fetches and marks the records of an outbox."""
 
     async def claim(self, most: int, /) -> OutboxBatch:
         """Lease up to `most` records. No other relay gets them before the lease ends.

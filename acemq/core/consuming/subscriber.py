@@ -37,7 +37,7 @@ _ARRIVAL_SECONDS = 1.0
 
 
 class ConsumerState(StrEnum):
-    """What a consumer is doing now."""
+    """The current state of a consumer."""
 
     STARTING = "starting"
     RUNNING = "running"

@@ -49,7 +49,7 @@ _CANCEL_SECONDS = 0.1
 
 
 class WorkerDrainResult(msgspec.Struct, frozen=True, kw_only=True):
-    """How a worker has stopped."""
+    """The result of stopping a worker."""
 
     interrupted: tuple[str, ...] = ()
     """Jobs whose handlers were cancelled, as they had not ended in time. That costs them no attempt."""

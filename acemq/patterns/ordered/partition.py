@@ -17,7 +17,7 @@ from acemq.core.consuming import Case, Decision
 
 
 class PartitionFailure(Enum):
-    """What happens to a partition when a handler fails.
+    """Decides what happens to a partition when a handler fails.
 
     A `FatalError` is never retried: it halts the partition at once, unless the mode is `SKIP`. `Ack.reject()` and
     `Ack.park()` halt it in no mode, so the next message is handled.
@@ -47,7 +47,7 @@ class Halt(msgspec.Struct, frozen=True):
 
 
 class OrderedCounters(msgspec.Struct):
-    """What this process has done with one ordered queue."""
+    """The counters of one ordered queue in this process."""
 
     sent: int = 0
     handled: int = 0

@@ -10,7 +10,7 @@ import msgspec
 
 
 class StreamFailure(Enum):
-    """What a reader does when the last attempt at an entry has failed."""
+    """Decides what a reader does when the last attempt at an entry has failed."""
 
     STOP = auto()
     """End the subscription until `resume`. Nothing is copied."""
@@ -19,7 +19,7 @@ class StreamFailure(Enum):
 
 
 class StreamCounters(msgspec.Struct):
-    """What one reader has done."""
+    """The counters of one reader."""
 
     handled: int = 0
     """Entries whose handler has succeeded."""
