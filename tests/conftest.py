@@ -5,6 +5,7 @@ A server that cannot be had skips its tests in plain sight; with `ACEMQ_REQUIRE_
 
 from __future__ import annotations
 
+import asyncio.constants
 import gc
 import os
 import re
@@ -51,6 +52,11 @@ pytest_plugins = [
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     # Run in the background of a shell; the programs that tests start and interrupt would ignore it as well.
     signal.signal(signal.SIGINT, signal.default_int_handler)
+
+if not os.environ.get("PYTHONASYNCIODEBUG"):
+    # The conformance suites use the checks of asyncio's debug mode. It also records where each future and callback was
+    # created, which takes most of their time. The variable brings these records back.
+    asyncio.constants.DEBUG_STACK_DEPTH = 0
 
 # The same examples in each run, however busy the machine is. `make fuzz` draws new ones.
 settings.register_profile("full", deadline=None, suppress_health_check=[HealthCheck.too_slow], derandomize=True)

@@ -143,7 +143,7 @@ class LocalDatabase(LocalServer, Database):
 
     def start(self) -> None:
         if not (self.home / "made").exists():
-            self._run(self._initialise())
+            self._run(self._initialise(), **self._identity())
             (self.home / "made").touch()
         super().start()
 
@@ -161,7 +161,8 @@ class LocalDatabase(LocalServer, Database):
         user, group = account_of(self.runs_as)
         return {"user": user, "group": group, "extra_groups": []}
 
-    def _run(self, command: list[str], stdin: str = os.devnull) -> str:
+    def _run(self, command: list[str], stdin: str = os.devnull, **identity: object) -> str:
+        """Clients run without an `identity`: to change the user, Python has to fork the large process of the tests."""
         with Path(stdin).open("rb") as given:
             done = subprocess.run(
                 command,
@@ -171,7 +172,7 @@ class LocalDatabase(LocalServer, Database):
                 text=True,
                 timeout=60,
                 check=False,
-                **self._identity(),
+                **identity,
             )
         if done.returncode != 0:
             raise RuntimeError(f"{command[0]} ended with {done.returncode}: {done.stderr or done.stdout}")
