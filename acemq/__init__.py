@@ -4,11 +4,11 @@ Import the names of jobs from `acemq.jobs`, and the other public names from here
 names it, and a store at its first use.
 """
 
-from contextlib import suppress
 from importlib import import_module
 from typing import TYPE_CHECKING, TypeAlias, TypeVar
 
 from acemq._drivers import django as _django
+from acemq._util import extras as _extras
 from acemq._util import released as _released
 from acemq._util.aio import Opening
 from acemq.core.ack import Ack
@@ -624,12 +624,9 @@ def _usable_names() -> list[str]:
 
     `from acemq import *` and `help(acemq)` read each name that they are given, and must work without the extras.
     """
-    usable: list[str] = []
-    for name in sorted(_CURRENT_NAMES):
-        with suppress(MissingExtraError, ImportError):
-            _load(name)
-            usable.append(name)
-    return usable
+    missing = tuple(f".{extra}" for extra in _extras.OLDEST_VERSIONS if not _extras.has_extra(extra))
+    unusable = {name for module, names in _LOADED_LATER.items() if module.endswith(missing) for name in names}
+    return sorted(_CURRENT_NAMES - unusable)
 
 
 def __dir__() -> list[str]:

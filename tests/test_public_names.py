@@ -59,3 +59,9 @@ def test_all_listed_names_can_be_read_without_the_extras():
 
     assert done.returncode == 0, done.stderr
     assert {"App", "Jobs", "MemoryJobStore"} <= set(done.stdout.split())
+
+
+def test_dir_imports_no_store():
+    program = "import acemq, sys; dir(acemq); assert not {'acemq.jobs', 'redis', 'sqlalchemy'} & sys.modules.keys()"
+
+    subprocess.run([sys.executable, "-c", program], check=True)
