@@ -10,7 +10,7 @@ from typing import TypeVar
 T = TypeVar("T")
 
 
-class Waits:
+class WaitReasons:
     """The current waits of the tasks that have this object in `CURRENT_WAITS`."""
 
     def __init__(self) -> None:
@@ -32,7 +32,7 @@ class Waits:
             del self._reasons[task]
 
 
-CURRENT_WAITS: ContextVar[Waits | None] = ContextVar("acemq_waits", default=None)
+CURRENT_WAITS: ContextVar[WaitReasons | None] = ContextVar("acemq_waits", default=None)
 """Where the running task notes its waits. `None`: the task is not watched."""
 
 

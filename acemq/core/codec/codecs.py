@@ -95,11 +95,6 @@ class Codecs:
         except Exception as error:
             raise _not_written(payload, error) from error
 
-    def check_writable(self, payload: object, content_type: str) -> object:
-        """Return the payload. Raises `ConfigurationError` if it needs a codec and none writes this content type."""
-        self._writer(payload, content_type)
-        return payload
-
     def _writer(self, payload: object, content_type: str | None) -> tuple[AnyCodec | None, str]:
         """Return the codec for a payload and the content type of the body. `None` for `bytes`, which need no codec."""
         if isinstance(payload, (bytes, bytearray, memoryview)):  # A tuple is three times as fast as a union.

@@ -16,7 +16,7 @@ from opentelemetry.trace import Span
 
 from acemq._util.aio import start_eagerly, waiting_for
 from acemq._util.aio.run_scope import run_scope
-from acemq._util.aio.waits import CURRENT_WAITS, Waits
+from acemq._util.aio.waits import CURRENT_WAITS, WaitReasons
 from acemq.core.ack import Ack
 from acemq.core.consuming.claim_failures import CURRENT_CLAIM_FAILURES, ClaimFailures
 from acemq.core.consuming.environment import Environment
@@ -59,7 +59,7 @@ class HandlerRunner:
         self.task_name = task_name
         self.stuck: set[object] = set()
         """Messages whose handlers still run at twice their time limit."""
-        self.waits = Waits()
+        self.waits = WaitReasons()
         self.interceptors = interceptors
         self.claim_failures = ClaimFailures(env)
         self._call = call

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import AsyncIterable, Iterable, Mapping
-from typing import Any
+from collections import deque
+from collections.abc import AsyncIterable, Iterable, Iterator, Mapping
+from typing import Any, TypeVar
 
 from acemq._util.checks import check_option_names, check_switch
 from acemq.core import headers as h
@@ -13,6 +14,8 @@ from acemq.core.envelope import Envelope
 from acemq.core.publishing.options import ENVELOPE_FIELDS, PUBLISH_OPTIONS, PublishOptions
 from acemq.core.topology import check_key, check_name
 from acemq.errors import ConfigurationError
+
+T = TypeVar("T")
 
 log = logging.getLogger("acemq")
 
@@ -79,8 +82,14 @@ def check_priority(options: PublishOptions) -> int | None:
     return priority
 
 
-def check_payloads(what: str, given: object) -> None:
-    """Refuse what is not iterable, and log a warning for what is more likely a single payload."""
+def check_payloads(what: str, given: Iterable[T]) -> Iterator[T]:
+    """Return an iterator. Refuse what is not iterable, and log a warning for what is more likely a single payload."""
+    _check_iterable(what, given)
+    # Another task may empty the caller's buffer while the batch waits.
+    return iter(list(given) if type(given) in (list, set, deque) else given)
+
+
+def _check_iterable(what: str, given: object) -> None:
     kind = given.__class__.__name__
     if not isinstance(given, Iterable):
         step = "read it first: [each async for each in …]" if isinstance(given, AsyncIterable) else "pass a list"

@@ -15,7 +15,7 @@ T_contra = TypeVar("T_contra", contravariant=True)
 
 
 class MessageAddress(msgspec.Struct, frozen=True):
-    """Where one message goes, and with which options."""
+    """The destination and the options of one message."""
 
     exchange: str
     routing_key: str
@@ -23,7 +23,7 @@ class MessageAddress(msgspec.Struct, frozen=True):
     key: str | None = None
     """Messages with this key keep their order."""
     target: str | None = None
-    """What the sender takes the destination for. See `acemq.patterns.relay_targets`."""
+    """The kind of destination that the sender expects. See `acemq.patterns.relay_targets`."""
 
 
 class Destination(Protocol[T_contra]):

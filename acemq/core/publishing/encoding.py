@@ -100,7 +100,7 @@ class Encoder:
         if has_lanes:
             final_key, options = choose_lane(routing_key, options)
         method = self.check_options(exchange, final_key, options)
-        codecs = Codecs.of(options["codec"]) if "codec" in options else self.codecs
+        codecs = self.codecs if (codec := options.get("codec")) is None else Codecs.of(codec)
         return CheckedPublish(exchange, routing_key, final_key, check_envelope_options(options), codecs, method)
 
     def check_options(self, exchange: str, routing_key: str, options: PublishOptions) -> DelayMethod:
@@ -132,7 +132,12 @@ class Encoder:
             delays.check_max_delay(delay)
             delays.check_kept_options(method, options, can.transport)
         expires_in = optional_duration("expires_in", options.get("expires_in"))
-        if expires_in is not None and delay >= expires_in and self._broker_keeps_expiry(method):
+        if (
+            expires_in is not None
+            and delay >= expires_in
+            and self._broker_keeps_expiry(method)
+            and not self._is_endless(expires_in)
+        ):
             raise ConfigurationError(
                 f"expires_in={expires_in} ends before delay={delay}: the broker would remove the message before a "
                 "consumer gets it. Both count from the publish"
@@ -201,7 +206,7 @@ class Encoder:
             priority=options.get("priority"),
             ordering_key=_as_text(options.get("ordering_key")),
             amqp=_request_properties(identity) if "reply_to" in options and h.REPLY_TO in headers else None,
-            is_first=_is_first_publish(options, identity),
+            is_first=is_first_publish(options, identity),
         )
         if delay and checked.delay_method is DelayMethod.HOPS:
             return self._into_control_queue(outgoing, delay, content_type)
@@ -212,16 +217,18 @@ class Encoder:
         if "expires_in" not in checked.options:
             return headers, None
         expires_in = check_duration("expires_in", checked.options["expires_in"])
+        if self._is_endless(expires_in):
+            return headers, None
         now_ms = self._now_ms()
-        expires_at = now_ms + expires_in // _MILLISECOND
-        if expires_at >= MAX_EPOCH_MS:
-            return headers, None  # Such a message never expires.
         if not self._broker_keeps_expiry(checked.delay_method):
-            return {**headers, h.EXPIRES_AT: expires_at}, None
+            return {**headers, h.EXPIRES_AT: now_ms + expires_in // _MILLISECOND}, None
         # A consumer counts the expiry from the time in the envelope, unless this header names another one.
         if "envelope" in checked.options or abs(now_ms - h.count(headers, h.FIRST_SEEN)) > _NEW_ENVELOPE_MS:
             return {**headers, h.PUBLISHED_AT: now_ms}, expires_in
         return headers, expires_in
+
+    def _is_endless(self, expires_in: timedelta) -> bool:
+        return self._now_ms() + expires_in // _MILLISECOND >= MAX_EPOCH_MS
 
     def _into_delay_queue(self, checked: CheckedPublish, delay: timedelta, body: bytes, content_type: str) -> Outgoing:
         now_ms = self._now_ms()
@@ -322,7 +329,7 @@ def choose_lane(queue: str, options: PublishOptions) -> tuple[str, PublishOption
     return lane_queues_of(queue)[priority], without_options(options, {"priority"})
 
 
-def _is_first_publish(options: PublishOptions, identity: str) -> bool:
+def is_first_publish(options: PublishOptions, identity: str) -> bool:
     """False where an id may be used again on purpose: a message is passed on, or a request wants another reply."""
     if "envelope" in options or "reply_to" in options:
         return False

@@ -44,8 +44,8 @@ class PendingPublish(msgspec.Struct):
 class Window:
     """The part of a batch that is encoded and written at a time."""
 
-    def __init__(self, most: int) -> None:
-        self.most = most
+    def __init__(self) -> None:
+        self.most = MAX_WINDOW_MESSAGES
         self.size = 0
         """Bytes of its bodies."""
         self.entries: list[PendingPublish | Exception] = []

@@ -5,11 +5,13 @@ from __future__ import annotations
 import time
 from datetime import timedelta
 
+from msgspec.structs import replace
+
 from acemq._util.aio import waiting_for
 from acemq.core import headers as h
 from acemq.core.headers import Headers
 from acemq.core.publishing.draft import Draft
-from acemq.core.publishing.encoding import CheckedPublish, Encoder
+from acemq.core.publishing.encoding import CheckedPublish, Encoder, is_first_publish
 from acemq.core.publishing.interceptors import PublishChain
 from acemq.core.publishing.lookups import Lookups
 from acemq.core.publishing.pending import PendingPublish
@@ -79,6 +81,8 @@ class Preparer:
             message.result = error
             message.took = timedelta(seconds=time.perf_counter() - began)
             return
+        if outgoing.is_first and not is_first_publish(checked.options, outgoing.message_id):
+            outgoing = replace(outgoing, is_first=False)  # The draft was given the envelope of the handled message.
         message.outgoing = outgoing
         if message.span is not None:
             assert isinstance(outgoing.headers, dict)

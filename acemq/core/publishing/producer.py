@@ -2,10 +2,12 @@
 
     check    `lookups.py` and `encoding.py` refuse a wrong destination or option. Nothing is counted, and no hook runs.
     encode   `preparer.py` makes the message for the transport: as a draft if there is a hook or a codec to await.
-    write    `writer.py` takes a permit, and turns the broker's answer into a receipt or an error.
+    write    `writer.py` passes the gate, which a pause or a blocked broker shuts, and takes one of the permits, which
+             limit the unconfirmed messages. It turns the broker's answer into a receipt or an error.
     end      `Producer._end` counts the result, tells it to the hooks, and ends the span.
 
-Each message that has passed its check is ended exactly once, also if its call is cancelled.
+After the check, a step raises no error of a message: it stores it as the `result`, and a message without an `outgoing`
+is not written. Each message that has passed its check is ended exactly once, also if its call is cancelled.
 """
 
 from __future__ import annotations
@@ -20,7 +22,6 @@ from msgspec.structs import replace
 from acemq._util.aio import OwnLoop, waiting_for
 from acemq._util.dicts import drop_oldest
 from acemq.core import headers as h
-from acemq.core import transport as port
 from acemq.core.clock import SYSTEM, Clock, Duration, check_duration
 from acemq.core.codec import Codecs
 from acemq.core.publishing.checks import check_payloads, check_priority
@@ -32,7 +33,7 @@ from acemq.core.publishing.lane_cache import LaneCache
 from acemq.core.publishing.lookups import Lookups
 from acemq.core.publishing.missing_queues import MissingQueues
 from acemq.core.publishing.options import PublishOptions, without_options
-from acemq.core.publishing.pending import MAX_WINDOW_MESSAGES, PendingPublish, Window
+from acemq.core.publishing.pending import PendingPublish, Window
 from acemq.core.publishing.permits import Permits
 from acemq.core.publishing.preparer import Preparer
 from acemq.core.publishing.receipt import Receipt, receipts_or_raise
@@ -40,6 +41,7 @@ from acemq.core.publishing.writer import Reservation, Writer, shared_destination
 from acemq.core.telemetry import Telemetry, end_span
 from acemq.core.transport import Outgoing, PublishResult, Transport
 from acemq.errors import (
+    AcemqError,
     CapabilityError,
     ClosedError,
     ConfigurationError,
@@ -167,30 +169,28 @@ class Producer:
         """
         options = options or {}
         within, transaction = self._check_call(options)
-        check_payloads("payloads", payloads)
+        remaining = check_payloads("payloads", payloads)
         await self._begin_batch(exchange, routing_key, options)
         if options.keys() & {"message_id", "envelope"}:
             raise ConfigurationError(
                 "message_id and envelope belong to one message; publish_many gives each its own id"
             )
         checked, _ = await self._lookups.check(exchange, routing_key, options, within)
-        if content_type := options.get("content_type"):
-            payloads = (checked.codecs.check_writable(payload, content_type) for payload in payloads)
 
         if self.chain is not None or checked.codecs.is_async:
-            drafts = (build_draft(exchange, routing_key, payload, options) for payload in payloads)
+            drafts = (build_draft(exchange, routing_key, payload, options) for payload in remaining)
             fill = partial(self._fill_with_drafts, drafts, checked)
         else:
-            fill = partial(self._fill_with_payloads, iter(payloads), checked)
+            fill = partial(self._fill_with_payloads, remaining, checked)
         return await self._publish_windows(fill, exchange or checked.final_key, within, transaction)
 
     async def publish_batch(self, messages: Iterable[Draft], timeout: Duration | None = None) -> list[Receipt]:
         """Publish drafts like `publish_many`. If a hook or the codec refuses one, the others are still published."""
         options: PublishOptions = {} if timeout is None else {"timeout": timeout}
         within, _ = self._check_call(options)
-        check_payloads("messages", messages)
+        drafts = check_payloads("messages", messages)
         await self._begin_batch("", "", options)
-        return await self._publish_windows(partial(self._fill_with_drafts, iter(messages), None), "", within, None)
+        return await self._publish_windows(partial(self._fill_with_drafts, drafts, None), "", within, None)
 
     # Copies, replies and delayed messages of the library
 
@@ -260,10 +260,8 @@ class Producer:
         results: list[Receipt | Exception] = []
         has_more = True
         while has_more:
-            # Permits come first, so that no payload is taken from the caller's iterable before there is room for it.
             reservation = Reservation(destination, within, transaction)
-            await self._writer.reserve(reservation, MAX_WINDOW_MESSAGES)
-            window = Window(reservation.permits or MAX_WINDOW_MESSAGES)
+            window = Window()
             try:
                 try:
                     await fill(window, reservation)
@@ -282,12 +280,18 @@ class Producer:
         return receipts_or_raise(results)
 
     async def _fill_with_payloads(
-        self, payloads: Iterator[object], checked: CheckedPublish, window: Window, _: Reservation
+        self, payloads: Iterator[object], checked: CheckedPublish, window: Window, reservation: Reservation
     ) -> None:
+        # Permits come first, so that no payload is taken from the caller's iterable before there is room for it.
+        await self._writer.reserve(reservation, window.most)
+        window.most = reservation.permits or window.most
         for payload in payloads:
             message = self._preparer.encode(checked, payload)
             window.entries.append(message)
-            window.size += len(message.outgoing.body) if message.outgoing else 0
+            if message.outgoing is not None:
+                window.size += len(message.outgoing.body)
+            else:
+                await self._raise_if_call_fails(message, window, reservation)
             if window.is_full:
                 break
 
@@ -295,8 +299,8 @@ class Producer:
         self, drafts: Iterator[Draft], shared: CheckedPublish | None, window: Window, reservation: Reservation
     ) -> None:
         """`shared`: the check that all drafts have passed together. `None`: each is checked by itself."""
-        # A hook may publish, and would wait for the permits of this batch.
-        self._writer.release(reservation)
+        # The window holds no permits yet, because a hook may publish and would wait for them.
+        window.most = await self._writer.wait_for_room(reservation, window.most) or window.most
         for draft in drafts:
             try:
                 checked = shared or await self._check_draft(draft, reservation.within)
@@ -306,13 +310,28 @@ class Producer:
             else:
                 window.entries.append(message)
                 await self._preparer.encode_draft(message, draft, self.chain, reservation.within)
-                window.size += len(message.outgoing.body) if message.outgoing else 0
+                if message.outgoing is not None:
+                    window.size += len(message.outgoing.body)
+                elif shared is not None:
+                    await self._raise_if_call_fails(message, window, reservation)
             if window.is_full:
                 break
         destination = shared_destination(message.outgoing for message in window.messages())
-        if destination != reservation.destination and isinstance(reservation.refusal, port.TimedOut):
+        if destination != reservation.destination:
             reservation.refusal = None  # Another destination has lacked permits. This one may have some.
-        reservation.destination = destination
+            reservation.destination = destination
+
+    async def _raise_if_call_fails(self, refused: PendingPublish, window: Window, reservation: Reservation) -> None:
+        """Raise the error of a message if it ends all of `publish_many`. Other errors fail only their message."""
+        error = refused.result
+        assert isinstance(error, Exception)
+        is_from_hook = self.chain is not None and refused.hooks is None
+        if isinstance(error, ConfigurationError) and not is_from_hook:
+            raise error  # The options do not fit the codec, so another try would fail in the same way.
+        if reservation.transaction is not None and not isinstance(error, AcemqError):
+            # The program gets its own error, and decides whether to commit the messages before it.
+            await self._write_window(window, reservation)
+            raise error
 
     async def _check_draft(self, draft: object, within: timedelta) -> CheckedPublish:
         if not isinstance(draft, Draft):
@@ -345,11 +364,12 @@ class Producer:
             if message.hooks is not None:
                 chain, draft = message.hooks
                 try:
-                    await chain.run_after(draft, result, message.span)
+                    await chain.run_after(draft, cancelled or result, message.span)
                 except asyncio.CancelledError as error:
-                    cancelled = error  # The other messages must still end.
+                    cancelled = error  # The other messages must still end. Their hooks are told of the cancellation.
             if message.span is not None:
                 end_span(message.span, message.outcome, result if isinstance(result, Exception) else None)
+            message.outgoing = None  # The traceback of one error would keep all bodies of its window.
         if len(self.sent) > MAX_COUNTED_QUEUES:
             drop_oldest(self.sent, keep=MAX_COUNTED_QUEUES)
         if cancelled is not None:

@@ -30,7 +30,8 @@ class Reservation(msgspec.Struct):
     within: timedelta
     transaction: object | None = None
     """The caller's own connection writes the messages of a transaction, so they pass no gate and need no permits."""
-    ignores_pause: bool = False
+    internal: bool = False
+    """The message is published even while publishing is paused."""
     permits: int = 0
     refusal: AcemqError | None = None
     """Why it has got no permit."""
@@ -51,11 +52,21 @@ class Writer:
         within = reservation.within
         if self._gate.is_shut:
             began = time.perf_counter()
-            passing = self._gate.refusal(within.total_seconds(), internal=reservation.ignores_pause)
+            passing = self._gate.refusal(within.total_seconds(), internal=reservation.internal)
             reservation.refusal = await waiting_for("the broker to accept messages", passing)
             within = time_left(within, began)
         if reservation.refusal is None:
             await waiting_for("a confirm", self._take_permits(reservation, most, within), reservation.destination)
+
+    async def wait_for_room(self, reservation: Reservation, most: int) -> int:
+        """Return how many of `most` permits could be had, and keep none. 0: none is needed, or none came in time."""
+        if reservation.transaction is not None:
+            return 0
+        taking = self._take_permits(reservation, most, reservation.within)
+        await waiting_for("a confirm", taking, reservation.destination)
+        room = reservation.permits
+        self.release(reservation)
+        return room
 
     async def _take_permits(self, reservation: Reservation, most: int, within: timedelta) -> None:
         reservation.permits = await self._permits.take_up_to(most, within, reservation.destination)
@@ -71,14 +82,14 @@ class Writer:
                 self._permits.owe(unanswered, reservation.destination)
 
     async def write_one(
-        self, message: PendingPublish, within: timedelta, transaction: object | None, ignores_pause: bool
+        self, message: PendingPublish, within: timedelta, transaction: object | None, internal: bool
     ) -> None:
         """Like `write`, for one message. One that has nothing to wait for saves a fifth of its time here."""
         outgoing = message.outgoing
         assert outgoing is not None
         destination = outgoing.exchange or outgoing.routing_key
         if transaction is not None or self._gate.is_shut or not self._permits.try_take(destination):
-            await self.write((message,), Reservation(destination, within, transaction, ignores_pause))
+            await self.write((message,), Reservation(destination, within, transaction, internal))
             return
         publish = self._publish_when_unblocked if self._gate.waits else self._transport.publish
         began = time.perf_counter()

@@ -223,7 +223,7 @@ class PartitionProcessor(Processor):
 
         message = self._admission.check(delivery)
         if isinstance(message, Decision):
-            return await self._reject(message, delivery)
+            return await self._settle_or_halt_unhandled(message, delivery)
         message.count_as(1 if blocked is None else blocked.tries + 1)
         if self._admission.is_async and (failure := await self._messages.try_decoding(message)) is not None:
             return await self._fail_decoding(failure, message)
@@ -271,10 +271,10 @@ class PartitionProcessor(Processor):
         assert decision is not None
         if decision.outcome.case in (Case.DELIVERY_LIMIT, Case.UNDECODABLE):
             # It is not decoded again: that has failed, or may be what crashes the process.
-            return await self._reject(decision, delivery)
+            return await self._settle_or_halt_unhandled(decision, delivery)
         message = self._admission.check(delivery)
         if isinstance(message, Decision):
-            return await self._reject(message, delivery)
+            return await self._settle_or_halt_unhandled(message, delivery)
         if self._admission.is_async and isinstance(failure := await self._messages.try_decoding(message), DecodeError):
             return await self._fail_decoding(failure, message)
         message.count_as(blocked.tries)
@@ -284,13 +284,13 @@ class PartitionProcessor(Processor):
     async def _fail_decoding(self, failure: DecodeError | Ack, message: Message[Any]) -> bool:
         """Deal with a message that has got no payload. Return whether it blocks the partition."""
         if isinstance(failure, DecodeError):
-            return await self._reject(give_up(Case.UNDECODABLE, failure), message.delivery)
+            return await self._settle_or_halt_unhandled(give_up(Case.UNDECODABLE, failure), message.delivery)
         if self._subscriber.state is ConsumerState.CLOSED:
             return False
         # The store of a codec cannot be reached, so the message waits as if its handler had put it off.
         return await self._settle_or_block(self._decide(failure, message), message, None, time.perf_counter())
 
-    async def _reject(self, decision: Decision, delivery: Delivery) -> bool:
+    async def _settle_or_halt_unhandled(self, decision: Decision, delivery: Delivery) -> bool:
         """Settle a message that reaches no handler. Return true if it halts the partition in its place instead."""
         message: Message[Any] = Message(None, delivery, self._clock)
         case = decision.outcome.case

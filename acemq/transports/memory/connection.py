@@ -7,14 +7,12 @@ from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from datetime import timedelta
 from functools import partial
-from weakref import WeakSet
 
 from acemq.core.clock import ClockWait, Timer
 from acemq.core.retry import Backoff
 from acemq.core.topology import Topology
 from acemq.core.transport import (
     ApplyMode,
-    Delivery,
     NotConnected,
     Phase,
     TransportState,
@@ -63,7 +61,6 @@ class MemoryConnection:
         """The topology that this client has declared."""
         self._waiters: set[asyncio.Future[None]] = set()
         """Resolved at each change of phase or of the broker's controls."""
-        self._warned: WeakSet[Delivery] = WeakSet()
 
     def _bind(self, broker: Broker) -> Broker:
         self.broker = broker

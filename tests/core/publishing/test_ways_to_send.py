@@ -2,7 +2,6 @@
 
 import asyncio
 import re
-from itertools import count
 
 import pytest
 
@@ -37,6 +36,7 @@ OPTIONS = [
     {"mandatory": False, "persistent": False},
     {"reply_to": "replies"},
     {"transaction": None},
+    {"codec": None},
 ]
 WAYS = {
     "send": lambda mq, queue, payload, options: mq.send(queue, payload, **options),
@@ -160,20 +160,55 @@ async def test_a_draft_that_is_sent_again_keeps_its_id_and_gets_its_whole_lifeti
     assert again.headers["x-acemq-published-at"] >= again.headers["x-acemq-first-seen"] + 29_000
 
 
-async def test_a_cancellation_in_one_hook_still_tells_the_hooks_of_the_other_confirmed_messages(mq):
-    calls = count()
-    confirmed = []
+async def test_a_cancellation_in_one_hook_ends_the_batch_and_is_told_to_the_hooks_of_the_others(mq):
+    failed = []
 
-    class Cancels(PublishInterceptor):
+    class Hangs(PublishInterceptor):
         async def after_publish(self, draft, receipt):
-            confirmed.append(draft.payload)
-            if next(calls) == 0:
-                sending.cancel()
-                await asyncio.Future()
+            sending.cancel()
+            await asyncio.Future()
 
-    mq.intercept(Cancels())
+        def publish_failed(self, draft, error):
+            failed.append((draft.payload, type(error)))
+
+    mq.intercept(Hangs())
     sending = asyncio.create_task(mq.send_many("orders", range(3)))
     with pytest.raises(asyncio.CancelledError):
         await sending
 
-    assert confirmed == [0, 1, 2]
+    assert failed == [(1, asyncio.CancelledError), (2, asyncio.CancelledError)]
+
+
+class Runs(PublishInterceptor):
+    def __init__(self, before_publish):
+        self.before_publish = before_publish
+
+
+async def test_a_list_is_sent_as_it_was_at_the_call(mq):
+    buffer = [1, 2, 3]
+    mq.intercept(Runs(lambda draft: buffer.clear()))
+
+    assert len(await mq.send_many("orders", buffer)) == 3
+
+
+async def test_a_hook_may_make_the_bytes_for_a_content_type_without_a_codec(mq):
+    with pytest.raises(acemq.ConfigurationError, match="no codec"):
+        await mq.send_many("orders", [1], content_type="image/png")
+    mq.intercept(Runs(lambda draft: setattr(draft, "payload", b"1")))
+
+    assert len(await mq.send_many("orders", [1], content_type="image/png")) == 1
+
+
+async def test_a_draft_with_the_envelope_of_the_handled_message_is_no_first_publish(mq):
+    async def forward(message):
+        draft = Draft("", "copies", 1)
+        draft.envelope = message.envelope
+        await mq.publish_batch([draft])
+
+    await mq.declare(Topology().queue("copies"))
+    written = record_writes(mq)
+    await mq.send("orders", 1)
+    async with mq.consume("orders", int, forward):
+        await until(lambda: len(written) == 2)
+
+    assert [each.is_first for each in written] == [True, False]
