@@ -36,9 +36,10 @@ test: $(VENV)/dev.stamp
 	@$(BIN)/python -m pytest $(PARALLEL) -m "$(SHORT)$(if $(ROTATING), and not in_version_set or rotating)" $(ARGS)
 
 # In a new clone, each process of a test run would otherwise compile the same files at the same time.
+# pytest only imports the test files here. It ends with status 5, as it finds no test with these names.
 bytecode: $(VENV)/dev.stamp
 	@$(BIN)/python -m compileall -q acemq
-	@$(BIN)/python -m pytest --collect-only -qqq -o python_functions=none -o python_classes=None >/dev/null || true
+	@$(BIN)/python -m pytest --collect-only -qqq -o python_functions=no_test -o python_classes=NoTest || test $$? = 5
 
 test-quick: $(VENV)/dev.stamp
 	@$(BIN)/python -m pytest --numprocesses 2 --dist worksteal -m "$(SHORT) and not services" \

@@ -5,12 +5,12 @@ A server that cannot be had skips its tests in plain sight; with `ACEMQ_REQUIRE_
 
 from __future__ import annotations
 
-import asyncio.constants
 import gc
 import os
 import re
 import secrets
 import signal
+import traceback
 from collections.abc import AsyncIterator, Callable, Generator, Iterator
 from contextlib import ExitStack, suppress
 from pathlib import Path
@@ -52,11 +52,6 @@ pytest_plugins = [
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     # Run in the background of a shell; the programs that tests start and interrupt would ignore it as well.
     signal.signal(signal.SIGINT, signal.default_int_handler)
-
-if not os.environ.get("PYTHONASYNCIODEBUG"):
-    # The conformance suites use the checks of asyncio's debug mode. It also records where each future and callback was
-    # created, which takes most of their time. The variable brings these records back.
-    asyncio.constants.DEBUG_STACK_DEPTH = 0
 
 # The same examples in each run, however busy the machine is. `make fuzz` draws new ones.
 settings.register_profile("full", deadline=None, suppress_health_check=[HealthCheck.too_slow], derandomize=True)
@@ -116,6 +111,7 @@ def pytest_collection() -> Generator[None, object, object]:
         return (yield)
     finally:
         gc.freeze()
+        gc.set_threshold(10_000)  # With the default, it runs dozens of times in a short test.
         gc.enable()
 
 
@@ -143,6 +139,18 @@ def short_collections() -> None:
     """Keep modules, tests and reports from the garbage collector. Each of its runs would stop a test for a second."""
     gc.collect()
     gc.freeze()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
+    """Keep the checks of asyncio's debug mode in the conformance suites, without its stack of each new future.
+
+    These stacks take most of the suites' time. `PYTHONASYNCIODEBUG=1` brings them back.
+    """
+    with pytest.MonkeyPatch.context() as patch:
+        if item.path.name == "test_conformance.py" and not os.environ.get("PYTHONASYNCIODEBUG"):
+            patch.setattr(traceback, "walk_stack", lambda frame: iter(()))
+        return (yield)
 
 
 def _fixtures(item: pytest.Item) -> list[str]:

@@ -35,5 +35,16 @@ class Rotation:
         """Whether a test function is in its part."""
         return crc32(function.encode()) % PARTS == self.number % PARTS
 
+    def has_in_set(self, test: str, markers: set[str]) -> bool:
+        """Whether it runs a test on its set of versions. Each scenario for SQL runs on one of two databases."""
+        if not self.versions.has(test, markers):
+            return False
+        file, _, name = test.partition("::")
+        if not file.endswith("sql/test_conformance.py"):
+            return True
+        databases = [each for each in self.versions.tests if each.startswith(file)]
+        scenario = name.rpartition("::")[2]
+        return test.startswith(databases[(crc32(scenario.encode()) + self.number) % len(databases)])
+
     def __str__(self) -> str:
         return f"ACEMQ_ROTATION={self.number}: part {self.number % PARTS} of {PARTS}, the {self.versions.name} versions"

@@ -35,7 +35,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             item.add_marker("full")
         if rotation is None:
             continue
-        if rotation.versions.has(item.nodeid, {marker.name for marker in item.iter_markers()}):
+        if rotation.has_in_set(item.nodeid, {marker.name for marker in item.iter_markers()}):
             item.add_marker("in_version_set")
         elif rotation.has(function) and not _takes_minutes(item):
             item.add_marker("rotating")

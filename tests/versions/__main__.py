@@ -41,6 +41,7 @@ def main() -> int | str:
     elif chosen.rotating:
         print(Rotation.current(), flush=True)
         sets = [Rotation.current().versions]
+        options.append("--rotating")
     else:
         sets = [OLDEST, NEWEST]
     os.umask(0o022)  # the databases may run as other users

@@ -62,3 +62,11 @@ def test_each_test_rotates_once_beside_each_set():
     rotations = [Rotation(number) for number in range(PARTS * len(SETS))]
 
     assert [each.versions for each in rotations if each.has("tests/test_a.py::test_b")] == [NEWEST, OLDEST]
+
+
+def test_a_scenario_for_sql_runs_on_one_database_and_the_next_rotation_takes_the_other():
+    tests = [f"tests/transports/sql/test_conformance.py::{each}::test_a" for each in ("TestMariaDB", "TestPostgreSQL")]
+
+    chosen = [[test for test in tests if Rotation(number).has_in_set(test, {"full"})] for number in (0, 1)]
+
+    assert sorted(chosen) == [[test] for test in tests]

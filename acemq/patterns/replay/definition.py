@@ -65,7 +65,7 @@ class Replay(msgspec.Struct, frozen=True):
         """
         check_range("hold", hold, 1)
         if not callable(accepts):
-            raise ConfigurationError(f"where={accepts!r} must be a function")
+            raise ConfigurationError(f"the filter `where` takes a function, not {accepts!r}")
         return replace(self, filters=(*self.filters, accepts), hold=hold)
 
     def keeping_attempts(self) -> Replay:

@@ -9,7 +9,8 @@ from redis.asyncio import Connection
 
 import acemq
 from acemq import ConfigurationError, Jobs, MissingExtraError, RedisIdempotencyStore
-from acemq._drivers.redis.requirements import OLDEST_VERSIONS, check_packages
+from acemq._drivers.redis.requirements import check_packages
+from acemq._util.extras import OLDEST_VERSIONS
 from tests.services.server import LOOPBACK
 
 
@@ -17,7 +18,7 @@ def test_the_check_has_the_bounds_of_the_extra():
     project = tomllib.loads((Path(__file__).parents[3] / "pyproject.toml").read_text())["project"]
     bounds = [requirement.partition(",")[0] for requirement in project["optional-dependencies"]["redis"]]
 
-    assert bounds == [f"{package}>={version}" for package, version in OLDEST_VERSIONS.items()]
+    assert bounds == [f"{package}>={version}" for package, version in OLDEST_VERSIONS["redis"].items()]
 
 
 @pytest.mark.parametrize(("package", "version"), [("redis", "4.6.0"), ("hiredis", "3.1.1")])
