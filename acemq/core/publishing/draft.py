@@ -86,7 +86,12 @@ class Draft:
         return delay_of(self._options)
 
     def written_headers(self, encoder: Encoder, checked: CheckedPublish) -> Headers:
-        """Return the envelope as headers. They are written once, so a draft that is sent again keeps its id."""
+        """Return the envelope as headers. They are written once, so a draft that is sent again keeps its id.
+
+        A draft without a codec gets that of the connection here.
+        """
+        if self._codec is None:
+            self._codec = checked.codecs
         if self._headers is None:
             options = checked.options if self._envelope is None else with_envelope(check_envelope(self._envelope))
             self._headers = encoder.headers(self._type, options)

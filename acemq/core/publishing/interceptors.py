@@ -45,6 +45,8 @@ _RUNNING_HOOKS: ContextVar[tuple[tuple[Callable[..., object], str, str], ...]] =
 """The hooks that are running, the outermost first, each with the exchange and routing key of its message."""
 
 
+_WAIT_REASON = "an interceptor"
+
 _MAX_NESTED_HOOKS = 10
 """Limit for hooks that publish to a new destination each time, and so never to the same one twice."""
 
@@ -63,7 +65,8 @@ class PublishChain:
 
     async def run_before(self, draft: Draft, span: Span | None = None) -> None:
         """Run the hooks before a publish. `span` is the current span while they run."""
-        _check_recursion(draft)
+        if _RUNNING_HOOKS.get():
+            _check_recursion(draft)
         for hook in self._before:
             await _call_for_draft(hook, span, draft)
 
@@ -99,8 +102,8 @@ async def _call_for_draft(
         if span is not None:
             with within_span(span):
                 await call_hook(hook(draft, *result))
-        elif (answer := hook(draft, *result)) is not None:
-            await call_hook(answer)
+        elif (answer := hook(draft, *result)) is not None and inspect.isawaitable(answer):
+            await waiting_for(_WAIT_REASON, answer)
     finally:
         _RUNNING_HOOKS.reset(token)
 
@@ -124,7 +127,7 @@ def _check_recursion(draft: Draft) -> None:
 async def call_hook(answer: Awaitable[None] | None) -> None:
     """Await what a hook has returned, if the hook is asynchronous."""
     if inspect.isawaitable(answer):
-        await waiting_for("an interceptor", answer)
+        await waiting_for(_WAIT_REASON, answer)
 
 
 def overrides_hook(interceptor: object, kind: type[Any], place: str) -> bool:

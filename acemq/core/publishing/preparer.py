@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from acemq._util.aio import waiting_for
 from acemq.core import headers as h
 from acemq.core.headers import Headers
+from acemq.core.message import CURRENT
 from acemq.core.publishing.draft import Draft
 from acemq.core.publishing.encoding import CheckedPublish, Encoder, is_first_publish
 from acemq.core.publishing.interceptors import PublishChain
@@ -48,8 +49,6 @@ class Preparer:
 
     def begin_draft(self, checked: CheckedPublish, draft: Draft) -> PendingPublish:
         """Give a draft its envelope and its codec. `encode_draft` is the next step."""
-        if draft.codec is None:
-            draft.codec = checked.codecs
         return PendingPublish(checked, draft.written_headers(self._encoder, checked))
 
     async def encode_draft(
@@ -76,12 +75,12 @@ class Preparer:
                 body, content_type = await waiting_for("a codec or the store of claim checks", writing)
             else:
                 body, content_type = checked.codecs.write(draft.payload, wanted_type)
-            outgoing = self._encoder.build(checked, dict(headers), body, content_type)
+            outgoing = self._encoder.build(checked, {**headers}, body, content_type)
         except Exception as error:
             message.result = error
             message.took = timedelta(seconds=time.perf_counter() - began)
             return
-        if outgoing.is_first and not is_first_publish(checked.options, outgoing.message_id):
+        if CURRENT.get() is not None and not is_first_publish(checked.options, outgoing.message_id):
             outgoing = replace(outgoing, is_first=False)  # The draft was given the envelope of the handled message.
         message.outgoing = outgoing
         if message.span is not None:
