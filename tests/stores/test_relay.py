@@ -797,7 +797,7 @@ async def test_a_claim_takes_no_longer_for_what_waits_behind_a_retired_record(pl
             began = time.perf_counter()
             await store.claim(100)
             times.append(time.perf_counter() - began)
-        took.append(sorted(times)[4])
+        took.append(min(times))  # Other processes can only add time.
     assert took[1] < 8 * took[0]
 
 
