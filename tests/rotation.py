@@ -12,7 +12,7 @@ from zlib import crc32
 
 from tests.versions.sets import ROOT, SETS, VersionSet
 
-PARTS = 40
+PARTS = 80
 
 
 @dataclass(frozen=True)
