@@ -2,7 +2,6 @@
 
 import re
 import sys
-from importlib import metadata
 from importlib.util import find_spec
 
 OLDEST_VERSIONS = {
@@ -23,6 +22,8 @@ def is_older(version: str, than: str) -> bool:
 def _has_package(package: str, oldest: str) -> bool:
     if sys.modules.get(package) is None and find_spec(package) is None:
         return False
+    from importlib import metadata  # It would make `import acemq` noticeably slower.
+
     try:
         return not is_older(metadata.version(package), oldest)
     except metadata.PackageNotFoundError:  # A bundled program may have no metadata.
