@@ -141,6 +141,9 @@ async def send(
         window = rows[start : start + WINDOW]
         if sender is not None:
             await sender.send(running, window)
+            # SQLite has one writer, and others look for its lock ten times a second. Without a pause, the steps could
+            # not write before the last row is sent. On a busy machine, their messages would be delivered again.
+            await asyncio.sleep(0.15)
         else:
             await asyncio.gather(*map(running.send, window))
         show(ended(running))
