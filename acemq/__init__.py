@@ -619,18 +619,20 @@ def _load(name: str) -> object:
         raise MissingExtraError(name, module.rpartition(".")[2]) from missing
 
 
-def _usable_names() -> list[str]:
-    """Return the current names, except those whose extra is missing or too old.
-
-    `from acemq import *` and `help(acemq)` read each name that they are given, and must work without the extras.
-    """
-    missing = tuple(f".{extra}" for extra in _extras.OLDEST_VERSIONS if not _extras.has_extra(extra))
-    unusable = {name for module, names in _LOADED_LATER.items() if module.endswith(missing) for name in names}
-    return sorted(_CURRENT_NAMES - unusable)
+def _can_load(name: str) -> bool:
+    """Whether the extra of a name is there. `from acemq import *` must also work without it."""
+    try:
+        _load(name)
+    except (MissingExtraError, ImportError):
+        return False
+    return True
 
 
 def __dir__() -> list[str]:
-    return sorted({*_usable_names(), *globals()})
+    """List the names without loading them. Those of a missing extra are left out, because `help` reads each one."""
+    missing = tuple(f".{extra}" for extra in _extras.OLDEST_VERSIONS if not _extras.has_extra(extra))
+    unusable = {name for module, names in _LOADED_LATER.items() if module.endswith(missing) for name in names}
+    return sorted({*(_CURRENT_NAMES - unusable), *globals()})
 
 
 # A type checker that sees `__getattr__` accepts every misspelt name.
@@ -639,5 +641,5 @@ if not TYPE_CHECKING:
 
     def __getattr__(name):
         if name == "__all__":
-            return sorted([*_usable_names(), *_released.NAMES])
+            return sorted([*filter(_can_load, sorted(_CURRENT_NAMES)), *_released.NAMES])
         return _load(name)

@@ -1,7 +1,6 @@
 """Tells whether the packages of an extra are installed, without importing them."""
 
 import re
-import sys
 from importlib.util import find_spec
 
 OLDEST_VERSIONS = {
@@ -20,14 +19,16 @@ def is_older(version: str, than: str) -> bool:
 
 
 def _has_package(package: str, oldest: str) -> bool:
-    if sys.modules.get(package) is None and find_spec(package) is None:
-        return False
     from importlib import metadata  # It would make `import acemq` noticeably slower.
 
     try:
-        return not is_older(metadata.version(package), oldest)
-    except metadata.PackageNotFoundError:  # A bundled program may have no metadata.
-        return True
+        installed = metadata.distribution(package)
+        found = find_spec(package)
+    except (metadata.PackageNotFoundError, ValueError):  # `find_spec` refuses a module that a test has made up.
+        return False
+    # A module of the program may hide the package that has its name.
+    is_visible = found is not None and found.origin == str(installed.locate_file(f"{package}/__init__.py"))
+    return is_visible and not is_older(installed.version, oldest)
 
 
 def _numbers(version: str) -> list[int]:
