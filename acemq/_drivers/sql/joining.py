@@ -7,7 +7,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Protocol, TypeAlias, TypeVar, cast
 
-from sqlalchemy import Connection, Engine
+from sqlalchemy import Connection, Engine, table, update
 from sqlalchemy.exc import UnboundExecutionError
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession, async_scoped_session
 from sqlalchemy.orm import Session, scoped_session
@@ -39,6 +39,18 @@ _ADVICE = "give the session or connection that your transaction runs in"
 _DJANGO_ADVICE = "in Django, give connection.connection"
 GIVEN = "the transaction given"
 """Names the transaction in the errors of calls that take it by position."""
+_A_WRITE = update(table("acemq"))
+"""Shown to `Session.get_bind`, and never run. A session that routes reads to a replica answers with its primary."""
+
+
+def writing_engine(session: Session) -> Engine:
+    """Return the engine to which a session sends its writes."""
+    return session.get_bind(clause=_A_WRITE).engine
+
+
+def writing_connection(session: Session) -> Connection:
+    """Return the connection on which a session writes, and begin its transaction if necessary."""
+    return session.connection(bind_arguments={"clause": _A_WRITE})
 
 
 class CallerTransactions:
@@ -105,12 +117,12 @@ class CallerTransactions:
         if isinstance(given, Connection) and given.closed:
             raise ConfigurationError(f"{self._argument} is a connection that is closed; {_ADVICE}")
         try:
-            self._check_engine((given if isinstance(given, Connection) else given.get_bind()).engine)
+            self._check_engine(given.engine if isinstance(given, Connection) else writing_engine(given))
         except UnboundExecutionError as error:
             text = f"{self._argument} is a session without one engine for all its objects: {error}"
             raise ConfigurationError(text) from error
         # `Session.execute` could flush objects that the caller has not finished.
-        return given if isinstance(given, Connection) else given.connection()
+        return given if isinstance(given, Connection) else writing_connection(given)
 
     def _borrow(self, given: object) -> Connection:
         try:
