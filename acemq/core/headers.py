@@ -52,6 +52,10 @@ EARLIER_DELIVERIES = "x-acemq-earlier-deliveries"
 EARLIER_EXCHANGE = "x-acemq-earlier-exchange"
 EARLIER_ROUTING_KEY = "x-acemq-earlier-routing-key"
 
+KEY_HASH = "x-acemq-key-hash"
+KEY = "x-acemq-key"
+"""The key of a message in an ordered queue. See `acemq.patterns.ordered.keys.key_headers`."""
+
 MANDATORY = "x-acemq-mandatory"
 """False: an outbox record that need not reach a queue. For relays only; they do not publish it."""
 TARGET = "x-acemq-target"
@@ -142,7 +146,7 @@ _NOT_CARRIED = frozenset(
         *(ID, TYPE, VERSION, CORRELATION, CAUSATION, ATTEMPT, FIRST_SEEN, ORIGIN, ERROR, CLAIM),
         *(ROUTE, ROUTE_POSITION, ROUTE_ID),
         # About one queue, or one publish
-        *(EXPIRES_AT, DUE_AT, PUBLISHED_AT, MANDATORY, *FORENSICS, *DELIVERY_COUNTS, *LEGACY_REPLAY),
+        *(EXPIRES_AT, DUE_AT, PUBLISHED_AT, KEY_HASH, KEY, MANDATORY, *FORENSICS, *DELIVERY_COUNTS, *LEGACY_REPLAY),
     }
 )
 

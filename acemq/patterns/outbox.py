@@ -227,7 +227,7 @@ def _build_record(
     outgoing: Outgoing = runtime.producer.encoder.encode(
         draft.exchange, draft.routing_key, draft.payload, draft.options(), encoded
     )
-    headers = {**outgoing.headers, **runtime.telemetry.trace_headers()}
+    headers = {**outgoing.headers, **address.reserved_headers, **runtime.telemetry.trace_headers()}
     # A hook may have changed the destination.
     is_redirected = (draft.exchange, draft.routing_key) != (address.exchange, address.routing_key)
     if address.target is not None and not is_redirected:

@@ -130,7 +130,7 @@ class Connection(ReleasedMembers, Closable):
 
         `timeout` applies to each message. Default: the connection's `publish_timeout`.
         """
-        return await self._producer.publish_batch(messages, optional_duration("timeout", timeout))
+        return await self._producer.publish_batch(messages, {} if timeout is None else {"timeout": timeout})
 
     def publisher(
         self, exchange: str, routing_key: str, payload: Payload[T], **options: Unpack[PublishOptions]

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Protocol, TypeVar
 
 import msgspec
 
+from acemq.core.headers import Headers
 from acemq.core.publishing.options import PublishOptions
 
 if TYPE_CHECKING:
@@ -24,6 +25,8 @@ class MessageAddress(msgspec.Struct, frozen=True):
     """Messages with this key keep their order."""
     target: str | None = None
     """The kind of destination that the sender expects. See `acemq.patterns.relay_targets`."""
+    reserved_headers: Headers = {}
+    """Headers that the pattern adds to those of the envelope."""
 
 
 class Destination(Protocol[T_contra]):

@@ -10,7 +10,7 @@ from acemq._util.checks import check_option_names
 from acemq.core.clock import SYSTEM
 from acemq.core.codec import AnyCodec
 from acemq.core.envelope import Envelope, to_millis
-from acemq.core.headers import Headers
+from acemq.core.headers import NONE, Headers
 from acemq.core.message import current_message
 from acemq.core.publishing.checks import check_envelope, check_envelope_options, check_values
 from acemq.core.publishing.delays import DelayMethod
@@ -37,6 +37,7 @@ class Draft:
         "mandatory",
         "payload",
         "persistent",
+        "reserved_headers",
         "routing_key",
     )
 
@@ -47,6 +48,8 @@ class Draft:
         self.exchange, self.routing_key, self.payload = exchange, routing_key, payload
         self.persistent = options.get("persistent", True)
         self.mandatory = options.get("mandatory", True)
+        self.reserved_headers: Headers = NONE
+        """Headers that a pattern of the library adds to those of the envelope."""
         self._type = routing_key
         self._codec = options.get("codec")
         self._envelope = options.get("envelope")

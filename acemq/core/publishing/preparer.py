@@ -30,9 +30,10 @@ class Preparer:
         self._lookups = lookups
         self._telemetry = telemetry
 
-    def encode(self, checked: CheckedPublish, payload: object) -> PendingPublish:
+    def encode(self, checked: CheckedPublish, payload: object, reserved_headers: Headers = h.NONE) -> PendingPublish:
         """Encode a payload with a codec that is not awaited."""
         headers = self._encoder.headers(checked.routing_key, checked.options)
+        headers |= reserved_headers
         try:
             body, content_type = checked.codecs.write(payload, checked.options.get("content_type"))
             outgoing = self._encoder.build(checked, headers, body, content_type)
@@ -75,7 +76,7 @@ class Preparer:
                 body, content_type = await waiting_for("a codec or the store of claim checks", writing)
             else:
                 body, content_type = checked.codecs.write(draft.payload, wanted_type)
-            outgoing = self._encoder.build(checked, {**headers}, body, content_type)
+            outgoing = self._encoder.build(checked, {**headers, **draft.reserved_headers}, body, content_type)
         except Exception as error:
             message.result = error
             message.took = timedelta(seconds=time.perf_counter() - began)

@@ -22,7 +22,7 @@ from msgspec.structs import replace
 from acemq._util.aio import OwnLoop, waiting_for
 from acemq._util.dicts import drop_oldest
 from acemq.core import headers as h
-from acemq.core.clock import SYSTEM, Clock, Duration, check_duration
+from acemq.core.clock import SYSTEM, Clock, check_duration
 from acemq.core.codec import Codecs
 from acemq.core.publishing.checks import check_payloads, check_priority
 from acemq.core.publishing.draft import Draft, build_draft
@@ -126,8 +126,12 @@ class Producer:
         options: PublishOptions | None = None,
         *,
         internal: bool = False,
+        reserved_headers: h.Headers = h.NONE,
     ) -> Receipt:
-        """Return once the broker has confirmed the message. `internal`: publish it even while publishing is paused."""
+        """Return once the broker has confirmed the message. `internal`: publish it even while publishing is paused.
+
+        `reserved_headers`: headers that a pattern adds to those of the envelope.
+        """
         if options is None:
             options = {}
         within, transaction = self._check_call(options)
@@ -141,9 +145,10 @@ class Producer:
         draft = None
         if self.chain is not None or checked.codecs.is_async:
             draft = build_draft(exchange, routing_key, payload, options)
+            draft.reserved_headers = reserved_headers
             message = self._preparer.begin_draft(checked, draft)
         else:
-            message = self._preparer.encode(checked, payload)
+            message = self._preparer.encode(checked, payload, reserved_headers)
         try:
             if draft is not None:
                 await self._preparer.encode_draft(message, draft, self.chain, within)
@@ -184,13 +189,15 @@ class Producer:
             fill = partial(self._fill_with_payloads, remaining, checked)
         return await self._publish_windows(fill, exchange or checked.final_key, within, transaction)
 
-    async def publish_batch(self, messages: Iterable[Draft], timeout: Duration | None = None) -> list[Receipt]:
-        """Publish drafts like `publish_many`. If a hook or the codec refuses one, the others are still published."""
-        options: PublishOptions = {} if timeout is None else {"timeout": timeout}
-        within, _ = self._check_call(options)
+    async def publish_batch(self, messages: Iterable[Draft], options: PublishOptions) -> list[Receipt]:
+        """Publish drafts like `publish_many`. If a hook or the codec refuses one, the others are still published.
+
+        Of the `options`, only `timeout` and `transaction` apply.
+        """
+        within, transaction = self._check_call(options)
         drafts = check_payloads("messages", messages)
         await self._begin_batch("", "", options)
-        return await self._publish_windows(partial(self._fill_with_drafts, drafts, None), "", within, None)
+        return await self._publish_windows(partial(self._fill_with_drafts, drafts, None), "", within, transaction)
 
     # Copies, replies and delayed messages of the library
 
@@ -312,7 +319,7 @@ class Producer:
                 await self._preparer.encode_draft(message, draft, self.chain, reservation.within)
                 if message.outgoing is not None:
                     window.size += len(message.outgoing.body)
-                elif shared is not None:
+                elif shared is not None or reservation.transaction is not None:
                     await self._raise_if_call_fails(message, window, reservation)
             if window.is_full:
                 break

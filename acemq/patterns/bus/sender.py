@@ -95,7 +95,7 @@ class Sender:
             ((target, one),) = given.items()
             return await producer.publish_many(target.exchange, target.key, [each for _, each in messages], one)
         drafts = (build_draft(target.exchange, target.key, each, given[target]) for target, each in messages)
-        return await producer.publish_batch(drafts, options.get("timeout"))
+        return await producer.publish_batch(drafts, options)
 
     def _options(self, target: Target, options: PublishOptions) -> PublishOptions:
         typed = _with_type(target, options)

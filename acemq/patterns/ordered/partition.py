@@ -14,6 +14,8 @@ import msgspec
 from acemq.core.clock import Timer
 from acemq.core.connection import Control
 from acemq.core.consuming import Case, Decision
+from acemq.core.message import Message
+from acemq.patterns.ordered.keys import given_key_in
 
 
 class PartitionFailure(Enum):
@@ -37,7 +39,7 @@ class Halt(msgspec.Struct, frozen=True):
     partition: int
     message_id: str
     key: str | None
-    """Key of the message. `None`: it cannot be read from the payload."""
+    """Key of the message. `None`: it is not known."""
     error: str
     attempts: int
     """Attempts by this process since the last resume. 0: it has not reached the handler here."""
@@ -73,6 +75,16 @@ class PartitionContext(msgspec.Struct, frozen=True):
     """The commands of an operator that this process obeys."""
     interop: bool
     """A message that cannot be decoded is parked, as the wire contract says, although later ones then pass it."""
+
+    def key_in(self, message: Message[Any]) -> str | None:
+        """Return the key of a message, for an operator. `None`: neither its headers nor its payload tell it."""
+        key = given_key_in(message.delivery.headers, self.name)
+        if key is not None or message.payload is None:
+            return key
+        try:
+            return self.key_of(message.payload)
+        except Exception:  # the sender of the message got the error
+            return None
 
 
 class BlockedHead:

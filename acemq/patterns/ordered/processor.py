@@ -300,7 +300,7 @@ class PartitionProcessor(Processor):
         if needs_operator and not is_skipped and partition.failure is not PartitionFailure.SKIP:
             # In another queue it would not stop the next process from handling the messages behind it.
             self._blocked = self._blocked or BlockedHead(message.id)
-            self._halt(self._blocked, self._settler.recorder.redact(decision), None)
+            self._halt(self._blocked, self._settler.recorder.redact(decision), partition.key_in(message))
             return True
         await self._settle_and_unblock(decision, message, is_skipped=is_skipped or case is Case.DELIVERY_LIMIT)
         return False
@@ -342,7 +342,7 @@ class PartitionProcessor(Processor):
         blocked = self._blocked
         if _KEEPS_PLACE[decision.outcome.case] == "halt":
             blocked.tries += 1
-            self._halt(blocked, decision, self._key_of(message.payload))
+            self._halt(blocked, decision, self.partition.key_in(message))
             return blocked
         if decision.outcome.case is Case.RETRY:
             blocked.tries += 1
@@ -395,12 +395,6 @@ class PartitionProcessor(Processor):
                 failure=decision.error,
             )
         )
-
-    def _key_of(self, payload: Any) -> str | None:
-        try:
-            return self.partition.key_of(payload)
-        except Exception:  # the sender of the message got the error
-            return None
 
     async def _wait_until_due(self, blocked: BlockedHead, delivery: Delivery) -> bool:
         """Return when the failed message is due. False: it was taken away, and is delivered again."""

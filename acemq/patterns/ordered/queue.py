@@ -19,6 +19,7 @@ from acemq._util.inspection import implements
 from acemq.core.clock import Duration, check_duration
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.consuming import ConsumeOptions, adapt_handler, check_prefetch
+from acemq.core.headers import Headers
 from acemq.core.idempotency import with_default_lease
 from acemq.core.message import HandlerFunction
 from acemq.core.publishing import (
@@ -47,7 +48,7 @@ from acemq.errors import (
     TopologyError,
 )
 from acemq.patterns.ordered.consumer import OrderedConsumer, PartitionConsumer
-from acemq.patterns.ordered.keys import partition_of, queues_of
+from acemq.patterns.ordered.keys import hash_of, key_headers, partition_of, queues_of
 from acemq.patterns.ordered.partition import Halt, OrderedCounters, PartitionContext
 from acemq.patterns.relay_targets import ordered_target
 from acemq.stores import Idempotency, IdempotencyStore
@@ -63,6 +64,7 @@ HOLD = timedelta(minutes=10)
 """Default time for which a halted message is kept."""
 CLAIM_LEASE = timedelta(seconds=30)
 """Default lease of idempotency claims. After a crash, all keys of a partition wait for its end."""
+_OF_THE_BATCH = ("timeout", "transaction")
 
 
 class OrderedQueue(Generic[T]):
@@ -93,19 +95,26 @@ class OrderedQueue(Generic[T]):
         Raises as `Connection.send` does, and `ConfigurationError` for a message without a key. To keep two messages of
         one key in order, await the first one.
         """
-        queue = self.queues[self.partition_of(self._key_of(payload) if key is None else key)]
+        queue, headers = self._route(self._key_of(payload) if key is None else key, key)
         self._runtime.producer.encoder.check_class(payload, self._described.payload, options)
-        receipt = await self._runtime.producer.publish("", queue, payload, check_order(options) if options else None)
+        checked = check_order(options) if options else None
+        receipt = await self._runtime.producer.publish("", queue, payload, checked, reserved_headers=headers)
         self._counters.sent += 1
         return receipt
 
     def address_of(self, payload: T, key: str | None, options: PublishOptions, encoder: Encoder, /) -> MessageAddress:
         """Called by an outbox that sends to this queue."""
+        given_key = key
         key = self._key_of(payload) if key is None else key
-        queue = self.queues[self.partition_of(key)]
+        queue, headers = self._route(key, given_key)
         encoder.check_class(payload, self._described.payload, options)
         target = None if self._described.moves_keys else ordered_target(len(self.queues), key)
-        return MessageAddress("", queue, check_order(options), _storable(key), target)
+        return MessageAddress("", queue, check_order(options), _storable(key), target, headers)
+
+    def _route(self, key: str, given_key: str | None = None) -> tuple[str, Headers]:
+        """Return the queue of a key's partition, and the headers with which the key travels."""
+        key_hash = hash_of(key)
+        return self.queues[key_hash % len(self.queues)], key_headers(self.name, key_hash, given_key)
 
     async def send_many(self, payloads: Iterable[T], **options: Unpack[PublishOptions]) -> list[Receipt]:
         """Send many messages, whose keys `keyed_by` reads. Return receipts in the order of the payloads.
@@ -168,21 +177,29 @@ class OrderedQueue(Generic[T]):
         """Send at most one message of each key, so that their order does not matter."""
         if "transaction" in options:
             return await self._send_heads_in_transaction(heads, options)
-        each = cast("PublishOptions", {name: value for name, value in options.items() if name != "timeout"})
-        drafts = [Draft("", self.queues[self.partition_of(key)], payload, **each) for key, payload in heads]
-        return await _results_of(self._runtime.producer.publish_batch(drafts, options.get("timeout")), len(drafts))
+        return await self._send_batch(heads, options)
+
+    async def _send_batch(self, heads: Iterable[tuple[str, T]], options: PublishOptions) -> list[Receipt | Exception]:
+        each = cast("PublishOptions", {name: value for name, value in options.items() if name not in _OF_THE_BATCH})
+        drafts: list[Draft] = []
+        for key, payload in heads:
+            queue, headers = self._route(key)
+            draft = Draft("", queue, payload, **each)
+            draft.reserved_headers = headers
+            drafts.append(draft)
+        return await _results_of(self._runtime.producer.publish_batch(drafts, options), len(drafts))
 
     async def _send_heads_in_transaction(
         self, heads: list[tuple[str, T]], options: PublishOptions
     ) -> list[Receipt | Exception]:
         """Send to one partition after the other, as a transaction takes one statement at a time."""
+        self._runtime.producer.encoder.check("", self.queues[0], options)  # a wrong option fails the whole call
         by_partition: defaultdict[int, dict[str, T]] = defaultdict(dict)
         for key, payload in heads:
             by_partition[self.partition_of(key)][key] = payload
         results: dict[str, Receipt | Exception] = {}
-        for number, payloads in sorted(by_partition.items()):
-            sending = self._runtime.producer.publish_many("", self.queues[number], payloads.values(), options)
-            results.update(zip(payloads, await _results_of(sending, len(payloads)), strict=True))
+        for _, payloads in sorted(by_partition.items()):
+            results.update(zip(payloads, await self._send_batch(payloads.items(), options), strict=True))
         return [results[key] for key, _ in heads]
 
     def _key_of(self, payload: T) -> str:
