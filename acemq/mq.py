@@ -7,6 +7,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, Concatenate, TypeVar, Unpack, overload
 
 from acemq._util.aio import Opening, Portal
+from acemq._util.inspection import check_plain_function
 from acemq.core.ack import Ack
 from acemq.core.clock import Duration
 from acemq.core.codec import Payload
@@ -27,7 +28,6 @@ from acemq.patterns.pipeline import Pipeline
 from acemq.patterns.replay import Replay
 from acemq.patterns.request_reply import RequestCounters, Requester, RequestOptions, Responder
 from acemq.patterns.scheduler import Scheduler
-from acemq.patterns.unit_of_work import Once, UnitOfWork
 from acemq.stores import RETENTION, OutboxStore, queue_and_id
 
 if TYPE_CHECKING:
@@ -104,7 +104,7 @@ class AceMQ(Connection):
     @overload
     def once(
         self,
-        handler: Callable[Concatenate[Message[T], UnitOfWork, ...], Awaitable[Ack | None]],
+        handler: Callable[Concatenate[Message[T], Any, ...], Awaitable[Ack | None]],
         *,
         session: async_sessionmaker[AsyncSession],
         inbox: DbIdempotencyStore,
@@ -115,7 +115,7 @@ class AceMQ(Connection):
     @overload
     def once(
         self,
-        handler: Callable[Concatenate[T, UnitOfWork, ...], Awaitable[Ack | None]],
+        handler: Callable[Concatenate[T, Any, ...], Awaitable[Ack | None]],
         *,
         session: async_sessionmaker[AsyncSession],
         inbox: DbIdempotencyStore,
@@ -135,21 +135,27 @@ class AceMQ(Connection):
     ) -> Handler[Any]:
         """Wrap a handler for `consume`, so that its idempotency claim, writes and outbox messages are one transaction.
 
-        The handler takes the payload or the message, then a `UnitOfWork`, then its dependencies. The message is
-        acknowledged after the commit. Any other decision, and any exception, rolls back everything. A second delivery
-        within `retention` is acknowledged without a call. Session, inbox and outbox must use one database.
+        The handler takes the payload or the message, and a `UnitOfWork` or dependencies. If a dependency gives an
+        `AsyncSession` on the engine of `session`, that session holds the claim, and is also that of the unit. Session,
+        inbox and outbox must use one database. The message is acknowledged after the commit. Any other decision, and
+        any exception, rolls back everything. A second delivery within `retention` is acknowledged without a call.
 
-        After a deadlock or a serialization failure, the handler runs again at once, up to five times. Then the message
-        returns to the queue with the same attempt. Waiting for a claim does not count towards `handler_timeout`.
+        After a deadlock or a serialization failure, the handler runs again at once, up to five times, each with an
+        untouched payload. Then the message returns to the queue with the same attempt. Waiting for a claim does not
+        count towards `handler_timeout`.
 
-        The dependencies of the handler end before the commit. acemq does not see errors of calls on the driver's own
-        connection. A handler that waits for a locked row looks like a slow one: on PostgreSQL, only `handler_timeout`
-        or the server's `lock_timeout` ends that wait. The metric `acemq.idempotency.total` does not count these claims.
+        The other dependencies begin after the claim, and end before the commit. acemq does not see errors of calls on
+        the driver's own connection. A handler that waits for a locked row looks like a slow one: on PostgreSQL, only
+        `handler_timeout` or the server's `lock_timeout` ends that wait.
         """
+        from acemq.patterns.unit_of_work.database import OnceDatabase  # SQLAlchemy is optional.
+        from acemq.patterns.unit_of_work.handler import Once
+
+        check_plain_function("key", key, "returns the key of a message")
         if outbox is not None:
             outbox.check_same(inbox.engine, "inbox= is on")
-        bound = None if outbox is None else self.outbox(outbox).bind
-        return Once[Any](handler, session=session, inbox=inbox, bind_outbox=bound, key=key, retention=retention)
+        bind = None if outbox is None else self.outbox(outbox).bind
+        return Once[Any](handler, OnceDatabase(inbox, session, lambda _: bind), key=key, retention=retention)
 
     def jobs(self, store: JobStore | None = None, **options: Unpack[JobsOptions]) -> Jobs:
         """Durable jobs that share the codec and the diagnostics of this connection. Their workers end with it.

@@ -33,6 +33,8 @@ UNSEEN = {
     "acemq/contrib/django/task_copies.py",
     "acemq/contrib/django/task_results.py",
     "acemq/core/codec/avro/making.py",
+    "acemq/patterns/unit_of_work/other_sessions.py",
+    "acemq/patterns/unit_of_work/transaction.py",
     "acemq/transports/rabbitmq/connection.py",
     "acemq/transports/rabbitmq/methods.py",
 }

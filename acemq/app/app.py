@@ -12,11 +12,12 @@ from typing import TYPE_CHECKING, Any, TypeVar, Unpack, cast
 
 from acemq._util.aio import Opening
 from acemq._util.checks import check_option_names, check_switch
-from acemq._util.inspection import signature_of
-from acemq.app.outbox import AppOutbox
+from acemq._util.inspection import check_plain_function, signature_of
+from acemq._util.urls import read_variable
+from acemq.app.outbox import AppOutbox, outbox_on
 from acemq.app.parts import HandlerPart, Input, RelayOptions, RelayPart
 from acemq.app.patterns import AppOrdered, AppPipeline
-from acemq.app.program import JobWork, Program
+from acemq.app.program import URL_VARIABLE, JobWork, Program
 from acemq.core.clock import Duration, optional_duration
 from acemq.core.codec import Payload
 from acemq.core.connection.options import ConnectOptions, check_connect
@@ -31,16 +32,19 @@ from acemq.errors import ConfigurationError, LoopError
 from acemq.mq import AceMQ
 from acemq.patterns.bus.subscriptions import group_queue, group_topology
 from acemq.patterns.request_reply import ResponderDecorator
-from acemq.patterns.unit_of_work import Once, OnceDecorator, marked_as_once
+from acemq.patterns.unit_of_work import OnceDecorator, marked_as_once
 from acemq.stores import RETENTION, OutboxStore, queue_and_id
 
 if TYPE_CHECKING:
-    from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
+    from sqlalchemy import Engine, MetaData, Table
+    from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, async_sessionmaker
 
     from acemq.app.bus import AppBus
     from acemq.app.streams import AppStream
     from acemq.jobs import Jobs, WorkerOptions
+    from acemq.jobs.jobs import JobsOptions
     from acemq.patterns.bus.class_routes import Routes
+    from acemq.patterns.unit_of_work.database import BindOutbox
     from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
 
 T = TypeVar("T")
@@ -57,13 +61,22 @@ class App:
     after 10 s. An ordered queue or a bus without a handler only sends.
     """
 
-    def __init__(self, url: str | None = None, **options: Unpack[ConnectOptions]) -> None:
+    def __init__(
+        self, url: str | None = None, *, database: AsyncEngine | Engine | None = None, **options: Unpack[ConnectOptions]
+    ) -> None:
         """`url` and `options` are those of `connect()`. Default URL: the variable `ACEMQ_URL`, read at each start.
 
         An `App` that has only job workers and background tasks needs no URL.
+
+        `database`: the engine of your service, for `outbox()`, `jobs()` and `once()`. A start checks their tables, and
+        a stop closes the idle connections of the engine. The option `engine` names the database of the broker instead.
         """
         check_connect(options)
         self._program = Program(url, options)
+        if database is not None:
+            from acemq.app.database import AppDatabase  # SQLAlchemy is optional.
+
+            self._program.database = AppDatabase(database)
 
     def declare(self, topology: Topology, *, mode: ApplyMode = ApplyMode.CREATE) -> None:
         """Declare a topology at each start, before anything else. `mode` is that of `Connection.declare`."""
@@ -128,27 +141,49 @@ class App:
     def once(
         self,
         *,
-        session: async_sessionmaker[AsyncSession],
-        inbox: DbIdempotencyStore,
+        session: async_sessionmaker[AsyncSession] | None = None,
+        inbox: DbIdempotencyStore | None = None,
         outbox: AppOutbox | DbOutboxStore | None = None,
         key: Callable[[Message[Any]], str] = queue_and_id,
         retention: Duration = RETENTION,
     ) -> OnceDecorator:
         """Decorate a handler whose effects happen once, below the decorator of its queue. See `AceMQ.once`.
 
-        A direct call of the decorated function claims and commits nothing: a test gives it the `UnitOfWork`.
+        The claim is made in the `AsyncSession` that the handler or its dependencies ask for with `Depends`, or else in
+        that of its `UnitOfWork`. A write of any other session in that database is refused. A dependency that takes the
+        `Message` may choose another database, which then needs the table of the inbox. Any other is called once at the
+        start and rolled back, to check its database. `session`, `inbox` and `outbox` replace those of the `App`.
+
+        A direct call of the decorated function claims and commits nothing: a test gives it the session or the unit.
         """
-        if outbox is not None and not isinstance(outbox, AppOutbox):
-            outbox = AppOutbox(self._program, outbox)
-        if outbox is not None and (check_same := getattr(outbox.store, "check_same", None)) is not None:
+        check_plain_function("key", key, "returns the key of a message")
+        program = self._program
+        if inbox is None:
+            inbox = program.database_for("once()", ", or give once() session= and inbox=").inbox
+        from acemq.patterns.unit_of_work.database import OnceDatabase  # SQLAlchemy is optional.
+        from acemq.patterns.unit_of_work.handler import Once
+
+        named = outbox if outbox is None or isinstance(outbox, AppOutbox) else AppOutbox(program, outbox)
+        if named is not None and (check_same := getattr(named.store, "check_same", None)) is not None:
             check_same(inbox.engine, "inbox= is on")
-        bind = None if outbox is None else outbox.bind
+
+        def bind_on(engine: Engine) -> BindOutbox | None:
+            found = named or outbox_on(program, engine)
+            return None if found is None else found.bind
+
+        database = OnceDatabase(inbox, session, bind_on)
 
         def once(handler: Callable[..., Any]) -> Once[Any]:
-            return Once(handler, session=session, inbox=inbox, bind_outbox=bind, key=key, retention=retention)
+            return Once(handler, database, key=key, retention=retention)
 
         def decorate(handler: Callable[..., Any]) -> Callable[..., Any]:
-            once(handler)  # This refuses bad arguments early.
+            if any(each.handler is handler for each in program.handlers):
+                raise ConfigurationError(
+                    f"{callable_name(handler)!r} is a handler already, and would run without once(); "
+                    "put @app.once() below the decorator of its queue"
+                )
+            program.once_handlers.append(once(handler))
+            program.add_inbox(inbox)
             return marked_as_once(handler, once)
 
         return cast("OnceDecorator", decorate)
@@ -172,14 +207,22 @@ class App:
         from acemq.app.bus import AppBus  # Most programs need no bus.
 
         normalized(options)  # This refuses unknown options early.
+        self._program.add_inbox(options.get("idempotency"))
         return AppBus(self._program, self._program.draft.bus(routes, group=group), options)
 
-    def outbox(self, store: OutboxStore, *, relay: bool = True, **options: Unpack[RelayOptions]) -> AppOutbox:
+    def outbox(
+        self, store: OutboxStore | None = None, *, relay: bool = True, **options: Unpack[RelayOptions]
+    ) -> AppOutbox:
         """Add an outbox, to send messages in your transactions. The `App` publishes them, as after `relay()`.
 
-        `relay=False`: another program publishes them.
+        Default `store`: a table in the database of the `App`. `relay=False`: another program publishes the messages.
         """
         check_switch("relay", relay)
+        if store is None:
+            store = self._program.database_for("outbox()", ", or give outbox() a store").outbox
+            if (first := next((each for each in self._program.outboxes if each.store is store), None)) is not None:
+                _check_no_options("outbox", has_options=bool(options) or not relay)
+                return first
         outbox = AppOutbox(self._program, store)
         if relay:
             self.relay(store, **options)
@@ -194,6 +237,43 @@ class App:
         part.opening(self._program.draft).drop()  # This refuses bad arguments early.
         self._program.add(part, "a relay")
 
+    def jobs(self, *, work: bool = True, **options: Unpack[JobsOptions]) -> Jobs:
+        """Return the `Jobs` in the database of the `App`, which works on the queues of their tasks and schedules.
+
+        The options are those of `Jobs`; the `codec` and `retry` of the `App` are for messages only. `App.work` gives
+        some queues a worker with other options. With `work=False`, the `App` runs only the queues that it names.
+        """
+        from acemq.jobs.jobs import Jobs, JobsOptions  # Most programs need no jobs.
+
+        program = self._program
+        check_switch("work", work)
+        check_option_names("jobs", options, JobsOptions.__annotations__)
+        if program.own_jobs is not None:
+            _check_no_options("jobs", has_options=bool(options) or not work)
+            return program.own_jobs
+        store = program.database_for("jobs()", ", or make Jobs(store) and pass them to app.work()").job_store
+        program.check_open("jobs()")
+        program.own_jobs = Jobs(store, on_diagnostic=program.options.get("on_diagnostic"), **options)
+        program.works_on_tasks = work
+        return program.own_jobs
+
+    def tables(self, metadata: MetaData) -> list[Table]:
+        """Add all tables that the `App` uses in its database to your metadata, for Alembic, and return them.
+
+        They include those of stores that you have passed by hand, and those of a broker in the same database.
+        """
+        from acemq.app.tables import add_tables, table_owners  # SQLAlchemy is optional.
+
+        return add_tables(table_owners(self._program, read_variable(URL_VARIABLE)), metadata)
+
+    async def create_tables(self) -> None:
+        """Create or upgrade the tables of `tables()`, in a program without migrations. Safe to repeat."""
+        from acemq.app.tables import table_owners  # SQLAlchemy is optional.
+
+        database = self._program.database_for("create_tables()")
+        for owner in table_owners(self._program, read_variable(URL_VARIABLE)):
+            await database.create(owner)
+
     def work(self, jobs: Jobs, *queues: str, **options: Unpack[WorkerOptions]) -> None:
         """Run the jobs of these queues while the `App` runs. The arguments are those of `Jobs.work`.
 
@@ -201,7 +281,7 @@ class App:
         """
         jobs.work(*queues, **options).drop()  # This refuses bad arguments early.
         self._program.check_open("a worker for jobs")
-        self._program.workers.append(JobWork(jobs, queues, options))
+        self._program.named_work.append(JobWork(jobs, queues, options))
 
     def running(self, service: Callable[[AceMQ], AsyncIterator[None]]) -> Callable[[AceMQ], AsyncIterator[None]]:
         """Decorate a background task: an async generator function with one `yield`, for resources and ongoing work.
@@ -331,6 +411,7 @@ class App:
             added = Input(handler, source, payload, codec, time_limit, subscription, is_private, replies)
             own = Topology() if subscription is None or is_private else group_topology(*subscription, source)
             self._program.check_new(added)
+            self._program.add_inbox(options.get("idempotency"))
             part = HandlerPart(added, lambda mq: opening(mq, handler), own)
             self._program.add(part, f"handler {callable_name(handler)!r}")
             return handler
@@ -341,6 +422,11 @@ class App:
 def program_of(app: App) -> Program:
     """Return the program of an `App`, which the command `acemq run` and the test harness start."""
     return app._program  # pyright: ignore[reportPrivateUsage]
+
+
+def _check_no_options(method: str, *, has_options: bool) -> None:
+    if has_options:
+        raise ConfigurationError(f"{method}() was called before, and an App has one; give options to the first call")
 
 
 def _check_hook(kind: str, call: Any) -> str:

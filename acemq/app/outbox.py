@@ -11,6 +11,8 @@ from acemq.patterns.outbox import BoundOutbox, BoundSyncOutbox, Outbox
 from acemq.stores import OutboxStore
 
 if TYPE_CHECKING:
+    from sqlalchemy import Engine
+
     from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
     from acemq.app.program import Program
 
@@ -25,6 +27,7 @@ class AppOutbox:
         self._program = program
         self.store = program.draft.outbox(store).store
         self._last: Outbox | None = None
+        program.outboxes.append(self)
 
     def bind(self, within: AsyncTransaction) -> BoundOutbox:
         """See `Outbox.bind`."""
@@ -49,3 +52,16 @@ class AppOutbox:
     def _unopened(self) -> AceMQ:
         kept: dict[str, Any] = {name: each for name, each in self._program.options.items() if name in _WRITING_OPTIONS}
         return AceMQ("memory://", **kept)
+
+
+def outbox_on(program: Program, engine: Engine) -> AppOutbox | None:
+    """Return the first outbox of an `App` that is in the database of this engine."""
+    from acemq._drivers.sql.joining import url_identity  # SQLAlchemy is optional.
+    from acemq.stores.sql import DbOutboxStore
+
+    for outbox in program.outboxes:
+        if isinstance(outbox.store, DbOutboxStore):
+            url = outbox.store.location.url
+            if url is engine.url or url_identity(url) == url_identity(engine.url):
+                return outbox
+    return None

@@ -49,6 +49,7 @@ class PatternPart(Part, Generic[D, B]):
         self._offline: B | None = None
         self._declared_on: AceMQ | None = None
         program.add(self, name)
+        self.add_inbox = program.add_inbox
 
     @abstractmethod
     def _bind(self, mq: AceMQ) -> B: ...
@@ -183,6 +184,7 @@ class AppOrdered(Generic[T]):
                 raise ConfigurationError(f"{part.name} has a handler already: {callable_name(part.handler)!r}")
             OrderedQueue(part.described).consume(handler, **options).drop()  # This refuses bad arguments early.
             part.change(part.described)
+            part.add_inbox(idempotency)
             part.handler = handler
             part.options = options
             return handler
@@ -255,6 +257,7 @@ class AppPipeline(Generic[In, Out]):
     def step(self, name: str, call: Any, **options: Unpack[StepOptions]) -> AppPipeline[In, Any]:
         """See `Pipeline.step`."""
         self._part.change(self._part.described.step(name, call, **options))
+        self._part.add_inbox(options.get("idempotency"))
         return self
 
     def elsewhere(self, name: str, gives: type[Next]) -> AppPipeline[In, Next]:

@@ -25,10 +25,13 @@ from acemq.core.topology import Topology, TopologyMode, merge_latest, union
 from acemq.core.transport import ApplyMode
 from acemq.errors import CapabilityError, ClosedError, ConfigurationError
 from acemq.mq import AceMQ
-from acemq.stores import OutboxStore
+from acemq.stores import Idempotency, OutboxStore
 
 if TYPE_CHECKING:
+    from acemq.app.database import AppDatabase
+    from acemq.app.outbox import AppOutbox
     from acemq.jobs import Jobs, Worker, WorkerOptions
+    from acemq.patterns.unit_of_work.handler import Once
 
 Service: TypeAlias = Callable[[AceMQ], AsyncIterator[None]]
 Hook: TypeAlias = Callable[[AceMQ], Awaitable[None]]
@@ -38,6 +41,8 @@ log = logging.getLogger("acemq")
 URL_VARIABLE = "ACEMQ_URL"
 _LONGEST_DRAIN = timedelta(days=365)
 CONTROL_VARIABLE = "ACEMQ_CONTROL"
+_CHECK_SECONDS = 10.0
+"""Longest wait of a start for the checks of a silent database."""
 
 
 class JobWork(msgspec.Struct, frozen=True):
@@ -65,10 +70,18 @@ class Program:
 
     def __init__(self, url: str | None, options: ConnectOptions) -> None:
         self.url, self.options = url, options
+        self.database: AppDatabase | None = None
         self.name = options.get("name", "acemq")
         self.topologies: list[tuple[Topology, ApplyMode]] = []
         self.parts: list[Part] = []
-        self.workers: list[JobWork] = []
+        self.named_work: list[JobWork] = []
+        self.own_jobs: Jobs | None = None
+        """The result of `App.jobs`."""
+        self.works_on_tasks = True
+        self.outboxes: list[AppOutbox] = []
+        self.inboxes: list[object] = []
+        """The idempotency stores of its handlers."""
+        self.once_handlers: list[Once[Any]] = []
         self.services: list[Service] = []
         self.start_hooks: list[Hook] = []
         self.stop_hooks: list[Hook] = []
@@ -83,12 +96,41 @@ class Program:
     @property
     def needs_broker(self) -> bool:
         """An `App` with nothing to run needs one, too: it exists to publish."""
-        return bool(self.parts or self.topologies) or self.is_empty
+        return bool(self.parts or self.topologies) or (self.is_empty and self.own_jobs is None)
+
+    @property
+    def workers(self) -> list[JobWork]:
+        """Those of `App.work`, and one for the remaining queues of the tasks and schedules of `App.jobs`."""
+        jobs = self.own_jobs
+        if jobs is None or not self.works_on_tasks:
+            return self.named_work
+        from acemq.jobs.jobs import declared_queues  # Most programs need no jobs.
+
+        named = {queue for each in self.named_work if each.jobs is jobs for queue in each.queues}
+        remaining = tuple(sorted(declared_queues(jobs) - named))
+        return [*self.named_work, JobWork(jobs, remaining, {})] if remaining else self.named_work
 
     @property
     def jobs(self) -> list[Jobs]:
-        """The `Jobs` of its workers, which each stop closes."""
-        return list(dict.fromkeys(each.jobs for each in self.workers))
+        """Its own `Jobs` and those of its workers, which each stop closes."""
+        own = () if self.own_jobs is None else (self.own_jobs,)
+        return list(dict.fromkeys((*own, *(each.jobs for each in self.named_work))))
+
+    @property
+    def stores(self) -> list[object]:
+        """All stores that it knows.
+
+        The inbox of its database always counts: a migration must not drop it because no handler was imported.
+        """
+        found: list[object] = []
+        if self.database is not None:
+            found.append(self.database.inbox)
+            if self.own_jobs is not None:
+                found.append(self.database.job_store)
+        found += [each.store for each in self.jobs]
+        found += [each.store for each in self.outboxes]
+        found += [each.offsets for each in self.handlers if each.offsets is not None]
+        return [*found, *self.outbox_stores, *self.inboxes]
 
     @property
     def outbox_stores(self) -> list[OutboxStore]:
@@ -126,6 +168,32 @@ class Program:
         if not run.is_open:
             raise ClosedError("this App is still connecting; use it when it has started")
         return run.mq
+
+    def database_for(self, what: str, alternative: str = "") -> AppDatabase:
+        if self.database is None:
+            raise ConfigurationError(
+                f"this App has no database, which {what} needs; write App(url, database=engine){alternative}"
+            )
+        return self.database
+
+    def add_inbox(self, idempotency: object) -> None:
+        """Note the `idempotency=` or the inbox of a handler."""
+        if idempotency is not None:
+            self.inboxes.append(idempotency.store if isinstance(idempotency, Idempotency) else idempotency)
+
+    async def check_database(self, *, consume: bool, runs_jobs: bool) -> None:
+        """Refuse to start with missing tables, or with a session on another database."""
+        used: list[object] = [each.store for each in self.outboxes]
+        if consume:
+            used += self.inboxes
+            checks = [each.check_session(_CHECK_SECONDS) for each in self.once_handlers]
+            for refusal in await asyncio.gather(*checks, return_exceptions=True):
+                if refusal is not None:
+                    raise refusal
+        if self.database is not None:
+            if runs_jobs and self.own_jobs is not None:
+                used.append(self.own_jobs.store)
+            await self.database.check(used, _CHECK_SECONDS)
 
     def answers_on(self, transport: str) -> bool:
         """Whether its consumers answer operators."""

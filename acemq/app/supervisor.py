@@ -192,6 +192,7 @@ class Run:
         self._opened.set_result(None)
         with rules.in_force():
             await self._start_services()
+        await self._program.check_database(consume=self._consume, runs_jobs=self._runs_jobs)
         self.has_handlers = True
         # Patterns wait for the first connection, which jobs do not need.
         steps = (self._start_parts, self._start_workers)
@@ -318,6 +319,8 @@ class Run:
             for jobs in self._program.jobs if self._runs_jobs else ():
                 await self._deadline.wait_for(jobs.close(), least=_CLOSING_SECONDS)
             await self._cancel_tasks_of_handlers()
+            if self._program.database is not None:
+                await self._deadline.wait_for(self._program.database.close(), least=_CLOSING_SECONDS)
         drained = sum([await each.close() for each in consumers], DrainResult(finished=drained.finished))
         drained += await drain_workers(workers)
         if self._ran_out_of_time:

@@ -78,6 +78,12 @@ class StepKey(ClaimKey):
     __slots__ = ()
 
 
+class ReaderKey(ClaimKey):
+    """The key of a stream's reader. Its `legacy` is `{stream}:{id}`, which the released versions store."""
+
+    __slots__ = ()
+
+
 async def claim_in(
     store: IdempotencyStore, key: str, *, lease: timedelta, fingerprint: bytes | None
 ) -> IdempotencyClaim:
@@ -112,10 +118,15 @@ class Fingerprint(bytes):
 def queue_and_id(message: Message[Any]) -> str:
     """The default key, `{queue}:{id}`. An event that goes to two queues is handled in both.
 
-    If its routing slip leads a message to the same queue again, that visit has a key of its own.
+    If its routing slip leads a message to the same queue again, that visit has a key of its own. So has each reader
+    of a stream.
     """
     id = message.id
-    if visit := visit_of(message.wire_headers):
+    visit = visit_of(message.wire_headers)
+    if message.reader:
+        stream = message.declared_queue + visit
+        return ReaderKey(claim_key(f"{stream} read by {message.reader}", id), claim_key(stream, id))
+    if visit:
         return claim_key(message.declared_queue + visit, id)
     return ClaimKey(claim_key(message.declared_queue, id), id if _fits(id) else "")
 

@@ -76,6 +76,7 @@ class Message(Generic[T_co]):
         "delivery",
         "is_over",
         "listeners",
+        "reader",
     )
 
     def __init__(self, payload: T_co, delivery: Delivery, clock: Clock = SYSTEM) -> None:
@@ -88,6 +89,8 @@ class Message(Generic[T_co]):
         self._headers: Headers | None = None
         self._state: dict[str, Any] | None = None
         self.listeners: list[Callable[[SettlementResult], None]] | None = None
+        self.reader = ""
+        """Name of the reader, if this is an entry of a stream."""
         self.is_over = False
         """Whether its handler has ended. Tasks that the handler left behind then have no current message."""
 

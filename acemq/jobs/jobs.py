@@ -517,6 +517,12 @@ class Jobs:
         return f"<Jobs with {len(set(self._tasks.values()))} tasks in the job store {self._runtime.store.name}>"
 
 
+def declared_queues(jobs: Jobs) -> set[str]:
+    """Return the queues of the tasks and schedules of a program."""
+    schedules = jobs._declared.records.values()  # pyright: ignore[reportPrivateUsage]
+    return {task.defaults.queue for task in runtime_of(jobs).tasks.values()} | {each.call.queue for each in schedules}
+
+
 def runtime_of(jobs: Jobs) -> JobRuntime:
     """Return the part of these jobs on which harnesses, commands and integrations build."""
     return jobs._runtime  # pyright: ignore[reportPrivateUsage]

@@ -13,14 +13,13 @@ from acemq._drivers.sql.address import endpoint_of
 from acemq._drivers.sql.database import drop_idle
 from acemq._drivers.sql.ddl import TableLocation, creating_schema, script
 from acemq.app import App, program_of
+from acemq.app.tables import message_tables
 from acemq.core.clock import Duration, check_duration
-from acemq.core.connection import runtime_of
 from acemq.core.transport import SchemaMissing
-from acemq.core.transport_registry import is_database, transport_for
+from acemq.core.transport_registry import transport_for
 from acemq.errors import SchemaMissingError, TopologyError
 from acemq.jobs import Jobs
 from acemq.jobs.stores.sql import DbJobStore
-from acemq.mq import AceMQ
 from acemq.ops.databases import reaching
 from acemq.stores.sql import DbIdempotencyStore, DbOffsetStore, DbOutboxStore, DbSchemaRegistry
 
@@ -80,11 +79,9 @@ def parts_among(objects: Iterable[object], default_url: str | None) -> list[Part
         kind = type(each)  # `isinstance` would wake lazy proxies
         if issubclass(kind, App):
             program = program_of(cast("App", each))
-            if (url := program.url or default_url) and is_database(url):
-                found.append(("messages", _message_tables(runtime_of(AceMQ(url, **program.options)).transport)))
-            found += parts_among(
-                [*program.jobs, *program.outbox_stores, *(each.offsets for each in program.handlers)], None
-            )
+            if (of_broker := message_tables(program, default_url)) is not None:
+                found.append(("messages", of_broker))
+            found += parts_among(program.stores, None)
         elif issubclass(kind, Jobs):
             found += parts_among([cast("Jobs", each).store], None)
         found += [(name, cast("TableOwner", each)) for name, store in _STORES.items() if issubclass(kind, store)]

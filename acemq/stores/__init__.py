@@ -12,6 +12,7 @@ from acemq.core.idempotency import Fingerprint as Fingerprint
 from acemq.core.idempotency import Idempotency as Idempotency
 from acemq.core.idempotency import IdempotencyClaim as IdempotencyClaim
 from acemq.core.idempotency import IdempotencyStore as IdempotencyStore
+from acemq.core.idempotency import ReaderKey as ReaderKey
 from acemq.core.idempotency import StepKey as StepKey
 from acemq.core.idempotency import body_fingerprint as body_fingerprint
 from acemq.core.idempotency import check_claim_key as check_claim_key

@@ -14,9 +14,9 @@ from acemq.core.consuming.outcomes import Case
 from acemq.core.consuming.poison import PoisonDetector
 from acemq.core.publishing.producer import Producer
 from acemq.core.transport import ROUTED
-from acemq.patterns import unit_of_work
 from acemq.patterns.ordered import processor
 from acemq.patterns.streams.saver import OffsetSaver
+from acemq.patterns.unit_of_work import run as once_run
 from tests.simulation import checker
 from tests.simulation.choosing import Candidate, choose
 from tests.simulation.drawing import draw
@@ -184,7 +184,7 @@ def take_each_redelivery_for_a_suspect(patch):
 
 
 def commit_whatever_the_answer(patch):
-    patch.setattr(unit_of_work, "is_accepted", lambda answer: True)
+    patch.setattr(once_run, "is_accepted", lambda answer: True)
 
 
 def acknowledge_refused_copies(patch):

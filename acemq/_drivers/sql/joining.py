@@ -7,7 +7,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Protocol, TypeAlias, TypeVar, cast
 
-from sqlalchemy import Connection, Engine, table, update
+from sqlalchemy import URL, Connection, Engine, table, update
 from sqlalchemy.exc import UnboundExecutionError
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession, async_scoped_session
 from sqlalchemy.orm import Session, scoped_session
@@ -173,8 +173,11 @@ def is_same_database(engine: Engine, own: Engine) -> bool:
 
 def database_identity(engine: Engine) -> tuple[object, ...]:
     """Return what two engines of one database have in common, whatever their drivers."""
-    url = engine.url
-    dialect = DIALECTS.get(engine.dialect.name)
+    return url_identity(engine.url)
+
+
+def url_identity(url: URL) -> tuple[object, ...]:
+    dialect = DIALECTS.get(url.get_backend_name())
     kind = None if dialect is None else dialect.kind
     if kind == "sqlite":
         return kind, Path(url.database or "").resolve()

@@ -19,6 +19,7 @@ from acemq.core.consuming.batching import Batch, with_dependencies
 from acemq.core.consuming.handler import CURRENT_CALL
 from acemq.core.dependencies import Injection, Succeeded
 from acemq.core.message import Message, callable_name
+from acemq.errors import HandlerTypeError
 
 WRAPPER_ATTRIBUTE = "acemq_wrapper"
 """Attribute of a function that is to be wrapped by its value first. For a decorator that leaves it callable."""
@@ -34,9 +35,14 @@ def adapt_handler(
 ) -> Callable[[Any], Any]:
     """Return what a consumer calls with each `given`. Raises `HandlerTypeError` for a function that does not fit."""
     check_function(handler, given)
-    if given is Message and (wrap := getattr(handler, "__dict__", {}).get(WRAPPER_ATTRIBUTE)) is not None:
+    if (wrap := getattr(handler, "__dict__", {}).get(WRAPPER_ATTRIBUTE)) is not None:
+        if given is Batch:
+            raise HandlerTypeError(
+                f"handler {callable_name(handler)!r} has once(), which claims one message and not a batch; "
+                "use consume(), or remove once()"
+            )
         handler = wrap(handler)
-    (first,), further = split_parameters(handler, 1, f"one argument, the payload or the {given.__name__}")
+    (first,), further = split_parameters(handler, 1, f"one argument, the payload or the {given.__name__}", (given,))
     kind = payload.into if isinstance(payload, PayloadType) else payload
     name = callable_name(handler)
     argument: Callable[[Any], object] | None

@@ -6,11 +6,11 @@ import functools
 import inspect
 import logging
 import typing
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from inspect import Parameter
 from typing import Any
 
-from acemq._util.annotations import Annotations, Unresolved, arguments_of, origin_of, short_name
+from acemq._util.annotations import Annotations, Unresolved, arguments_of, names_class, origin_of, short_name
 from acemq._util.inspection import is_union, signature_of, type_name
 from acemq.core.consuming.batching import Batch
 from acemq.core.dependencies import dependencies_among
@@ -34,8 +34,13 @@ def check_function(handler: Any, given: type = Message) -> None:
         )
 
 
-def split_parameters(function: Any, count: int, takes: str) -> tuple[list[Parameter], list[Parameter]]:
-    """Return the first `count` parameters, and those after them that need a value. `takes`: the first, for an error."""
+def split_parameters(
+    function: Any, count: int, takes: str, supplied: Sequence[type] = (Message,)
+) -> tuple[list[Parameter], list[Parameter]]:
+    """Return the first `count` parameters, and those after them that get a value.
+
+    `takes`: the first, for an error. `supplied`: the classes of the values that each run has.
+    """
     try:
         signature = signature_of(function)
     except ValueError:  # builtins without a signature cannot be checked
@@ -50,7 +55,14 @@ def split_parameters(function: Any, count: int, takes: str) -> tuple[list[Parame
     if early := [each.name for each in first if each.name in dependencies]:
         raise HandlerTypeError(f"{name!r} must take {takes}, before its dependencies; move {early[0]!r} to the end")
     later = [each for each in signature.parameters.values() if each.name not in bound and each.kind not in _VARIADIC]
-    further = [each for each in later if each.name in dependencies or each.default is each.empty]
+
+    def is_supplied(parameter: Parameter) -> bool:
+        if parameter.default is not None or parameter.kind is parameter.POSITIONAL_ONLY:
+            return False
+        kinds = Annotations(function).members(parameter.annotation)
+        return any(names_class(kind, each) for kind in kinds for each in supplied)
+
+    further = [each for each in later if each.name in dependencies or each.default is each.empty or is_supplied(each)]
     return first + first[-1:] * (count - len(first)), further
 
 

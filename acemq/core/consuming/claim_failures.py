@@ -71,8 +71,15 @@ class ClaimFailures:
                 )
             )
 
-    def end_wait(self, key: str) -> None:
-        self._waits.pop(key, None)
+    def add_answer(self, message: Message[Any], key: str, answer: str) -> None:
+        """Count the answer of the store to a claim of `once()`."""
+        self.clear()
+        if self._telemetry.metering:
+            self._telemetry.claimed(message.queue, answer)
+        if answer == "in_progress":
+            self.add_wait(message, key)
+        else:
+            self._waits.pop(key, None)
 
     @property
     def long_wait(self) -> str | None:

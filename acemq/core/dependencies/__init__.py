@@ -3,5 +3,6 @@
 from acemq.core.dependencies.injection import Injection, Succeeded, is_success
 from acemq.core.dependencies.marker import Depends, dependencies_among
 from acemq.core.dependencies.overrides import override_dependencies
+from acemq.core.dependencies.plan import Plan
 
-__all__ = ["Depends", "Injection", "Succeeded", "dependencies_among", "is_success", "override_dependencies"]
+__all__ = ["Depends", "Injection", "Plan", "Succeeded", "dependencies_among", "is_success", "override_dependencies"]

@@ -13,7 +13,7 @@ from typing import Any, TypeAlias
 from acemq.core.ack import Ack, Verdict
 from acemq.core.dependencies.loop_task import LoopTask
 from acemq.core.dependencies.overrides import OVERRIDES
-from acemq.core.dependencies.plan import Arguments, DependencyCall, DependencyPlan
+from acemq.core.dependencies.plan import Arguments, DependencyCall, Plan, Planner
 from acemq.core.reasons import note_dependency
 from acemq.errors import AcemqError
 
@@ -37,7 +37,13 @@ class Injection:
         self._function = function
         self._parameters = tuple(parameters)
         self._supplied = supplied
-        self._plan = DependencyPlan(function, self._parameters, supplied, overridden=False)
+        self.declared_plan = Planner(function, self._parameters, supplied, overridden=False).plan
+
+    def current_plan(self) -> Plan:
+        """Return the plan of the next run, with the dependencies that a test has replaced."""
+        if not OVERRIDES:
+            return self.declared_plan
+        return Planner(self._function, self._parameters, self._supplied, overridden=True).plan
 
     def without(self, names: Container[str]) -> Injection:
         """Return one for a caller that has values for these parameters."""
@@ -50,14 +56,14 @@ class Injection:
         values: list[Any],
         succeeded: Succeeded,
         task: LoopTask | None = None,
+        plan: Plan | None = None,
     ) -> Any:
         """Return the result of `call(*first, **dependencies)`, after the clean-up. `values`: the supplied ones.
 
-        With `task`, the coroutine never suspends: it blocks its thread instead.
+        With `task`, the coroutine never suspends: it blocks its thread instead. `plan`: one part of `Plan.split`.
         """
-        plan = self._plan
-        if OVERRIDES:
-            plan = DependencyPlan(self._function, self._parameters, self._supplied, overridden=True)
+        if plan is None:
+            plan = self.current_plan() if OVERRIDES else self.declared_plan
         entered: list[tuple[DependencyCall, Any]] = []
         result: Any = None
         error: BaseException | None = None

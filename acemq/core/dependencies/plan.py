@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager, contextmanager
 from functools import partial
 from typing import Any, NamedTuple, TypeAlias
 
-from acemq._util.annotations import Annotations, Unresolved, layers_of, names_class
+from acemq._util.annotations import Annotations, Unresolved, arguments_of, layers_of, names_class
 from acemq._util.inspection import signature_of, type_name
 from acemq.core.dependencies.marker import Dependency, bound_names, dependency_of, is_of_fastapi
 from acemq.core.dependencies.overrides import replacement_of
@@ -29,20 +29,62 @@ class DependencyCall(NamedTuple):
     arguments: Arguments
     is_generator: bool
     is_async_generator: bool
+    kinds: list[Any]
+    """The classes of its value, by its own annotation and those of the parameters that ask for it."""
 
 
-class DependencyPlan:
+class Plan(NamedTuple):
     """The calls that give some parameters of a function their values."""
+
+    start: int
+    """Position of the value of the first call."""
+    calls: Sequence[DependencyCall]
+    arguments: Arguments
+
+    def giving(self, wanted: type) -> frozenset[int]:
+        """Return the positions of the values that are annotated with this class or a subclass."""
+
+        def is_wanted(kind: Any) -> bool:
+            return names_class(kind, wanted) or wanted in getattr(kind, "__mro__", ())
+
+        return frozenset(at for at, call in enumerate(self.calls, self.start) if any(map(is_wanted, call.kinds)))
+
+    def depending_on(self, position: int) -> frozenset[int]:
+        """Return this position, and those of all values that are made from its value."""
+        found = {position}
+        for at, call in enumerate(self.calls, self.start):
+            if any(needed in found for _, needed in call.arguments):
+                found.add(at)
+        return frozenset(found)
+
+    def split(self, wanted: frozenset[int]) -> tuple[Plan, Plan]:
+        """Return a plan whose arguments are these values, and one for the rest. Both run with one list of values."""
+        calls = dict(enumerate(self.calls, self.start))
+        early = [at for at in calls if not wanted.isdisjoint(self.depending_on(at))]
+        order = [*early, *(at for at in calls if at not in early)]
+        positions = {old: new for new, old in enumerate([*range(self.start), *order])}
+
+        def moved(arguments: Iterable[tuple[str, int]]) -> Arguments:
+            return tuple((name, positions[at]) for name, at in arguments)
+
+        ordered = [calls[at]._replace(arguments=moved(calls[at].arguments)) for at in order]
+        first = Plan(self.start, ordered[: len(early)], moved((calls[at].name, at) for at in sorted(wanted)))
+        return first, Plan(self.start + len(early), ordered[len(early) :], moved(self.arguments))
+
+
+class Planner:
+    """Makes the `plan` of a function."""
 
     def __init__(
         self, function: Any, parameters: Iterable[inspect.Parameter], supplied: Sequence[type], *, overridden: bool
     ) -> None:
         """`supplied`: classes of the values that a run has, such as `Message`. `overridden`: use the replacements."""
-        self.calls: list[DependencyCall] = []
+        self._calls: list[DependencyCall] = []
         self._supplied, self._overridden = supplied, overridden
         self._shared: list[tuple[Any, int]] = []
         """Dependencies and the positions of their values. No dict, as a callable object may have no hash."""
-        self.arguments = self._arguments_of(parameters, (function,))
+        arguments = self._arguments_of(parameters, (function,))
+        self.plan = Plan(len(supplied), self._calls, arguments)
 
     def _arguments_of(self, parameters: Iterable[inspect.Parameter], path: tuple[Any, ...]) -> Arguments:
         """`path`: the function with these parameters, after those that depend on it."""
@@ -52,10 +94,12 @@ class DependencyPlan:
         for parameter in parameters:
             if parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD) or parameter.name in bound:
                 continue
+            kinds = annotations.members(parameter.annotation)
+            position: int | None
             if (dependency := dependency_of(parameter, annotations)) is not None:
-                position: int | None = self._add(dependency, parameter, path)
+                position = self._add(dependency, parameter, path)
+                self._calls[position - len(self._supplied)].kinds.extend(kinds)
             else:
-                kinds = annotations.members(parameter.annotation)
                 fitting = (at for at, each in enumerate(self._supplied) if any(names_class(k, each) for k in kinds))
                 position = next(fitting, None)
             if position is not None and parameter.kind is not parameter.POSITIONAL_ONLY:
@@ -77,8 +121,8 @@ class DependencyPlan:
             parameters = tuple(signature_of(call).parameters.values())
         except ValueError:
             parameters = ()  # Some builtins have no signature.
-        self.calls.append(_call_of(call, self._arguments_of(parameters, (*path, call))))
-        position = len(self._supplied) + len(self.calls) - 1
+        self._calls.append(_call_of(call, self._arguments_of(parameters, (*path, call))))
+        position = len(self._supplied) + len(self._calls) - 1
         self._shared.append((asked.dependency, position))
         return position
 
@@ -111,9 +155,19 @@ def _call_of(call: Any, arguments: Arguments) -> DependencyCall:
     name = callable_name(call)
     is_async = any(map(inspect.isasyncgenfunction, layers))
     is_generator = is_async or any(map(inspect.isgeneratorfunction, layers))
+    kinds = _kinds_of_value(call, is_generator=is_generator)
     if is_generator and any(getattr(each, "__code__", None) in _CONTEXT_MANAGERS for each in layers):
         call = partial(_generator_in, call)
-    return DependencyCall(name, call, arguments, is_generator, is_async)
+    return DependencyCall(name, call, arguments, is_generator, is_async, kinds)
+
+
+def _kinds_of_value(call: Any, *, is_generator: bool) -> list[Any]:
+    annotations = Annotations(call)
+    try:
+        kinds = annotations.members(signature_of(call).return_annotation)
+    except ValueError:
+        return []  # Some builtins have no signature.
+    return annotations.members(next(iter(arguments_of(kinds[0])), Any)) if is_generator else kinds
 
 
 def _generator_in(context_manager: Callable[..., Any], /, **arguments: object) -> Any:

@@ -14,7 +14,15 @@ from acemq._util.annotations import Annotations, layers_of
 from acemq._util.inspection import is_async, is_union, signature_of, type_name, without_alias
 from acemq.core.ack import Ack
 from acemq.core.clock import Duration, optional_duration
-from acemq.core.consuming import ConsumeOptions, adapt, check_function, is_assignable, payload_of, split_parameters
+from acemq.core.consuming import (
+    WRAPPER_ATTRIBUTE,
+    ConsumeOptions,
+    adapt,
+    check_function,
+    is_assignable,
+    payload_of,
+    split_parameters,
+)
 from acemq.core.dependencies import Injection, is_success
 from acemq.core.message import Message, callable_name
 from acemq.core.retry import RetryPolicy
@@ -62,6 +70,11 @@ def read_step(step: str, call: Any) -> tuple[Any, Any, Callable[[Message[Any]], 
     """
     if not callable(call):
         raise ConfigurationError(f"step {step!r}: {call!r} is not a function")
+    if WRAPPER_ATTRIBUTE in getattr(call, "__dict__", {}):
+        raise HandlerTypeError(
+            f"step {step!r} has once(), but a step sends its result outside of that transaction. Give the step "
+            "idempotency=, or use a handler of a queue that sends through the outbox"
+        )
     try:
         check_function(call)
         (first,), further = split_parameters(call, 1, "one argument, the payload")

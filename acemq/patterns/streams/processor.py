@@ -12,12 +12,14 @@ from opentelemetry.trace import Span
 
 from acemq._util.aio import is_cancelled
 from acemq._util.aio.deadline import Deadline
+from acemq._util.aio.pauses import Pauses
 from acemq._util.inspection import implements
 from acemq.core.ack import UNCLAIMED, Ack, Verdict
 from acemq.core.clock import InterruptibleSleep
 from acemq.core.connection import Runtime
 from acemq.core.consuming import Case, ConsumerState, Decision, MessageProcessor, Processor, decide, give_up
 from acemq.core.headers import ID
+from acemq.core.idempotency import PUT_BACK_AFTER
 from acemq.core.message import Message
 from acemq.core.telemetry import OFFSET_GONE, READER_STOPPED, Diagnostic
 from acemq.core.transport import (
@@ -34,7 +36,7 @@ from acemq.errors import AcemqError, DecodeError, StreamRetryError
 from acemq.patterns.streams.probes import begins_after, has_reached, offset_at, offset_of
 from acemq.patterns.streams.saver import OffsetSaver
 from acemq.patterns.streams.start import From
-from acemq.patterns.streams.state import ReaderStop, StreamCounters, StreamFailure
+from acemq.patterns.streams.state import ReaderName, ReaderStop, StreamCounters, StreamFailure
 
 log = logging.getLogger("acemq")
 
@@ -42,6 +44,8 @@ _LAST_FAILURES = frozenset({Case.EXHAUSTED, Case.FATAL, Case.BAD_ANSWER, Case.RE
 """Outcomes about which `on_failure` decides."""
 _NEED_REDELIVERY = frozenset({Verdict.RETRY, Verdict.IN_PROGRESS, Verdict.RELEASE})
 _ACCESS_REFUSED = 403
+_FIRST_CLAIM_PAUSE_SECONDS = 0.05
+"""While claims of released versions count, the readers of one entry take turns at its former key."""
 
 
 class EntryProcessor(Processor):
@@ -58,7 +62,9 @@ class EntryProcessor(Processor):
         start: From,
         on_failure: StreamFailure,
         saver: OffsetSaver | None,
+        reader: ReaderName,
     ) -> None:
+        self.reader = reader
         self.counters = StreamCounters()
         self.last_offset: int | None = None
         """Newest entry that is done, here or according to the store."""
@@ -77,6 +83,7 @@ class EntryProcessor(Processor):
         self._begins_at: int | None = None
         """Offset that a relative start meant at the opening."""
         self._pauses = InterruptibleSleep(runtime.clock)
+        self._claim_pauses = Pauses(_FIRST_CLAIM_PAUSE_SECONDS, PUT_BACK_AFTER.total_seconds())
         self._checking: asyncio.Task[None] | None = None
 
     @property
@@ -178,6 +185,7 @@ class EntryProcessor(Processor):
             await self._copy(message, unread, offset, messages.open_span(unread), time.perf_counter())
             return False
         message.count_as(self._tries + 1)
+        message.reader = self.reader.text
         span, began = messages.start_observing(message)
         if failure is not None:
             return await self._failed(self._decide(failure), message, offset, span, began)
@@ -192,13 +200,16 @@ class EntryProcessor(Processor):
                 return await self._failed(decision, message, offset, span, began)
             await self._settlements.settle(decision, message, span, began)
         self.counters.handled += 1
+        self._claim_pauses.reset()
         if self._advance(offset):
             await self._save()
         return False
 
     def _without_redelivery(self, result: object) -> object:
         """Replace a handler's request for another delivery by an error."""
-        if not isinstance(result, Ack) or result.verdict not in _NEED_REDELIVERY or result is UNCLAIMED:
+        if result is UNCLAIMED:
+            return Ack.in_progress(delay=self._claim_pauses.next())
+        if not isinstance(result, Ack) or result.verdict not in _NEED_REDELIVERY:
             return result
         if result.verdict is Verdict.RELEASE and self._subscriber.state is ConsumerState.DRAINING:
             return result  # the close has cut the handler off, and the next reader begins with this entry

@@ -29,6 +29,14 @@ class StreamCounters(msgspec.Struct):
     """Entries that were dead-lettered, parked, or passed by `resume(skip=True)`."""
 
 
+class ReaderName(msgspec.Struct, frozen=True):
+    """The name under which a reader claims entries: that of its offsets, or else of its connection and handler."""
+
+    text: str
+    is_used: bool
+    """Whether the handler has `once()` with the default key."""
+
+
 class ReaderStop(msgspec.Struct, frozen=True):
     """The entry at which a reader has stopped, and why."""
 

@@ -14,7 +14,8 @@ from acemq.core.clock import Duration, check_duration
 from acemq.core.codec import AnyCodec, Payload
 from acemq.core.connection import Runtime
 from acemq.core.consuming import ConsumeOptions, adapt_handler
-from acemq.core.message import Handler, HandlerFunction
+from acemq.core.idempotency import queue_and_id
+from acemq.core.message import Handler, HandlerFunction, callable_name
 from acemq.core.publishing import Encoder, MessageAddress, PublishOptions, Receipt
 from acemq.core.retry import RetryPolicy
 from acemq.core.topology import check_name
@@ -24,7 +25,7 @@ from acemq.patterns.streams.processor import EntryProcessor
 from acemq.patterns.streams.reader import StreamConsumer, StreamReader
 from acemq.patterns.streams.saver import OffsetSaver
 from acemq.patterns.streams.start import From
-from acemq.patterns.streams.state import StreamFailure
+from acemq.patterns.streams.state import ReaderName, StreamFailure
 from acemq.stores import OffsetStore
 
 T = TypeVar("T")
@@ -138,7 +139,11 @@ class Stream(Generic[T]):
             saver = OffsetSaver(store, self.name, options.get("save_every", 100), runtime)
         start = options.get("start", From.next())
         on_failure = options.get("on_failure", StreamFailure.STOP)
-        entries = partial(EntryProcessor, runtime=runtime, start=start, on_failure=on_failure, saver=saver)
+        name = ReaderName(
+            getattr(store, "reader", None) or f"{runtime.name}/{callable_name(handler)}",
+            is_used=getattr(handler, "claim_key", None) is queue_and_id,
+        )
+        entries = partial(EntryProcessor, runtime=runtime, start=start, on_failure=on_failure, saver=saver, reader=name)
         make = partial(StreamConsumer, entries=entries)
 
         def consumer() -> Opening[StreamConsumer]:
@@ -147,10 +152,15 @@ class Stream(Generic[T]):
             )
 
         async def open_reader() -> StreamReader:
-            readers = (
+            readers = [
                 each for each in runtime.consumers if isinstance(each, StreamConsumer) and each.queue == self.name
-            )
+            ]
             check_own_offsets(self.name, store, (each.entries.saver.store for each in readers if each.entries.saver))
+            if name.is_used and any(each.entries.reader == name for each in readers):
+                raise ConfigurationError(
+                    f"two readers of stream {self.name!r} are named {name.text!r}, so once() would skip in one what "
+                    "the other has handled; give each offsets=DbOffsetStore(engine, name) with a name of its own"
+                )
             return StreamReader(await consumer())
 
         consumer().drop()  # this call refuses bad options before any I/O

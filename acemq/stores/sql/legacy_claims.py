@@ -1,4 +1,4 @@
-"""Idempotency claims of released versions, whose keys say less: `{id}` (commit fcf3eb7), and `{step}:{id}` (f29e087).
+"""Idempotency claims of released versions, whose keys say less: `{id}`, `{step}:{id}` and `{stream}:{id}`.
 
 While such claims can matter, a claim of `{queue}:{id}` also claims the row of the legacy key. So each version finds the
 claims of the other. A legacy claim does not name its queue, so it counts for all. Rows that this version writes under a
@@ -15,12 +15,12 @@ from sqlalchemy.exc import OperationalError
 
 from acemq._drivers.sql.errors import is_lock_timeout
 from acemq._drivers.sql.install_lock import stable_hash
-from acemq.stores import ClaimKey, StepKey
+from acemq.stores import ClaimKey, ReaderKey, StepKey
 from acemq.stores.sql.idempotency_statements import IdempotencyStatements, short_lock_waits
 
 # The rows with these keys say until when such claims can matter. They never expire.
 _BY_ID = "acemq: claims by message id alone"
-_BY_STEP = "acemq: claims by step alone"
+_MARKERS = {StepKey: "acemq: claims by step alone", ReaderKey: "acemq: claims by stream alone", ClaimKey: _BY_ID}
 _SIDE_BY_SIDE = timedelta(days=7)
 """How long processes of both versions may run side by side."""
 
@@ -36,7 +36,7 @@ class LegacyClaims:
         """Return the key of the released version, or `None` once its claims no longer matter."""
         if not isinstance(key, ClaimKey) or not key.legacy:
             return None
-        marker = _BY_STEP if isinstance(key, StepKey) else _BY_ID
+        marker = _MARKERS[type(key)]
         # The first marker is always written: without it, f29e087 would take the second for a claim that never expires.
         for each in (_BY_ID, marker):
             if each not in self._relevant_until:

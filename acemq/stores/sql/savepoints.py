@@ -36,7 +36,7 @@ _MAX_READS = 1_000
 
 
 def with_savepoints(engine: E) -> E:
-    """Return the engine, and make savepoints part of their transaction on it.
+    """Return the engine, and make savepoints part of their transaction on it. `App(database=…)` does this.
 
     Python's SQLite driver begins a transaction at the first write, which may be within a savepoint. On this engine, a
     transaction begins at its first statement, and waits for the lock of the file at its first savepoint, write or
@@ -47,8 +47,8 @@ def with_savepoints(engine: E) -> E:
     failing, take the lock first: read with `with_for_update()`, or begin with a write. Without
     `PRAGMA journal_mode = WAL`, an open transaction that has read holds up the commits of others.
     """
-    if engine.dialect.name == "sqlite":
-        synchronous = engine.sync_engine if isinstance(engine, AsyncEngine) else engine
+    synchronous = engine.sync_engine if isinstance(engine, AsyncEngine) else engine
+    if engine.dialect.name == "sqlite" and _begin not in synchronous.dispatch.begin:
         event.listen(synchronous, "begin", _begin)
         event.listen(synchronous, "before_cursor_execute", _before_statement)
     return engine

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from msgspec.structs import replace
+from sqlalchemy import MetaData, Table
 
 from acemq._drivers.sql.address import Address
 from acemq._drivers.sql.ddl import TableLocation
@@ -21,6 +22,10 @@ class MessageTables:
 
     def create_table_sql(self) -> str:
         return schema.sql(self._address.dialect.name, prefix=self._options.prefix, schema=self._options.schema)
+
+    def tables(self, metadata: MetaData) -> list[Table]:
+        options = self._options
+        return schema.tables(metadata, self._address.dialect.name, prefix=options.prefix, schema=options.schema)
 
     async def create(self) -> None:
         await self._connect(creates=True)

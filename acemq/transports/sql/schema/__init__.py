@@ -112,7 +112,10 @@ def create(connection: sa.Connection, dialect: Dialect, tables: TableNames, stat
         version = found(connection, dialect, tables, statements)
         create_schema(connection, tables.schema)
         try:
-            upgrades = _statements_since(dialect, version, tables) if version < VERSION else ()
+            upgrades = _statements_since(dialect, version, tables) if version < VERSION else []
+            if version == 0 and _has_all_tables(connection, dialect, tables):
+                # A migration that Alembic has generated makes the tables, but not their first rows.
+                upgrades = [each for each in upgrades if each.startswith("INSERT")]
             for statement in upgrades:
                 connection.exec_driver_sql(statement)
         except exc.DBAPIError as error:
@@ -122,3 +125,13 @@ def create(connection: sa.Connection, dialect: Dialect, tables: TableNames, stat
         if dialect.name != "sqlite":
             connection.commit()
         return max(version, VERSION)
+
+
+def _has_all_tables(connection: sa.Connection, dialect: Dialect, names: TableNames) -> bool:
+    inspector = sa.inspect(connection)
+    for table in tables(sa.MetaData(), dialect.name, prefix=names.prefix, schema=names.schema):
+        if not inspector.has_table(table.name, schema=table.schema):
+            return False
+        if {each["name"] for each in inspector.get_columns(table.name, schema=table.schema)} != set(table.c.keys()):
+            return False
+    return True

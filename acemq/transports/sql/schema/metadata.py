@@ -17,7 +17,7 @@ from acemq.errors import ConfigurationError
 def tables(metadata: sa.MetaData, database: str, *, prefix: str = "acemq_", schema: str = "") -> list[sa.Table]:
     """Add the tables of the transport to `metadata`, so that Alembic's autogenerate leaves them alone.
 
-    A revision that creates them runs `sql()`, which also inserts the first two rows of `acemq_meta`. Raises
+    After a generated migration, `acemq tables create` inserts the first two rows of `acemq_meta`. Raises
     `ConfigurationError` for an unknown database.
     """
     if database not in DIALECTS:

@@ -1,0 +1,95 @@
+"""The database of an `App`, with its outbox, its inbox and its job store."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import AsyncGenerator, Container
+from contextlib import asynccontextmanager
+from functools import cached_property
+from typing import Any
+
+from sqlalchemy import Engine
+from sqlalchemy.ext.asyncio import AsyncEngine
+
+from acemq._drivers.sql.database import drop_idle
+from acemq._drivers.sql.errors import error_text
+from acemq.errors import ConfigurationError, SchemaMissingError, TopologyError
+from acemq.jobs.stores.sql import DbJobStore
+from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore, with_savepoints
+
+log = logging.getLogger("acemq")
+
+_CREATE_ADVICE = (
+    "Create the tables: run `acemq tables create --app module:app`, give them to Alembic with app.tables(metadata), "
+    "or await app.create_tables()"
+)
+
+
+class AppDatabase:
+    """The stores on the engine of `database=`, with their default tables. It connects nowhere when it is made."""
+
+    def __init__(self, engine: AsyncEngine | Engine) -> None:
+        if not isinstance(engine, AsyncEngine | Engine):  # pyright: ignore[reportUnnecessaryIsInstance]
+            raise ConfigurationError(
+                f"database= must be a SQLAlchemy engine, not {type(engine).__name__}; "
+                "pass the result of create_async_engine(url), with which you also make your sessions"
+            )
+        self.engine = engine
+        self.inbox = DbIdempotencyStore(engine)
+        with_savepoints(self.inbox.engine)
+        self._stores: list[DbIdempotencyStore | DbOutboxStore | DbJobStore] = [self.inbox]
+
+    @cached_property
+    def outbox(self) -> DbOutboxStore:
+        self._stores.append(store := DbOutboxStore(self.engine))
+        return store
+
+    @cached_property
+    def job_store(self) -> DbJobStore:
+        self._stores.append(store := DbJobStore(self.engine))
+        return store
+
+    async def check(self, used: Container[object], within: float) -> None:
+        """Raise `TopologyError` if a store among `used` lacks its tables. A database that is away does not count."""
+        try:
+            async with asyncio.timeout(within):
+                for store in self._stores:
+                    if store in used:
+                        await self._check(store)
+        except (TopologyError, SchemaMissingError) as error:
+            reason = str(error).partition(". ")[0]
+            raise TopologyError(f"the database of this App is not ready: {reason}", advice=_CREATE_ADVICE) from error
+        except Exception as error:
+            log.warning("the tables of the database could not be checked: %s", error_text(error, within=within))
+
+    async def _check(self, store: DbIdempotencyStore | DbOutboxStore | DbJobStore) -> None:
+        dialect = self.engine.dialect.name
+        if not isinstance(store, DbJobStore):
+            await store.check()
+        elif dialect != "sqlite":  # there, the job store creates its own tables
+            async with self._spare_job_store() as spare:
+                await spare.check()
+        if isinstance(store, DbOutboxStore) and dialect in ("mysql", "mariadb"):
+            await store.create()  # a generated migration has the tables, but not the rows that keys lock
+
+    async def create(self, owner: Any) -> None:
+        """Create the tables of a store or a transport in this database."""
+        if isinstance(owner, DbJobStore) and owner in self._stores:
+            async with self._spare_job_store() as spare:
+                await spare.create()
+        else:
+            await owner.create()
+
+    @asynccontextmanager
+    async def _spare_job_store(self) -> AsyncGenerator[DbJobStore]:
+        """The store of the `Jobs` may be closed, or open in another event loop."""
+        spare = DbJobStore(self.engine)
+        try:
+            yield spare
+        finally:
+            await spare.close()
+
+    async def close(self) -> None:
+        """Close the idle connections, which belong to this event loop. The engine stays usable."""
+        await drop_idle(self.engine)

@@ -1,0 +1,8 @@
+"""`once`: the claim on a message and all that its handler writes, in one transaction.
+
+Only `unit` can be imported without SQLAlchemy. `handler` is the entry to the other modules.
+"""
+
+from acemq.patterns.unit_of_work.unit import OnceDecorator, UnitOfWork, marked_as_once
+
+__all__ = ["OnceDecorator", "UnitOfWork", "marked_as_once"]

@@ -1,0 +1,93 @@
+"""Chooses the session of a run, and finds the inbox and the outbox in the database of that session."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import TypeAlias
+
+from sqlalchemy import Engine
+from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, async_sessionmaker
+
+from acemq._drivers.sql.address import endpoint_of
+from acemq._drivers.sql.joining import database_identity, is_same_database, writing_engine
+from acemq.errors import ConfigurationError
+from acemq.patterns.outbox import BoundOutbox
+from acemq.patterns.unit_of_work.function import Stages
+from acemq.stores.sql import DbIdempotencyStore
+
+BindOutbox: TypeAlias = Callable[[AsyncSession], BoundOutbox]
+
+
+class OnceDatabase:
+    """The sessions and stores of a handler."""
+
+    def __init__(
+        self,
+        inbox: DbIdempotencyStore,
+        sessions: async_sessionmaker[AsyncSession] | None,
+        outbox_on: Callable[[Engine], BindOutbox | None],
+    ) -> None:
+        """`sessions`: the argument `session=`. With `None`, the dependencies of the handler decide."""
+        if not hasattr(inbox, "claim_within"):
+            raise ConfigurationError(
+                f"inbox={type(inbox).__name__} cannot claim in a transaction; pass a DbIdempotencyStore"
+            )
+        self.is_session_given = sessions is not None
+        if sessions is None:
+            if not isinstance(engine := inbox.location.engine, AsyncEngine):
+                raise ConfigurationError("once() needs an asynchronous engine; make it with create_async_engine(url)")
+            sessions = async_sessionmaker(engine)
+        elif not hasattr(sessions, "kw"):
+            raise ConfigurationError(
+                "session= must be an async_sessionmaker. For a dependency, leave it out and give the handler a "
+                "parameter such as `session: Annotated[AsyncSession, Depends(get_session)]`"
+            )
+        elif (bind := sessions.kw.get("bind")) is not None:
+            inbox.check_same(bind.engine, "session= is on")
+        self._inbox, self._sessions, self._outbox_on = inbox, sessions, outbox_on
+        self._inboxes_of_tenants: dict[object, DbIdempotencyStore] = {}
+
+    def choose_session(self, handler: str, stages: Stages, values: Sequence[object]) -> AsyncSession:
+        """Return the session for the claim: one of the values of `stages.before`, or else a new one."""
+        offered = {at: each for _, at in stages.before.arguments if isinstance(each := values[at], AsyncSession)}
+        if self.is_session_given:
+            # Another engine of the same database may lack the isolation level that `session=` asks for.
+            own = self._sessions()
+            return next((each for each in offered.values() if engine_of(each) is engine_of(own)), own)
+        if chosen := offered.keys() & stages.by_message:
+            return offered[max(chosen)]  # an earlier session may have served to look up the tenant
+        fitting = {each for each in offered.values() if is_same_database(engine_of(each), self._inbox.engine)}
+        if len(fitting) > 1:
+            names = " and ".join(repr(name) for name, at in stages.before.arguments if offered.get(at) in fitting)
+            raise ConfigurationError(
+                f"handler {handler!r} gets separate sessions from {names}, and once() commits one transaction; "
+                "let all its dependencies ask for the same session"
+            )
+        if fitting:
+            return fitting.pop()
+        if offered and not stages.takes_unit:
+            raise ConfigurationError(
+                f"the session of handler {handler!r} is on {endpoint_of(engine_of(offered[max(offered)]).url)}, and "
+                f"its claims are in {endpoint_of(self._inbox.engine.url)}: one transaction cannot be on both. Make "
+                "the session with the engine of database=. If the dependency chooses a tenant, let it take the Message"
+            )
+        return self._sessions()
+
+    def inbox_of(self, session: AsyncSession) -> DbIdempotencyStore:
+        """Return the inbox in the session's database. That of a tenant has the same table as the main one."""
+        inbox = self._inbox
+        if self.is_session_given or is_same_database(engine := engine_of(session), inbox.engine):
+            return inbox
+        identity = database_identity(engine)
+        if identity not in self._inboxes_of_tenants:
+            made = DbIdempotencyStore(AsyncEngine(engine), inbox.name, schema=inbox.location.schema)
+            self._inboxes_of_tenants[identity] = made
+        return self._inboxes_of_tenants[identity]
+
+    def outbox_of(self, session: AsyncSession) -> BoundOutbox | None:
+        bind = self._outbox_on(engine_of(session))
+        return None if bind is None else bind(session)
+
+
+def engine_of(session: AsyncSession) -> Engine:
+    return writing_engine(session.sync_session)

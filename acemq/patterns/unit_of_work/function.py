@@ -1,0 +1,93 @@
+"""The parameters of a function under `once`: its payload or message, its unit, and its dependencies."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from inspect import Parameter, Signature
+from typing import Any, NamedTuple, Union, cast
+
+from acemq._util.annotations import Annotations, Unresolved, names_class
+from acemq._util.inspection import signature_of
+from acemq.core.consuming import split_parameters, takes_payload
+from acemq.core.dependencies import Injection, Plan, dependencies_among
+from acemq.core.message import Message, callable_name
+from acemq.errors import HandlerTypeError
+from acemq.patterns.unit_of_work.unit import UnitOfWork
+
+_SUPPLIED = (Message, UnitOfWork)
+MESSAGE, UNIT = range(len(_SUPPLIED))
+"""Positions among the values of a run."""
+
+
+class Stages(NamedTuple):
+    """The dependencies of a run, divided at its claim."""
+
+    before: Plan
+    """The dependencies that give sessions, and those that they need. Its arguments are the sessions."""
+    after: Plan
+    by_message: frozenset[int]
+    """Positions of the values of `before` that depend on the message."""
+    takes_unit: bool
+
+
+class OnceFunction:
+    """A function as its user has written it. Raises `HandlerTypeError` if it cannot write in the transaction."""
+
+    def __init__(self, function: Callable[..., Any], session_class: type) -> None:
+        self.name = callable_name(function)
+        self._function, self._session_class = function, session_class
+        self._annotations = Annotations(function)
+        self._is_unit_second = self._has_place_for_unit()
+        count = 2 if self._is_unit_second else 1
+        (first, *_), further = split_parameters(function, count, "the payload or Message", _SUPPLIED)
+        self.injection = Injection(function, further, _SUPPLIED)
+        self._plan = self.injection.declared_plan
+        self._stages = self._divide(self._plan)
+        if not (self._stages.takes_unit or self._stages.before.calls):
+            raise HandlerTypeError(
+                f"{self.name!r} must take two arguments, the payload or Message and its transaction. Add a parameter "
+                f"such as `session: Annotated[{session_class.__name__}, Depends(get_session)]` or `unit: UnitOfWork`: "
+                "once() cannot commit the writes of another kind of session or connection"
+            )
+        self._annotation = first.annotation
+        kinds = self._annotations.members(first.annotation)
+        self._takes_payload: bool | None = None
+        """`None`: the annotation is known by its name only, which the first message is needed for."""
+        annotated: Any = Message
+        if not any(isinstance(kind, Unresolved) for kind in kinds):
+            self._takes_payload = takes_payload(self.name, first.annotation, self._annotations, Any)
+            annotated = Union[tuple(kinds)]  # noqa: UP007 - made at run time
+            annotated = cast("Any", Message)[annotated] if self._takes_payload else annotated
+        self.signature = Signature([Parameter("message", Parameter.POSITIONAL_OR_KEYWORD, annotation=annotated)])
+        """Signature of the handler around it. `consume` compares the annotation with the payload class."""
+
+    def stages(self) -> Stages:
+        """Return the stages of the next run. A test may have replaced dependencies."""
+        plan = self.injection.current_plan()
+        return self._stages if plan is self._plan else self._divide(plan)
+
+    def call(self, message: Message[Any], unit: UnitOfWork, /, **dependencies: object) -> Awaitable[Any]:
+        if self._takes_payload is None:
+            kind: type = type(message.payload)  # pyright: ignore[reportUnknownVariableType]
+            self._takes_payload = takes_payload(self.name, self._annotation, self._annotations, kind)
+        first = message.payload if self._takes_payload else message
+        leading = (first, unit) if self._is_unit_second else (first,)
+        return cast("Awaitable[Any]", self._function(*leading, **dependencies))
+
+    def _has_place_for_unit(self) -> bool:
+        """Whether the second parameter gets the unit. It needs no annotation for that."""
+        signature = signature_of(self._function)
+        try:
+            *_, second = signature.bind_partial(None, None).arguments
+        except TypeError:
+            return False
+        if second in dependencies_among(self._function, signature):
+            return False
+        kinds = self._annotations.members(signature.parameters[second].annotation)
+        return not any(names_class(kind, other) for kind in kinds for other in (Message, self._session_class))
+
+    def _divide(self, plan: Plan) -> Stages:
+        of_unit = plan.depending_on(UNIT)
+        before, after = plan.split(plan.giving(self._session_class) - of_unit)
+        takes_unit = self._is_unit_second or any(position in of_unit for _, position in plan.arguments)
+        return Stages(before, after, before.depending_on(MESSAGE), takes_unit)

@@ -1,0 +1,113 @@
+"""Refuses the writes of a second session in a run. They would be committed at every attempt, apart from the claim."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from contextvars import ContextVar
+from functools import partial
+from typing import Self
+
+from sqlalchemy import Connection, RootTransaction, event
+from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
+from sqlalchemy.orm import Session
+
+from acemq._drivers.sql.joining import is_same_database
+from acemq.errors import FatalError
+
+_WRITE = re.compile(
+    r"""(?: \s | --[^\n]* | /\*.*?\*/ )*+
+    (?: (?: INSERT | UPDATE | DELETE | MERGE | REPLACE ) \b
+      | WITH \b .* [()] \s* (?: INSERT | UPDATE | DELETE | MERGE ) \b )""",
+    re.IGNORECASE | re.DOTALL | re.VERBOSE,
+)
+_CURRENT: ContextVar[OtherSessions | None] = ContextVar("acemq_other_sessions", default=None)
+
+
+class OtherSessions:
+    """Watches the sessions that begin within its block, and the connections that dependencies give. All may read."""
+
+    def __init__(self, handler: str, *, is_lenient: bool) -> None:
+        """`is_lenient`: the handler may write in other databases, and in transactions that it ends by itself."""
+        self._handler, self._is_lenient = handler, is_lenient
+        self._session: Session | None = None
+        self._claim: Connection | None = None
+        self._of_dependencies: list[Session | Connection] = []
+        self._watched: list[tuple[Connection, partial[None]]] = []
+        self._written: list[RootTransaction] = []
+        self._has_handler_ended = False
+        self._has_refused = False
+        self._is_over = False
+
+    def __enter__(self) -> Self:
+        self._outer = _CURRENT.get()
+        _CURRENT.set(self)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        _CURRENT.set(self._outer)
+        self.end()
+
+    def begin(self, session: Session, claim: Connection) -> None:
+        """From now on, only this session may write, and others that share its connection."""
+        self._session = session
+        self._claim = claim
+
+    def add_dependencies(self, values: Iterable[object]) -> None:
+        for value in values:
+            match value:
+                case AsyncSession(sync_session=session) | (Session() as session):
+                    self._of_dependencies.append(session)
+                case AsyncConnection(sync_connection=Connection() as connection) | (Connection() as connection):
+                    self._of_dependencies.append(connection)
+                    self.watch(connection, connection)
+                case _:
+                    pass
+
+    def watch(self, connection: Connection, owner: Session | Connection) -> None:
+        if not self._is_over:
+            listener = partial(self._before_statement, owner)
+            event.listen(connection, "before_cursor_execute", listener)
+            self._watched.append((connection, listener))
+
+    def check(self) -> None:
+        """Raise if a refusal was caught, or if the clean-up of a dependency would commit writes of the handler."""
+        self._has_handler_ended = True
+        if self._has_refused or any(each.is_active for each in self._written):
+            raise self._refusal()
+
+    def end(self) -> None:
+        """Allow all writes again, such as the record of a failure."""
+        self._is_over = True
+        while self._watched:
+            connection, listener = self._watched.pop()
+            event.remove(connection, "before_cursor_execute", listener)
+
+    def _before_statement(
+        self, owner: Session | Connection, connection: Connection, _: object, statement: str, *__: object
+    ) -> None:
+        if self._claim is None or owner is self._session or connection is self._claim or not _WRITE.match(statement):
+            return
+        # A library that the handler calls may keep a database of its own.
+        counts_anywhere = owner in self._of_dependencies and not self._is_lenient
+        if not (counts_anywhere or is_same_database(connection.engine, self._claim.engine)):
+            return
+        if self._has_handler_ended or not self._is_lenient:
+            self._has_refused = True
+            raise self._refusal()
+        if (transaction := connection.get_transaction()) is not None:
+            self._written.append(transaction)
+
+    def _refusal(self) -> FatalError:
+        return FatalError(
+            f"handler {self._handler!r} writes in a second transaction, which once() cannot commit together with its "
+            "claim. Let the handler and its dependencies share one session dependency, annotated as AsyncSession"
+        )
+
+
+def _note_session(session: Session, _: object, connection: Connection) -> None:
+    if (others := _CURRENT.get()) is not None:
+        others.watch(connection, session)
+
+
+event.listen(Session, "after_begin", _note_session)

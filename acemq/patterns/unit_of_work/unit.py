@@ -1,0 +1,71 @@
+"""Unit of work: the claim on a message, the writes of its handler and the messages it publishes, in one commit."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Awaitable, Callable
+from typing import TYPE_CHECKING, Any, ParamSpec, Protocol, TypeVar, Unpack
+
+from acemq.core.ack import Ack
+from acemq.core.consuming import WRAPPER_ATTRIBUTE
+from acemq.core.publishing import PublishOptions
+from acemq.errors import ConfigurationError
+from acemq.patterns.outbox import BoundOutbox, Target
+from acemq.stores import OutboxRecord
+
+if TYPE_CHECKING:
+    from sqlalchemy.ext.asyncio import AsyncSession
+
+T = TypeVar("T")
+P = ParamSpec("P")
+A = TypeVar("A", bound=Awaitable[Ack | None])
+
+
+class UnitOfWork:
+    """The transaction of a handler. It is committed when the handler has accepted its message."""
+
+    def __init__(self, session: AsyncSession, token: int, outbox: BoundOutbox | None) -> None:
+        self.session, self.token, self._outbox = session, token, outbox
+        """`token`: fencing token of the claim, for a store that checks it at each write."""
+
+    async def publish(
+        self,
+        exchange: str,
+        routing_key: str,
+        payload: object,
+        *,
+        key: str | None = None,
+        **options: Unpack[PublishOptions],
+    ) -> OutboxRecord:
+        """Write a message in this transaction. A relay publishes it after the commit. See `BoundOutbox.publish`."""
+        return await self._bound().publish(exchange, routing_key, payload, key=key, **options)
+
+    async def send(
+        self, queue: Target[T], payload: T, *, key: str | None = None, **options: Unpack[PublishOptions]
+    ) -> OutboxRecord:
+        """Write a message for a queue or a pattern in this transaction. See `BoundOutbox.send`."""
+        return await self._bound().send(queue, payload, key=key, **options)
+
+    def _bound(self) -> BoundOutbox:
+        if self._outbox is None:
+            raise ConfigurationError(
+                "once() has no outbox in the database of its session; add one with app.outbox(), or give once() outbox="
+            )
+        return self._outbox
+
+
+class OnceDecorator(Protocol):
+    """The decorator that `App.once` returns. The function keeps its type."""
+
+    def __call__(self, handler: Callable[P, A], /) -> Callable[P, A]: ...
+
+
+def marked_as_once(handler: Callable[..., Any], once: Callable[[Any], object]) -> Callable[..., Any]:
+    """Return a function that a test can call like `handler`, and that a consumer wraps with `once`."""
+
+    @functools.wraps(handler)
+    async def marked(*args: Any, **kwargs: Any) -> Any:
+        return await handler(*args, **kwargs)
+
+    vars(marked)[WRAPPER_ATTRIBUTE] = once
+    return marked

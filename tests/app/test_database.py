@@ -1,0 +1,124 @@
+"""An `App` that names its database once: its outbox, inbox, jobs and tables."""
+
+import pytest
+from alembic.autogenerate import compare_metadata
+from alembic.migration import MigrationContext
+from sqlalchemy import MetaData, create_engine
+from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+
+from acemq import App, ConfigurationError, DbIdempotencyStore, DbOutboxStore, Topology, TopologyError, UnitOfWork
+from acemq.app import program_of
+from tests.stores.places import DATABASES, url_for
+from tests.waiting import until
+
+
+@pytest.fixture
+async def engine(request, tmp_path):
+    engine = create_async_engine(url_for(getattr(request, "param", "sqlite"), request, tmp_path))
+    yield engine
+    await engine.dispose()
+
+
+@pytest.mark.parametrize("engine", DATABASES, indirect=True)
+async def test_an_app_runs_on_the_tables_of_a_generated_migration_and_runs_again(engine, name, caplog):
+    app, notified = App(f"memory://{name}", database=engine), []
+    app.declare(Topology().queue("orders"))
+    outbox, jobs = app.outbox(), app.jobs()
+
+    @app.consume("orders", int)
+    @app.once()
+    async def book(order: int, unit: UnitOfWork) -> None:
+        await notify.enqueue_in(unit.session, order)
+
+    @jobs.task("notify", queue="mail")
+    async def notify(order: int) -> None:
+        notified.append(order)
+
+    with pytest.raises(TopologyError, match=r"no table 'acemq_idempotency'.*acemq tables create --app"):
+        await app.run()
+    app.tables(metadata := MetaData())
+    async with engine.begin() as connection:
+        await connection.run_sync(metadata.create_all)
+    for order in (1, 2):
+        async with app.lifespan():
+            async with async_sessionmaker(engine)() as session, session.begin_nested():
+                await outbox.bind(session).send("orders", 0, key="ada")  # its transaction is rolled back
+            async with engine.begin() as connection:
+                await outbox.bind(connection).send("orders", order, key="ada")
+            await until(lambda order=order: order in notified)
+        await app.create_tables()
+    assert notified == [1, 2]
+    assert "could not be checked" not in caplog.text
+    async with engine.connect() as connection:
+        assert await connection.run_sync(lambda own: compare_metadata(MigrationContext.configure(own), metadata)) == []
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("engine", DATABASES, indirect=True)
+async def test_a_broker_in_the_same_database_works_after_the_migration_and_create_tables(engine):
+    url = engine.url.set(drivername=engine.url.get_backend_name()).render_as_string(hide_password=False)
+    app = App(url, database=engine)
+    app.declare(Topology().queue("orders"))
+    app.tables(metadata := MetaData())
+    assert "acemq_message" in metadata.tables
+    async with engine.begin() as connection:
+        await connection.run_sync(metadata.create_all)
+    await app.create_tables()
+    async with app.lifespan():
+        await app.mq.send("orders", 1)
+        assert (await app.mq.pull("orders", int)).payload == 1
+
+
+@pytest.mark.parametrize("engine", ["postgresql"], indirect=True)
+@pytest.mark.parametrize("part", ["outbox", "jobs"])
+async def test_a_web_process_does_not_start_without_its_tables(engine, part):
+    app = App("memory://", database=engine)
+    getattr(app, part)()
+    with pytest.raises(TopologyError, match=f"no table 'acemq_{part[:3]}"):
+        await app.lifespan(consume=False).__aenter__()
+
+
+async def test_a_database_that_is_away_does_not_stop_a_start(tmp_path, caplog):
+    app = App("memory://", database=create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/missing/shop.db"))
+    app.outbox()
+    async with app.lifespan(consume=False):
+        assert "could not be checked" in caplog.text
+
+
+async def test_its_tables_are_those_of_all_stores_in_its_database(engine, tmp_path):
+    app = App(f"sqlite:///{tmp_path}/broker.db", database=engine)
+    app.outbox()
+    app.outbox(DbOutboxStore(f"sqlite:///{tmp_path}/other.db", "other"))
+    app.consume("mails", int, idempotency=DbIdempotencyStore(engine, "mailed"))(lambda message: None)
+    metadata = MetaData()
+    assert app.tables(metadata) == app.tables(metadata)
+    assert set(metadata.tables) == {"acemq_idempotency", "acemq_outbox", "mailed"}
+
+
+@pytest.mark.parametrize(("work", "queues"), [(True, [("mail",), ("default", "night")]), (False, [("mail",)])])
+async def test_it_works_on_the_queues_that_no_named_worker_has(engine, work, queues):
+    app = App(database=engine)
+    app.work(jobs := app.jobs(work=work), "mail", concurrency=1)
+
+    async def nothing() -> None: ...
+
+    jobs.task("mail", queue="mail")(nothing)
+    jobs.schedule("nightly", "0 3 * * *", jobs.task("sum")(nothing).options(queue="night").call())
+    assert [each.queues for each in program_of(app).workers] == queues
+
+
+async def test_bad_input_says_what_to_do(engine):
+    for call in (App().outbox, App().jobs, App().once, lambda: App().tables(MetaData())):
+        with pytest.raises(ConfigurationError, match=r"no database.*App\(url, database=engine\)"):
+            call()
+    with pytest.raises(ConfigurationError, match="must be a SQLAlchemy engine, not str"):
+        App(database="sqlite:///shop.db")
+    with pytest.raises(ConfigurationError, match="needs an asynchronous engine"):
+        App(database=create_engine(f"sqlite:///{engine.url.database}")).once()
+    app = App(database=engine)
+    assert (app.outbox(), app.jobs()) == (app.outbox(), app.jobs())
+    for call in (lambda: app.outbox(relay=False), lambda: app.jobs(timeout=5)):
+        with pytest.raises(ConfigurationError, match="give options to the first call"):
+            call()
+    with pytest.raises(ConfigurationError, match="must be an async_sessionmaker"):
+        app.once(session=lambda: None)

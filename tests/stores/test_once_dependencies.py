@@ -1,0 +1,325 @@
+"""Under `once`, the session of the dependencies holds the claim: all that they write is committed, or nothing."""
+
+import asyncio
+import sqlite3
+import threading
+from collections.abc import AsyncIterator
+from contextlib import suppress
+from typing import Annotated
+
+import pytest
+from sqlalchemy import Insert, Update, column, event, insert, table, text
+from sqlalchemy.exc import DBAPIError
+from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession, async_sessionmaker, create_async_engine
+from sqlalchemy.orm import Session
+
+from acemq import (
+    Ack,
+    App,
+    ConfigurationError,
+    DbIdempotencyStore,
+    DbOffsetStore,
+    DbOutboxStore,
+    Depends,
+    From,
+    HandlerTypeError,
+    Message,
+    RetryPolicy,
+    Topology,
+    UnitOfWork,
+)
+from acemq.core.consuming import adapt_handler
+from acemq.testing import MessageHarness, message, override_dependencies
+from tests.stores.places import engine_for
+
+on_sqlite = pytest.mark.parametrize("place", ["sqlite"], indirect=True)
+on_postgresql = pytest.mark.parametrize("place", ["postgresql"], indirect=True)
+DEBIT = insert(table("debit", column("n"))).values(n=1)
+STYLES = ["begins", "commits", "only_closes", "always_commits", "hides_errors", "on_connection"]
+TABLES = ("debit", "acemq_outbox", "acemq_jobs", "acemq_idempotency WHERE token > 0")
+ALL, NOTHING = (1, 1, 1, 1), (0, 0, 0, 0)
+
+
+class Bank:
+    """An `App` on a database, and the ways in which programs write their session dependency."""
+
+    def __init__(self, place):
+        self.place, self.sessions = place, async_sessionmaker(place.engine)
+        self.app = App("memory://", database=place.engine, retry=RetryPolicy.none())
+        self.app.declare(Topology().queue("debits"))
+        self.outbox, self.jobs = self.app.outbox(relay=False), self.app.jobs(work=False)
+
+        @self.jobs.task("notify")
+        async def notify() -> None: ...
+
+        self.notify = notify
+
+    async def begins(self) -> AsyncIterator[AsyncSession]:
+        async with self.sessions.begin() as session:
+            yield session
+
+    async def commits(self) -> AsyncIterator[AsyncSession]:
+        async with self.sessions() as session:
+            yield session
+            await session.commit()
+
+    async def only_closes(self) -> AsyncIterator[AsyncSession]:
+        async with self.sessions() as session:
+            yield session
+
+    async def always_commits(self) -> AsyncIterator[AsyncSession]:
+        async with self.sessions() as session:
+            try:
+                yield session
+            finally:
+                await session.commit()
+
+    async def hides_errors(self) -> AsyncIterator[AsyncSession]:
+        with suppress(Exception):
+            async with self.sessions.begin() as session:
+                yield session
+
+    async def on_connection(self) -> AsyncIterator[AsyncSession]:
+        async with self.place.engine.connect() as connection, AsyncSession(connection) as session:
+            yield session
+
+    async def deliver(self, function, payload=7, **options):
+        return await adapt_handler(self.app.once(**options)(function), type(payload))(message(payload, id="m-1"))
+
+    async def found(self):
+        return tuple([(await self.place.execute(f"SELECT count(*) FROM {each}"))[0][0] for each in TABLES])
+
+
+@pytest.fixture
+async def bank(place):
+    bank = Bank(place)
+    await bank.app.create_tables()
+    await place.execute("CREATE TABLE debit (n INTEGER)")
+    yield bank
+    await bank.jobs.close()
+
+
+@pytest.fixture
+async def elsewhere(tmp_path):
+    engine = engine_for(f"sqlite+aiosqlite:///{tmp_path}/elsewhere.db")
+    yield engine
+    await engine.dispose()
+
+
+def deadlock():
+    return DBAPIError("UPDATE", None, sqlite3.Error(1213))
+
+
+@pytest.mark.parametrize("style", STYLES)
+@pytest.mark.parametrize(
+    "place",
+    ["sqlite", *(pytest.param(each, marks=pytest.mark.full) for each in ("postgresql", "psycopg", "mariadb"))],
+    indirect=True,
+)
+async def test_a_failure_at_each_step_leaves_nothing_and_a_success_leaves_all_once(bank, style):
+    get_session, set_ups = getattr(bank, style), []
+
+    def passing(step):
+        if step == fails_at:
+            raise ValueError(step)
+
+    async def get_accounts(unit: UnitOfWork, session=Depends(get_session)):
+        assert unit.session is session
+        set_ups.append(fails_at)
+        await session.execute(DEBIT)
+        passing("set-up")
+        yield
+        await bank.notify.enqueue_in(session)
+        passing("clean-up")
+        event.listen((await session.connection()).sync_connection, "commit", lambda _: passing("commit"))
+
+    async def book(cents: int, accounts=Depends(get_accounts), session=Depends(get_session)):
+        await bank.outbox.bind(session).send("receipts", cents)
+        passing("handler")
+        if fails_at == "cancel":
+            raise asyncio.CancelledError
+        return Ack.reject("no") if fails_at == "answer" else None
+
+    for fails_at in ("set-up", "handler", "cancel", "clean-up", "commit"):
+        with pytest.raises((Exception, asyncio.CancelledError), match=f"{fails_at}|^$"):
+            await bank.deliver(book)
+        assert await bank.found() == NOTHING, fails_at
+    fails_at = "answer"
+    assert (await bank.deliver(book), await bank.found()) == (Ack.reject("no"), NOTHING)
+    fails_at = None
+    assert (await bank.deliver(book), await bank.found()) == (None, ALL)
+    assert ((await bank.deliver(book)).reason, await bank.found()) == ("duplicate", ALL)
+    assert (set_ups.count(None), bank.place.engine.pool.checkedout()) == (1, 0)
+
+
+@on_sqlite
+async def test_what_the_dependency_of_the_session_does_after_its_yield_is_in_the_transaction(bank):
+    async def get_session():
+        async with bank.sessions() as session:
+            yield session
+            await bank.outbox.bind(session).send("receipts", 1, headers=headers)
+            await session.commit()
+
+    async def book(cents: int, session: Annotated[AsyncSession, Depends(get_session)]):
+        await session.execute(DEBIT)
+        await bank.notify.enqueue_in(session)
+
+    headers = "wrong"
+    with pytest.raises(ConfigurationError):
+        await bank.deliver(book)
+    assert await bank.found() == NOTHING
+    headers = {}
+    await bank.deliver(book)
+    assert await bank.found() == ALL
+
+
+@on_postgresql
+async def test_the_writes_of_a_second_transaction_are_refused_and_its_reads_are_not(bank):
+    async def hidden():
+        async with bank.sessions.begin() as session:
+            yield session.execute
+
+    async def connected():
+        async with bank.place.engine.begin() as connection:
+            yield connection
+
+    async def by_session(cents: int, unit, execute=Depends(hidden)):
+        with suppress(Exception):
+            await execute(statement)
+
+    async def by_connection(cents: int, unit, connection=Depends(connected)):
+        await connection.execute(statement)
+
+    statement = DEBIT
+    for options in ({}, {"session": bank.sessions}):
+        for book in (by_session, by_connection):
+            with pytest.raises(Exception, match="writes in a second transaction"):
+                await bank.deliver(book, **options)
+    assert await bank.found() == NOTHING
+    statement = text("SELECT count(*) FROM debit")
+    assert await bank.deliver(by_session) is None
+
+
+@on_postgresql
+async def test_with_a_given_session_a_handler_may_commit_another_and_use_another_database(bank, elsewhere):
+    async def get_reports() -> AsyncIterator[AsyncSession]:
+        async with async_sessionmaker(elsewhere).begin() as session:
+            await session.execute(text("CREATE TABLE debit (n INTEGER)"))
+            yield session
+
+    async def book(cents: int, unit, reports=Depends(get_reports), session=Depends(bank.begins)):
+        assert session is unit.session
+        await reports.execute(DEBIT)
+        async with bank.sessions.begin() as log:
+            await log.execute(DEBIT)
+
+    with pytest.raises(Exception, match="writes in a second transaction"):
+        await bank.deliver(book)
+    await bank.deliver(book, session=bank.sessions)
+    assert await bank.found() == (1, 0, 0, 1)
+
+
+@on_sqlite
+async def test_each_run_after_a_deadlock_gets_an_untouched_payload_and_the_last_puts_the_message_off(bank):
+    class Local(list): ...
+
+    async def book(transfer: list, unit):
+        given.append(transfer[0])
+        transfer[0] -= 10
+        raise deadlock()
+
+    for payload, runs in (([100], 5), (Local([100]), 5), ([100, threading.Lock()], 1)):
+        given = []
+        assert (await bank.deliver(book, payload), given) == (Ack.in_progress(), [100] * runs)
+
+
+@on_sqlite
+async def test_a_session_may_read_from_a_replica_and_a_test_may_replace_it(bank, elsewhere):
+    class Routing(Session):
+        def get_bind(self, mapper=None, *, clause=None, **_):
+            return (bank.place.engine if isinstance(clause, Insert | Update) else elsewhere).sync_engine
+
+    async def get_routing():
+        async with async_sessionmaker(sync_session_class=Routing).begin() as session:
+            yield session
+
+    async def book(cents: int, unit, session: AsyncSession = Depends(bank.begins)):
+        assert await session.scalar(text("SELECT count(*) FROM sqlite_master")) == 0
+        await session.execute(DEBIT)
+        await unit.send("receipts", cents)
+        await bank.notify.enqueue_in(session)
+
+    with override_dependencies({bank.begins: get_routing}):
+        await bank.deliver(book)
+    assert await bank.found() == ALL
+
+
+@on_sqlite
+async def test_a_dependency_chooses_the_database_by_the_message_and_one_that_is_away_waits(bank, elsewhere, tmp_path):
+    away = create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/missing/tenant.db")
+    engines, records = {"ada": elsewhere, "bob": away}, DbOutboxStore(elsewhere)
+    bank.app.outbox(records, relay=False)
+    await records.create()
+    await DbIdempotencyStore(elsewhere).create()
+
+    async def of_tenant(message: Message, catalogue=Depends(bank.begins)) -> AsyncIterator[AsyncSession]:
+        async with async_sessionmaker(engines[message.payload]).begin() as session:
+            await session.execute(text("SELECT 1"))
+            yield session
+
+    @bank.app.consume("debits", str, concurrency=1)
+    @bank.app.once()
+    async def book(tenant: str, unit, session=Depends(of_tenant)):
+        await unit.send("receipts", tenant)
+
+    async with MessageHarness(bank.app) as h:
+        for tenant in ("bob", "ada", "ada", "unknown"):
+            await h.mq.send("debits", tenant, message_id=tenant)
+        await h.advance(1)
+        assert [each.payload for each in await h.dead_letters("debits", str)] == ["unknown"]
+    assert (await records.pending_count(), await bank.found()) == (1, NOTHING)
+
+
+@on_sqlite
+async def test_a_handler_without_one_transaction_is_refused_at_its_declaration_or_the_start(bank, elsewhere):
+    async def get_other() -> AsyncSession:
+        return AsyncSession(elsewhere)
+
+    async def connected(cents: int, connection: AsyncConnection = Depends(elsewhere.connect)): ...
+    async def astray(cents: int, session=Depends(get_other)): ...
+    async def double(cents: int, one=Depends(bank.begins), two=Depends(bank.commits)): ...
+
+    for handler, reason in ((astray, "is on .*elsewhere.*database="), (double, "from 'begins' and 'commits'")):
+        app = App("memory://", database=bank.place.engine)
+        app.consume("debits", int)(app.once()(handler))
+        with pytest.raises(ConfigurationError, match=reason):
+            await app.run()
+    with pytest.raises(HandlerTypeError, match="another kind of session or connection"):
+        app.once()(connected)
+    with pytest.raises(HandlerTypeError, match=r"step 'book' has once\(\)"):
+        app.pipeline("review", int).step("book", app.once()(astray))
+    with pytest.raises(HandlerTypeError, match="not a batch"):
+        app.consume_batches("many", int)(app.once()(astray))
+    with pytest.raises(ConfigurationError, match="below the decorator of its queue"):
+        app.once()(app.consume("late", int)(astray))
+
+
+@on_sqlite
+async def test_each_reader_of_a_stream_has_its_own_claims(bank):
+    app, seen = bank.app, []
+    app.declare(Topology().stream("audit"))
+    audit = app.stream("audit", int)
+
+    @app.once()
+    async def index(entry: Message[int], unit):
+        seen.append(entry.reader)
+
+    for offsets in (DbOffsetStore(bank.place.engine, "search"), DbOffsetStore(bank.place.engine, "billing"), None):
+        audit.read(start=From.first(), offsets=offsets)(index)
+    async with MessageHarness(app) as h:
+        for _ in range(2):
+            await audit.publish(1, message_id="e-1")
+        await h.run_until_idle()
+        with pytest.raises(ConfigurationError, match="are named 'acemq/index'"):
+            await h.mq.stream("audit", int).read(index)
+    assert sorted(seen) == ["acemq/index", "billing", "search"]
