@@ -150,7 +150,7 @@ class AppOrdered(Generic[T]):
         """See `Ordered.on_failure`."""
         return self._as(self._part.described.on_failure(mode, attempts=attempts, delay=delay))
 
-    def sharing(self, at_most: int, *, take_over_after: Duration = timedelta(seconds=15)) -> Self:
+    def sharing(self, at_most: int | None = None, *, take_over_after: Duration = timedelta(seconds=15)) -> Self:
         """See `Ordered.sharing`."""
         return self._as(self._part.described.sharing(at_most, take_over_after=take_over_after))
 

@@ -683,11 +683,11 @@ async def test_sharing_goes_on_with_the_other_partitions_when_one_is_gone_and_sa
 
 
 def quicken(monkeypatch: pytest.MonkeyPatch) -> None:
-    from acemq.patterns.ordered import consumer
+    from acemq.patterns.ordered import sharing
 
-    monkeypatch.setattr(consumer, "CHECK_SECONDS", (0.08, 0.12))
-    monkeypatch.setattr(consumer, "OFFER_SECONDS", 0.4)
-    monkeypatch.setattr(consumer, "OFFER_PAUSE_SECONDS", (0.2, 1.0))
+    monkeypatch.setattr(sharing, "CHECK_SECONDS", (0.08, 0.12))
+    monkeypatch.setattr(sharing, "OFFER_SECONDS", 0.4)
+    monkeypatch.setattr(sharing, "OFFER_PAUSE_SECONDS", (0.2, 1.0))
 
 
 @pytest.mark.full

@@ -7,6 +7,7 @@ from contextvars import ContextVar
 from typing import Any, Literal
 
 from acemq.core.consuming.environment import Environment
+from acemq.core.idempotency import IdempotencyStore
 from acemq.core.message import Message
 from acemq.core.telemetry import IDEMPOTENCY_FAILED, IDEMPOTENCY_WAITING, Diagnostic
 
@@ -28,6 +29,10 @@ class ClaimFailures:
         """When each key was first and last found in another transaction, in the order of the latter."""
         self.in_a_row = 0
         """Number of failed calls since the last successful claim. 0: the store answers."""
+        self.unanswered = 0
+        """Number of claims that wait for the store's answer."""
+        self.store: IdempotencyStore | None = None
+        """The store in which the consumer claims its messages, once that is known."""
 
     def add(
         self, message: Message[Any], verb: Literal["claim", "renew", "confirm", "release"], error: BaseException

@@ -57,6 +57,7 @@ class IdempotencyGuard:
         self._store = given.store
         self._reader = reader
         self._failures = failures
+        failures.store = given.store
         self._telemetry = env.telemetry
         self._report = env.report
         self._clock = env.clock
@@ -79,6 +80,7 @@ class IdempotencyGuard:
         except Exception as error:  # a later attempt would fail in the same way
             return give_up(Case.FATAL, error)
         lease_until = self._clock.monotonic() + given.lease.total_seconds()
+        self._failures.unanswered += 1
         try:
             claim = await self._claim(message, key, fingerprint, lease_until)
         except IdempotencyConflictError as error:
@@ -87,6 +89,8 @@ class IdempotencyGuard:
             # It is unknown whether this is a duplicate, so it is neither handled nor dropped.
             self._failures.add(message, "claim", error)
             return self._try_later()
+        finally:
+            self._failures.unanswered -= 1
         self._failures.clear()
         self._count(message, claim.answer)
         match claim.answer:

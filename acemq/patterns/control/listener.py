@@ -5,11 +5,10 @@ from __future__ import annotations
 import asyncio
 import logging
 import os
-import secrets
-from collections.abc import Sequence
 from contextlib import suppress
 from contextvars import Context
 from datetime import timedelta
+from functools import partial
 from secrets import token_hex
 
 from acemq import __version__
@@ -17,35 +16,19 @@ from acemq._util.aio import TaskSet
 from acemq._util.dicts import drop_oldest
 from acemq._util.urls import without_secrets
 from acemq.core.connection import Runtime
-from acemq.core.retry import Backoff
 from acemq.core.telemetry import text_of
-from acemq.core.transport import (
-    ApplyMode,
-    Blocked,
-    Delivery,
-    LostBy,
-    NotConnected,
-    Phase,
-    Published,
-    Settlement,
-    Subscription,
-    SubscriptionPhase,
-    SubscriptionState,
-    TimedOut,
-    Verb,
-)
+from acemq.core.transport import Published
 from acemq.errors import AcemqError
 from acemq.patterns.control import messages
 from acemq.patterns.control.acts import act
 from acemq.patterns.control.messages import ActAnswer, Addressed, Process, ProcessStatus, Request, plain
 from acemq.patterns.control.status import status_of
+from acemq.patterns.private_queue import PrivateQueue
 
 log = logging.getLogger("acemq")
 
 MAX_START_SECONDS = 1.0
 """Longest time for which the opening of a connection waits for the subscription."""
-NO_CONNECTION_SECONDS = 0.5
-"""Pause between two checks whether the connection is back."""
 FIRST_ANSWER_SECONDS = 0.25
 """Work that takes longer gets a preliminary answer, as the asker waits only briefly."""
 HEALTH_LIMIT = timedelta(seconds=1.5)
@@ -55,14 +38,9 @@ MAX_REQUESTS_AT_ONCE = 16
 MAX_REMEMBERED_ACTS = 1_000
 WARN_AGAIN_SECONDS = 60.0
 
-_BACKOFF = Backoff()
-
 
 class Listener:
-    """Answers operators until the connection closes. None of its failures reaches the program.
-
-    It subscribes at the transport itself, and so takes no part in health, metrics, interceptors or a drain.
-    """
+    """Answers operators until the connection closes. None of its failures reaches the program."""
 
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
@@ -75,80 +53,44 @@ class Listener:
             version=__version__,
             control=runtime.control,
         )
-        self._queue = f"{messages.EXCHANGE}.{self._process.id}"
+        topology_of = partial(messages.private_queue, key=messages.REQUEST_KEY)
+        self._queue = PrivateQueue(runtime, f"{messages.EXCHANGE}.{self._process.id}", topology_of)
         self._tasks = TaskSet(lambda name, error: log.critical("%s: ended by a bug in acemq", name, exc_info=error))
         self._acts: dict[str, asyncio.Task[ActAnswer]] = {}
         """The last acts by the id of their request. A repeated request gets the same answer."""
-        self._has_tried = asyncio.Event()
         self._warn_at = 0.0
 
     async def start(self) -> None:
         """Listen in the background. With a connection, return when the broker has accepted or refused that."""
         Context().run(self._runtime.run_background, self._listen(), "listens to operators")
-        if self._is_connected:
+        if self._queue.is_connected:
             with suppress(TimeoutError):
                 async with asyncio.timeout(MAX_START_SECONDS):
-                    await self._has_tried.wait()
-
-    @property
-    def _is_connected(self) -> bool:
-        return self._transport.state.phase is Phase.CONNECTED
-
-    # The subscription
+                    await self._queue.has_tried.wait()
 
     async def _listen(self) -> None:
-        """Subscribe anew after each loss.
-
-        RabbitMQ's transport would take the missing queue for a broker that has lost the program's whole topology.
-        """
-        may_be_refused = True
         try:
-            while subscription := await self._subscribe(inbox := _Inbox(), may_be_refused=may_be_refused):
-                may_be_refused = False
-                while batch := await inbox.take():
-                    for delivery in batch:
-                        while len(self._tasks) >= MAX_REQUESTS_AT_ONCE:
-                            await asyncio.wait(self._tasks, return_when="FIRST_COMPLETED")
-                        self._tasks.start(self._handle(delivery.body), "answers an operator")
-                    await self._transport.settle([Settlement(each, Verb.ACCEPT) for each in batch])
-                await subscription.close()
+            await self._queue.open()
+        except Exception as error:
+            log.warning(
+                "%s runs without control, so `acemq ordered` and `acemq consumers` do not reach it: %s. "
+                'Allow it the names that begin with acemq.control, or pass control="off"',
+                *(self._runtime.name, plain(without_secrets(text_of(error))).rstrip(".")),
+            )
+            return
+        try:
+            await self._queue.receive(self._start_handling)
         finally:
             for task in self._tasks:
                 task.cancel()
             await self._tasks.wait()
 
-    async def _subscribe(self, inbox: _Inbox, *, may_be_refused: bool) -> Subscription | None:
-        """Try until it succeeds. `None`: the broker refuses.
-
-        After a reconnect, an error is no refusal: the queue may still belong to the old connection.
-        """
-        failures = 0
-        while True:
-            while not self._is_connected:
-                await asyncio.sleep(NO_CONNECTION_SECONDS)
-            if not may_be_refused and await self._runtime.topology.is_unavailable(self._queue):
-                # RabbitMQ 4.2 keeps the queue of the old connection while its node is down.
-                self._queue = f"{messages.EXCHANGE}.{self._process.id}.{secrets.token_hex(4)}"
-            try:
-                # Even `topology=VERIFY` creates this queue. An operator cannot, as its name is new each time.
-                await self._transport.apply(messages.private_queue(self._queue, messages.REQUEST_KEY), ApplyMode.CREATE)
-                return await self._transport.subscribe(
-                    self._queue, inbox, prefetch=MAX_REQUESTS_AT_ONCE, options={"name": self._queue}
-                )
-            except Exception as error:
-                if may_be_refused and self._is_connected and not isinstance(error, NotConnected | TimedOut | Blocked):
-                    log.warning(
-                        "%s runs without control, so `acemq ordered` and `acemq consumers` do not reach it: %s. "
-                        'Allow it the names that begin with acemq.control, or pass control="off"',
-                        *(self._runtime.name, plain(without_secrets(text_of(error))).rstrip(".")),
-                    )
-                    return None
-            finally:
-                self._has_tried.set()
-            await asyncio.sleep(_BACKOFF.pause(failures))
-            failures += 1
-
     # One request
+
+    async def _start_handling(self, body: bytes) -> None:
+        while len(self._tasks) >= MAX_REQUESTS_AT_ONCE:
+            await asyncio.wait(self._tasks, return_when="FIRST_COMPLETED")
+        self._tasks.start(self._handle(body), "answers an operator")
 
     async def _handle(self, body: bytes) -> None:
         address = None
@@ -205,33 +147,3 @@ class Listener:
 async def _is_slow(work: asyncio.Task[object]) -> bool:
     await asyncio.wait({work}, timeout=FIRST_ANSWER_SECONDS)
     return not work.done()
-
-
-class _Inbox:
-    """The `Sink` of one subscription."""
-
-    def __init__(self) -> None:
-        self._deliveries: list[Delivery] = []
-        self._changed = asyncio.Event()
-        self._is_lost = False
-
-    async def take(self) -> list[Delivery]:
-        """Wait for deliveries. Returns none when the subscription is lost."""
-        while not (self._deliveries or self._is_lost):
-            self._changed.clear()
-            await self._changed.wait()
-        batch = [] if self._is_lost else list(self._deliveries)
-        self._deliveries.clear()
-        return batch
-
-    def deliver(self, batch: Sequence[Delivery], /) -> None:
-        self._deliveries.extend(batch)
-        self._changed.set()
-
-    def lost(self, batch: Sequence[Delivery], by: LostBy, /) -> None:
-        """A request that comes again is not carried out again."""
-
-    def changed(self, state: SubscriptionState, /) -> None:
-        if state.phase is SubscriptionPhase.RECOVERING:
-            self._is_lost = True
-            self._changed.set()

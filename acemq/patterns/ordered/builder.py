@@ -20,10 +20,10 @@ from acemq.core.connection import Connection, runtime_of
 from acemq.core.retry import RetryPolicy
 from acemq.core.topology import MAX_NAME_BYTES, Topology
 from acemq.errors import ConfigurationError, PartitionCountError
-from acemq.patterns.ordered.consumer import Sharing
 from acemq.patterns.ordered.keys import check_count, queue_of, queues_of
 from acemq.patterns.ordered.partition import PartitionFailure
 from acemq.patterns.ordered.queue import OrderedQueue, waiting_in
+from acemq.patterns.ordered.sharing import COUNTED_TAKE_OVER, Sharing
 
 T = TypeVar("T")
 
@@ -73,16 +73,20 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
         described.policy()  # this call refuses bad attempts and delays
         return described
 
-    def sharing(self, at_most: int, *, take_over_after: Duration = timedelta(seconds=15)) -> Ordered[T]:
-        """Let a process serve `at_most` partitions, and more only if they are free for `take_over_after`.
+    def sharing(self, at_most: int | None = None, *, take_over_after: Duration = timedelta(seconds=15)) -> Ordered[T]:
+        """Divide the partitions evenly among the processes. Without sharing, the first one serves all partitions.
 
-        It offers the surplus to other processes again. Without sharing, the first process serves all partitions.
+        A partition moves between two messages, and only when a process comes or goes. A process keeps a partition that
+        is halted or retries a message, and takes none while paused.
 
-        To offer a partition, the process releases it for 3 s between two messages. It tries every 5 s at first, and
-        later once a minute. It keeps a partition that is halted or retries a message, and takes none while paused.
+        With `at_most`, the processes do not count each other. Each serves that many partitions, and more only if they
+        are free for `take_over_after`. It releases a surplus one for 3 s, every 5 s at first and later once a minute.
         """
+        patience = check_duration("take_over_after", take_over_after)
+        if at_most is None:
+            return replace(self, share=Sharing(None, min(patience, COUNTED_TAKE_OVER)))
         check_range("at_most", at_most, 1)
-        return replace(self, share=Sharing(at_most, check_duration("take_over_after", take_over_after)))
+        return replace(self, share=Sharing(at_most, patience))
 
     def repartitioning(self) -> Ordered[T]:
         """Allow another number of partitions than before. Waiting messages lose their order."""

@@ -44,7 +44,7 @@ class OnceDatabase:
             )
         elif (bind := sessions.kw.get("bind")) is not None:
             inbox.check_same(bind.engine, "session= is on")
-        self._inbox, self._sessions, self._outbox_on = inbox, sessions, outbox_on
+        self.inbox, self._sessions, self._outbox_on = inbox, sessions, outbox_on
         self._inboxes_of_tenants: dict[object, DbIdempotencyStore] = {}
 
     def choose_session(self, handler: str, stages: Stages, values: Sequence[object]) -> AsyncSession:
@@ -56,7 +56,7 @@ class OnceDatabase:
             return next((each for each in offered.values() if engine_of(each) is engine_of(own)), own)
         if chosen := offered.keys() & stages.by_message:
             return offered[max(chosen)]  # an earlier session may have served to look up the tenant
-        fitting = {each for each in offered.values() if is_same_database(engine_of(each), self._inbox.engine)}
+        fitting = {each for each in offered.values() if is_same_database(engine_of(each), self.inbox.engine)}
         if len(fitting) > 1:
             names = " and ".join(repr(name) for name, at in stages.before.arguments if offered.get(at) in fitting)
             raise ConfigurationError(
@@ -68,14 +68,14 @@ class OnceDatabase:
         if offered and not stages.takes_unit:
             raise ConfigurationError(
                 f"the session of handler {handler!r} is on {endpoint_of(engine_of(offered[max(offered)]).url)}, and "
-                f"its claims are in {endpoint_of(self._inbox.engine.url)}: one transaction cannot be on both. Make "
+                f"its claims are in {endpoint_of(self.inbox.engine.url)}: one transaction cannot be on both. Make "
                 "the session with the engine of database=. If the dependency chooses a tenant, let it take the Message"
             )
         return self._sessions()
 
     def inbox_of(self, session: AsyncSession) -> DbIdempotencyStore:
         """Return the inbox in the session's database. That of a tenant has the same table as the main one."""
-        inbox = self._inbox
+        inbox = self.inbox
         if self.is_session_given or is_same_database(engine := engine_of(session), inbox.engine):
             return inbox
         identity = database_identity(engine)

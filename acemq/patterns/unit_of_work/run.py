@@ -38,6 +38,7 @@ class OnceRun:
         self._others = OtherSessions(function.name, is_lenient=database.is_session_given)
         self._exit = AsyncExitStack()
         self._has_sessions = False
+        self._is_waiting = False
         self._session: AsyncSession | None = None
         self._inbox: DbIdempotencyStore
         self._to_commit: ClaimTransaction | None = None
@@ -45,6 +46,8 @@ class OnceRun:
     async def run(self) -> Ack | None:
         async with self._exit:
             self._exit.enter_context(self._others)
+            self._begin_wait()
+            self._exit.callback(self._end_wait)
             try:
                 answer: Ack | None = await self._function.injection.run(
                     self._claim_and_work, (), self._values, self._may_commit, plan=self._stages.before
@@ -62,6 +65,18 @@ class OnceRun:
             await self._purge()
         return answer
 
+    def _begin_wait(self) -> None:
+        """Count the claim as unanswered from now on, because the session's dependency may already connect."""
+        if self._failures is not None:
+            self._is_waiting = True
+            self._failures.unanswered += 1
+            self._failures.store = self._database.inbox  # the outage of one tenant is no fault of this process
+
+    def _end_wait(self) -> None:
+        if self._failures is not None and self._is_waiting:
+            self._is_waiting = False
+            self._failures.unanswered -= 1
+
     def _may_commit(self, *_: object) -> bool:
         return self._to_commit is not None
 
@@ -74,6 +89,7 @@ class OnceRun:
                 claim = await self._claim(session)
             except Exception as error:
                 return await self._put_off(error)
+        self._end_wait()
         if claim.answer == "claimed":
             return await self._work(session, claim.token)
         await session.rollback()

@@ -28,7 +28,7 @@ from acemq import (
 )
 from acemq.core import transport as port
 from acemq.core.connection import runtime_of
-from acemq.patterns.ordered import consumer as ordered_consumer
+from acemq.patterns.ordered import sharing
 from acemq.transports.memory import MemoryBroker, Profile, raises
 from tests.waiting import until
 
@@ -184,7 +184,7 @@ async def test_a_fault_in_a_partition_that_is_paused_gives_back_and_goes_on_when
 async def test_a_fault_while_partitions_are_shared_does_not_end_the_sharing(
     name: str, mistake: BaseException, monkeypatch: pytest.MonkeyPatch, diagnostics: list[Diagnostic]
 ) -> None:
-    monkeypatch.setattr(ordered_consumer, "CHECK_SECONDS", (0.01, 0.02))
+    monkeypatch.setattr(sharing, "CHECK_SECONDS", (0.01, 0.02))
     async with acemq.connect(f"memory://{name}", on_diagnostic=diagnostics.append) as mq:
         described = mq.ordered("o", int).partitions(2).keyed_by(str)
         ordered = await described.sharing(at_most=1, take_over_after=timedelta(milliseconds=100)).declare()

@@ -1,0 +1,226 @@
+"""Divides the partitions of an ordered queue among its processes, without a leader.
+
+Each process knows its *share*: `at_most`, or an even part by the count of `Members`. It follows three rules:
+
+1. Below its share, it takes free partitions.
+2. Above its share, it *offers* partitions: it releases them, and takes them back if they stay free.
+3. Whatever its share, it takes a partition that has been free for `take_over_after`. So no partition depends on a
+   process that has crashed, or whose count is wrong.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import random
+from datetime import timedelta
+
+import msgspec
+
+from acemq._util.aio import Pauses
+from acemq._util.inspection import implements
+from acemq.core.connection import Runtime
+from acemq.core.publishing import translate_errors
+from acemq.core.transport import Claims, SubscriptionPhase, SubscriptionState
+from acemq.patterns.ordered.members import Members, shares_of
+from acemq.patterns.ordered.served import ServedPartitions
+
+CHECK_SECONDS = (1.6, 2.4)
+"""Shortest and longest time between two checks of the partitions that other processes have."""
+QUICK_CHECK_SECONDS = 0.3
+"""Time between two checks while the process expects a partition."""
+OFFER_SECONDS = 3.0
+"""Time for which a surplus partition is left to other processes."""
+OFFER_PAUSE_SECONDS = (5.0, 60.0)
+"""Shortest and longest time between two offers. The time doubles while no process takes a partition."""
+LOST_AFTER_SECONDS = 10.0
+"""Time without a connection after which a partition that another process has taken is given up."""
+COUNTED_TAKE_OVER = timedelta(seconds=2)
+"""Longest `take_over_after` of processes that count each other. They do not wait for one that has yet to start."""
+
+
+class Sharing(msgspec.Struct, frozen=True):
+    at_most: int | None
+    take_over_after: timedelta
+
+
+class AllPartitions:
+    """Without sharing, a process consumes each partition or is on standby for it."""
+
+    def __init__(self, served: ServedPartitions) -> None:
+        self._served = served
+        self._is_due = asyncio.Event()
+
+    async def start(self) -> None:
+        for partition in self._served.missing:
+            await self._served.take(partition)
+
+    async def run(self) -> None:
+        """Open the consumers again that a `StoreWatch` has closed."""
+        served = self._served
+        while True:
+            await self._is_due.wait()
+            self._is_due.clear()
+            while served.may_take and (served.missing or served.leaving):
+                await served.each(served.missing, served.take)
+                await asyncio.sleep(CHECK_SECONDS[0])
+
+    async def leave(self, within: timedelta) -> None:
+        """The standby consumers of other processes need no notice."""
+
+    def wake(self) -> None:
+        self._is_due.set()
+
+
+class Balancer:
+    """Takes and offers partitions, so that this process serves its share."""
+
+    def __init__(self, runtime: Runtime, served: ServedPartitions, sharing: Sharing) -> None:
+        self._runtime = runtime
+        self._clock = runtime.clock
+        self._served = served
+        self._sharing = sharing
+        self._members = Members(runtime, served.name, self.wake) if sharing.at_most is None else None
+        self._free_since: dict[int, float] = {}
+        self._offered: dict[int, float] = {}
+        """Times until which partitions are left to others, by number."""
+        self._offer_pauses = Pauses(*OFFER_PAUSE_SECONDS)
+        self._next_offer = 0.0
+        self._expects_until = 0.0
+        self._is_due = asyncio.Event()
+
+    async def start(self) -> None:
+        if self._members is not None:
+            await self._members.join()
+        for partition in self._foreign():
+            await self._take_if_free(partition)
+
+    async def run(self) -> None:
+        while True:
+            await self._announce()
+            await self._pause()
+            for partition, consumer in self._served.consumers.items():
+                if self._is_lost(consumer.subscription):
+                    self._served.release(partition)
+            await self._announce()
+            for partition in self._to_offer():
+                self._served.release(partition, self._note_offer)
+            await self._served.each(self._foreign(), self._take_if_free)
+
+    async def leave(self, within: timedelta) -> None:
+        if self._members is not None:
+            await self._members.leave(within)
+
+    def wake(self) -> None:
+        """Check at once, because the shares may have changed."""
+        self._expects_until = self._clock.monotonic() + OFFER_SECONDS
+        self._is_due.set()
+
+    async def _pause(self) -> None:
+        seconds = random.uniform(*CHECK_SECONDS)
+        if self._members is not None and self._expects_partition:
+            seconds = QUICK_CHECK_SECONDS
+        # A single process sets no timer on the clock, so that a test can move that by months at no cost.
+        timers = asyncio.get_running_loop() if self._is_alone else self._clock
+        timer = timers.call_later(seconds, self._is_due.set)
+        try:
+            await self._is_due.wait()
+        finally:
+            timer.cancel()
+            self._is_due.clear()
+
+    # The share
+
+    @property
+    def _active(self) -> list[int]:
+        """The partitions that this process consumes, and does not release."""
+        served = self._served
+        return [number for number, each in served.consumers.items() if each.owns and number not in served.leaving]
+
+    @property
+    def _is_alone(self) -> bool:
+        """Whether it has all partitions and knows no other process. Another one would send the first heartbeat."""
+        return self._members is not None and not self._members.others and len(self._active) == len(self._served.queues)
+
+    @property
+    def _expects_partition(self) -> bool:
+        is_changing = self._clock.monotonic() < self._expects_until
+        return self._served.may_take and (bool(self._free_since) or (is_changing and self._has_room))
+
+    @property
+    def _has_room(self) -> bool:
+        if self._members is None:
+            return len(self._served.consumers) < (self._sharing.at_most or 0)
+        return len(self._active) < self._shares(self._members).get(self._members.own.id, 0)
+
+    def _shares(self, members: Members) -> dict[str, int]:
+        return shares_of([members.own, *members.others], len(self._served.queues))
+
+    def _surplus(self) -> int:
+        """Return the number of partitions to offer now."""
+        members = self._members
+        if members is None:
+            # It is not known whether another process exists, so only one partition stands still at a time.
+            is_offering = self._offered or self._served.leaving
+            return int(len(self._served.consumers) > (self._sharing.at_most or 0) and not is_offering)
+        shares = self._shares(members)
+        if members.own.id not in shares:
+            return 0
+        wanted = sum(max(shares.get(each.id, 0) - each.serves, 0) for each in members.others)
+        return max(min(len(self._active) - shares[members.own.id], wanted), 0)
+
+    async def _announce(self) -> None:
+        if self._members is not None and not self._is_alone:
+            await self._members.announce(len(self._active), is_available=self._served.may_take)
+
+    # Taking
+
+    def _foreign(self) -> list[int]:
+        others = self._served.missing
+        random.shuffle(others)  # otherwise processes that start together ask for the same ones
+        return others
+
+    async def _take_if_free(self, partition: int) -> None:
+        """Take a partition of other processes, if it is free and this process may have it."""
+        since = self._free_since.pop(partition, self._clock.monotonic())
+        if await self._is_claimed(partition):
+            if self._offered.pop(partition, None) is not None:
+                self._offer_pauses.reset()
+            return
+        now = self._clock.monotonic()
+        if partition in self._offered:
+            is_due = now >= self._offered[partition]
+        else:
+            is_due = now - since >= self._sharing.take_over_after.total_seconds()
+        if not (self._served.may_take and (is_due or self._has_room)):
+            self._free_since[partition] = since
+            return
+        if self._offered.pop(partition, None) is not None and is_due and now >= self._next_offer:
+            self._next_offer = now + self._offer_pauses.next()
+        await self._served.take(partition)
+        if not self._served.consumers[partition].owns:
+            await self._served.release(partition)  # another process was quicker
+
+    async def _is_claimed(self, partition: int) -> bool:
+        transport = self._runtime.transport
+        assert implements(transport, Claims)  # `OrderedQueue.consume` has checked this
+        with translate_errors():
+            return await transport.is_claimed(self._served.queues[partition])
+
+    # Releasing
+
+    def _is_lost(self, state: SubscriptionState | None) -> bool:
+        """Whether another process has taken the partition while the connection was down."""
+        if state is None or state.phase is not SubscriptionPhase.WAITING or state.error is not None:
+            return False
+        return (self._clock.now() - state.since).total_seconds() >= LOST_AFTER_SECONDS
+
+    def _to_offer(self) -> list[int]:
+        if self._clock.monotonic() < self._next_offer:
+            return []
+        consumers = self._served.consumers
+        # Only this process knows the attempts of a failed message. After each offer they would begin again.
+        movable = [number for number in self._active if not consumers[number].head.has_failed]
+        return sorted(movable, key=lambda number: consumers[number].in_flight)[: self._surplus()]
+
+    def _note_offer(self, partition: int) -> None:
+        self._offered[partition] = self._clock.monotonic() + OFFER_SECONDS

@@ -1,0 +1,128 @@
+"""Leaves the partitions to other processes while this one cannot reach its idempotency store.
+
+The process takes none until the store answers again. If the store is down for all processes, the messages therefore
+wait in the broker. They are not passed round, which would count as deliveries.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable
+from datetime import timedelta
+from functools import partial
+from typing import TYPE_CHECKING
+
+from acemq._util.aio import TaskSet
+from acemq.core.connection import HealthPart, Runtime
+from acemq.core.telemetry import IDEMPOTENCY_FAILED, Diagnostic
+from acemq.patterns.ordered.served import ServedPartitions
+
+if TYPE_CHECKING:
+    from acemq.patterns.ordered.consumer import PartitionConsumer
+
+log = logging.getLogger("acemq")
+
+CHECK_SECONDS = 1.0
+PATIENCE_SECONDS = 10.0
+"""Time for which claims must fail or wait, while no message is settled, before the store is probed."""
+PROBE_SECONDS = 5.0
+_PROBE_KEY = "acemq: probe"
+"""No message has this key, so a probe changes nothing."""
+
+Probe = Callable[[], Awaitable[object]]
+
+
+class StoreWatch:
+    """Watches the claims of the partitions. It calls the store only after they have stood still."""
+
+    def __init__(self, runtime: Runtime, served: ServedPartitions, on_change: Callable[[], None]) -> None:
+        self._runtime = runtime
+        self._served = served
+        self._on_change = on_change
+        self._probes = TaskSet(lambda name, error: None)  # `_failure_of` reads the error, unless it comes too late
+
+    async def run(self) -> None:
+        while True:
+            probe = await self._wait_for_standstill()
+            settled = self._settled
+            failure = await self._failure_of(probe)
+            if failure is not None and settled == self._settled:
+                await self._stand_aside(probe, failure)
+
+    @property
+    def _settled(self) -> int:
+        return sum(each.settled for each in self._served.consumers.values())
+
+    async def _wait_for_standstill(self) -> Probe:
+        still = 0.0
+        while True:
+            settled = self._settled
+            await asyncio.sleep(CHECK_SECONDS)
+            probe = next(filter(None, map(_probe_for, self._served.consumers.values())), None)
+            if probe is None or settled != self._settled:
+                still = 0.0
+            elif (still := still + CHECK_SECONDS) >= PATIENCE_SECONDS:
+                return probe
+
+    async def _failure_of(self, probe: Probe) -> str | None:
+        """Return why the store does not answer. A call that hangs may ignore its cancellation, so it has a task."""
+
+        async def call() -> None:
+            await probe()
+
+        asking = self._probes.start(call(), "probes the idempotency store")
+        try:
+            await asyncio.wait({asking}, timeout=PROBE_SECONDS)
+        finally:
+            asking.cancel()
+        if not asking.done() or asking.cancelled():
+            return f"no answer within {PROBE_SECONDS:g} s"
+        error = asking.exception()
+        return None if error is None else self._runtime.report.named(error)
+
+    async def _stand_aside(self, probe: Probe, failure: str) -> None:
+        served = self._served
+        name = f"partitions of {served.name}"
+        text = f"the idempotency store fails, so this process leaves {served.name!r} to the others: {failure}"
+
+        async def health() -> HealthPart:
+            return HealthPart(name, "degraded", text)
+
+        self._runtime.report(Diagnostic(IDEMPOTENCY_FAILED, "error", text, served.name))
+        self._runtime.checks.add(name, health)
+        served.is_cut_off = True
+        try:
+            self._release_all()
+            self._on_change()
+            while await self._failure_of(probe) is not None:
+                await asyncio.sleep(CHECK_SECONDS)
+                self._release_all()
+        finally:
+            self._runtime.checks.drop(name)
+        log.info("the idempotency store answers again, so this process takes part in %r again", served.name)
+        served.is_cut_off = False
+        self._on_change()
+
+    def _release_all(self) -> None:
+        """Release all partitions that do not wait for an operator. Cancel claims that hang, but no handler."""
+        if self._served.is_paused:
+            return
+        for partition, consumer in self._served.consumers.items():
+            if consumer.halt is None:
+                self._served.release(partition)
+                if 0 < consumer.in_flight <= consumer.claim_failures.unanswered:
+                    consumer.within(timedelta())
+
+
+def _probe_for(consumer: PartitionConsumer) -> Probe | None:
+    """Return a call that tests the store, if messages of the consumer wait for it."""
+    claims = consumer.claim_failures
+    if claims.store is None:
+        return None
+    if claims.in_a_row and (consumer.in_flight or consumer.held):
+        return partial(claims.store.release, _PROBE_KEY, 0)
+    if claims.unanswered:
+        # Slow handlers may have all connections of the pool. A renewal does not wait for those.
+        return partial(claims.store.renew, _PROBE_KEY, 0, lease=timedelta(seconds=PROBE_SECONDS))
+    return None
