@@ -12,7 +12,7 @@ from acemq.core.connection import Connection, runtime_of
 from acemq.core.topology import Topology, check_name
 from acemq.errors import ConfigurationError, TopologyError
 from acemq.ops.depths import DepthReader
-from acemq.patterns.ordered.builder import count_partitions
+from acemq.patterns.ordered.count import count_partitions
 from acemq.patterns.ordered.keys import queues_of
 from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, sources_of_partitions
 

@@ -12,7 +12,8 @@ from acemq.core.publishing import PublishOptions, Receipt
 from acemq.errors import ConfigurationError, DecodeError, TopologyError, UnroutableError
 from acemq.mq import AceMQ
 from acemq.ops.queues import missing_queue
-from acemq.patterns.ordered.builder import Ordered, count_partitions
+from acemq.patterns.ordered.builder import Ordered
+from acemq.patterns.ordered.count import count_partitions
 from acemq.patterns.ordered.queue import OrderedQueue
 from acemq.patterns.pipeline import Pipeline
 

@@ -19,13 +19,12 @@ from acemq.core import transport as port
 from acemq.core.connection import Runtime
 from acemq.core.topology import Topology
 from acemq.errors import AcemqError, AuthenticationError, ConnectionFailedError, PartitionCountError, TopologyError
+from acemq.patterns.ordered.count import CountCheck
 from acemq.patterns.ordered.keys import fnv1a, queue_of
 from acemq.stores import OutboxRecord
 
 log = logging.getLogger("acemq")
 
-RECOUNT_SECONDS = 30.0
-"""How long a number of partitions is trusted. A relay in a program of its own outlives a change of it."""
 BUS = "bus"
 STREAM = "stream"
 _ORDERED = re.compile(r"ordered ([1-9]\d{0,5}) (\d{1,10})", re.ASCII)
@@ -48,10 +47,9 @@ class RelayTargets:
 
     def __init__(self, runtime: Runtime) -> None:
         self._topology = runtime.topology
-        self._clock = runtime.clock
-        self._counted_at = self._clock.monotonic()
+        self._runtime = runtime
         self._found: set[tuple[str, str]] = set()
-        self._partitions: dict[str, int] = {}
+        self._partitions: dict[str, CountCheck] = {}
         self._reported: set[tuple[str, int]] = set()
 
     async def check(
@@ -62,9 +60,6 @@ class RelayTargets:
         refused = list[tuple[OutboxRecord, AcemqError]]()
         # Errors are remembered, so that a batch asks the broker once for each destination.
         errors: dict[object, AcemqError] = {}
-        if (now := self._clock.monotonic()) - self._counted_at >= RECOUNT_SECONDS:
-            self._partitions = {}
-            self._counted_at = now
         deadline = asyncio.get_running_loop().time() + within
         for record in records:
             target = record.headers.get(h.TARGET)
@@ -89,7 +84,7 @@ class RelayTargets:
         if ordered := _ORDERED.fullmatch(target):
             name = record.routing_key.rpartition(".")[0]
             count = int(ordered[1])
-            if self._partitions.get(name) == count:
+            if await self._known_count(name, deadline) == count:
                 return record
             async with asyncio.timeout_at(deadline):
                 count = await self._count_partitions(name, count)
@@ -100,6 +95,20 @@ class RelayTargets:
                 await self._require(record, target)
             self._found.add(place)
         return record
+
+    async def _known_count(self, name: str, deadline: float) -> int | None:
+        """Return the number of partitions that was last found, unless it has changed. A relay can outlive a change."""
+        known = self._partitions.get(name)
+        if known is None:
+            return None
+        if known.is_due():
+            try:
+                async with asyncio.timeout_at(deadline):
+                    await known.verify()
+            except PartitionCountError:
+                self._partitions.pop(name, None)
+                return None
+        return known.count
 
     async def _require(self, record: OutboxRecord, target: str) -> None:
         name = record.exchange or record.routing_key
@@ -116,7 +125,8 @@ class RelayTargets:
         """
         declared = {queue.name for queue in self._topology.declared.queues}
         own = next(number for number in itertools.count() if queue_of(name, number) not in declared)
-        if self._partitions.get(name) == own and (name, wanted) in self._reported and wanted < own:
+        known = self._partitions.get(name)
+        if known is not None and known.count == own and (name, wanted) in self._reported and wanted < own:
             return own  # the rest of a backlog from before the change
         found = 0
         while await self._topology.exists(queue_of(name, found)):
@@ -135,5 +145,5 @@ class RelayTargets:
                 "ordered queue %r has %d partitions, but outbox records were written for %d; each goes to the right "
                 "partition. Give all senders the same number", name, found, wanted,
             )  # fmt: skip
-        self._partitions[name] = found
+        self._partitions[name] = CountCheck(self._runtime, name, found)
         return found

@@ -18,11 +18,12 @@ from acemq.core.clock import Duration, check_duration
 from acemq.core.codec import Payload
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.retry import RetryPolicy
-from acemq.core.topology import MAX_NAME_BYTES, Topology
-from acemq.errors import ConfigurationError, PartitionCountError
-from acemq.patterns.ordered.keys import check_count, queue_of, queues_of
+from acemq.core.topology import Topology
+from acemq.errors import ConfigurationError
+from acemq.patterns.ordered.count import check_change
+from acemq.patterns.ordered.keys import check_count, queues_of
 from acemq.patterns.ordered.partition import PartitionFailure
-from acemq.patterns.ordered.queue import OrderedQueue, waiting_in
+from acemq.patterns.ordered.queue import OrderedQueue
 from acemq.patterns.ordered.sharing import COUNTED_TAKE_OVER, Sharing
 
 T = TypeVar("T")
@@ -109,13 +110,13 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
         """Create missing partitions, as `topology=` of the connection says, and return the queue.
 
         Raises `PartitionCountError`, and creates nothing, if the queue exists with more partitions, or with fewer while
-        messages wait. Their keys would move to other partitions.
+        it is in use: keys would move to other partitions. To be sure that it is unused, this call watches it for 3 s.
         """
 
         async def open_queue() -> OrderedQueue[T]:
             await runtime_of(self.connection).until_declared()
             await check_keys_stay(self)
-            # Partition 0 comes last, so that others can tell an unfinished queue from one with fewer partitions.
+            # The last partition comes first, so that others do not take an unfinished queue for a smaller one.
             backwards = Topology(queues=self.topology().queues[::-1])
             for sentence in await runtime_of(self.connection).topology.ensure(backwards):
                 log.info("%s", sentence)
@@ -132,38 +133,8 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
 
 async def check_keys_stay(described: Ordered[T]) -> None:
     """Raise `PartitionCountError` if creating the missing partitions would move keys, unless that is allowed."""
-    if described.moves_keys:
-        return
-    connection = described.connection
-    name = described.name
-    count = described.count
-    more = queue_of(name, count)
-    if await connection.exists(more):
-        found = await count_partitions(connection, name, count + 1)
-        raise PartitionCountError(
-            f"ordered queue {name!r} has more than {count} partitions: {more!r} exists. Stop its "
-            f"senders, wait until depths() are 0, delete {more!r} and those after it, then change the count",
-            name=name, wanted=count, found=found,
-        )  # fmt: skip
-    there = [queue for queue in queues_of(name, count) if await connection.exists(queue)]
-    if len(there) == count or queue_of(name, 0) not in there:
-        return
-    for queue in there:
-        waiting = await waiting_in(connection, queue)
-        if waiting:
-            raise PartitionCountError(
-                f"ordered queue {name!r} has {len(there)} of {count} partitions, and {waiting} messages "
-                f"wait in {queue!r}, whose keys would move. Stop its senders, wait until depths() are 0, then "
-                "change the count everywhere; repartitioning() gives up their order",
-                name=name, wanted=count, found=len(there),
-            )  # fmt: skip
-
-
-async def count_partitions(connection: Connection, name: str, known: int = 0) -> int:
-    """Return how many partitions an ordered queue has on the broker, of which `known` exist for certain."""
-    while len((queue := queue_of(name, known)).encode()) <= MAX_NAME_BYTES and await connection.exists(queue):
-        known += 1
-    return known
+    if not described.moves_keys:
+        await check_change(runtime_of(described.connection), described.name, described.count)
 
 
 async def _nothing_to_close(queue: OrderedQueue[T]) -> None:

@@ -33,21 +33,20 @@ from acemq.core.publishing import (
 )
 from acemq.core.telemetry import text_of
 from acemq.core.topology import check_key
-from acemq.core.topology.names import head_queue_of
 from acemq.core.transport import Claims
 from acemq.errors import (
     AcemqError,
-    AuthenticationError,
     BatchPublishError,
     CapabilityError,
     ClosedError,
     ConfigurationError,
     EncodeError,
+    PartitionCountError,
     PublishingPausedError,
     PublishRefusedError,
-    TopologyError,
 )
 from acemq.patterns.ordered.consumer import OrderedConsumer, PartitionConsumer
+from acemq.patterns.ordered.count import CountCheck, waiting_in
 from acemq.patterns.ordered.keys import hash_of, key_headers, partition_of, queues_of
 from acemq.patterns.ordered.partition import Halt, OrderedCounters, PartitionContext
 from acemq.patterns.relay_targets import ordered_target
@@ -78,6 +77,7 @@ class OrderedQueue(Generic[T]):
         self._connection: Connection = described.connection
         self._runtime = runtime_of(self._connection)
         self._counters = OrderedCounters()
+        self._count = None if described.moves_keys else CountCheck(self._runtime, self.name, described.count)
         self._consumer: OrderedConsumer | None = None
 
     def __repr__(self) -> str:
@@ -98,6 +98,8 @@ class OrderedQueue(Generic[T]):
         queue, headers = self._route(self._key_of(payload) if key is None else key, key)
         self._runtime.producer.encoder.check_class(payload, self._described.payload, options)
         checked = check_order(options) if options else None
+        if self._count is not None and self._count.is_due():
+            await self._count.verify()
         receipt = await self._runtime.producer.publish("", queue, payload, checked, reserved_headers=headers)
         self._counters.sent += 1
         return receipt
@@ -175,6 +177,11 @@ class OrderedQueue(Generic[T]):
 
     async def _send_heads(self, heads: list[tuple[str, T]], options: PublishOptions) -> list[Receipt | Exception]:
         """Send at most one message of each key, so that their order does not matter."""
+        if self._count is not None and self._count.is_due():
+            try:
+                await self._count.verify()
+            except PartitionCountError as error:
+                return [error] * len(heads)
         if "transaction" in options:
             return await self._send_heads_in_transaction(heads, options)
         return await self._send_batch(heads, options)
@@ -355,7 +362,7 @@ class OrderedQueue(Generic[T]):
 
     async def depths(self) -> dict[int, int]:
         """Messages in each partition as the broker counts them, including unacknowledged ones if it reports these."""
-        return {number: await waiting_in(self._connection, queue) for number, queue in enumerate(self.queues)}
+        return {number: await waiting_in(self._runtime, queue) for number, queue in enumerate(self.queues)}
 
     @property
     def counters(self) -> OrderedCounters:
@@ -367,17 +374,6 @@ class OrderedQueue(Generic[T]):
             retried=sum(each.retried for each in counters),
             parked=sum(each.parked for each in counters),
         )
-
-
-async def waiting_in(connection: Connection, queue: str) -> int:
-    """Count the messages of a partition, with those in its head queue."""
-    has_limit = runtime_of(connection).transport.capabilities_of("queue", queue).delivery_limit is not None
-    depths = [await connection.depth(queue)]
-    if has_limit:
-        # After these errors there is no head queue, or none that this user could fill.
-        with suppress(TopologyError, AuthenticationError):
-            depths.append(await connection.depth(head_queue_of(queue)))
-    return sum(depth.ready + (depth.held or 0) for depth in depths)
 
 
 def check_order(options: PublishOptions) -> PublishOptions:

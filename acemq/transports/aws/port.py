@@ -38,6 +38,7 @@ from .envelope import write_message
 from .options import AwsOptions
 from .parts import AwsParts
 from .publish import refused
+from .readers import live_readers, show_reader
 from .receive import SqsPull
 from .reconnector import server_name
 from .redrive import warning_for
@@ -158,7 +159,15 @@ class AwsTransport(LifeCycle[AwsParts]):
         if (limit := max_receives(target.attributes)) is not None and queue not in self._warned_queues:
             self._warned_queues.add(queue)
             log.warning("%s", warning_for(target, limit))
-        return SqsSubscription(self._require_open(), queue, sink, prefetch=prefetch, lease=lease)
+        subscription = SqsSubscription(self._require_open(), queue, sink, prefetch=prefetch, lease=lease)
+        if queue in parts.topology.declared and queue.endswith(".0"):
+            parts.server.track(show_reader(parts.server, target.address, subscription.ended))
+        return subscription
+
+    async def is_claimed(self, queue: str) -> bool:
+        """SQS has no exclusive consumers. This tells whether the first partition of an ordered queue has any."""
+        parts = self._require_open()
+        return bool(await live_readers(parts.server, (await parts.directory.read("queue", queue)).address))
 
     async def pull(
         self, queue: str, *, most: int, wait: timedelta, lease: timedelta | None = None

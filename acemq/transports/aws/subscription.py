@@ -52,6 +52,7 @@ class SqsSubscription(LeasedSubscription[SqsLease]):
         self._failures = 0
         self._resume_at = 0.0
         self._closing: asyncio.Task[object] | None = None
+        self.ended = asyncio.Event()
         parts.subscriptions.add(self)
         self._task = supervise(self._keep_polling, f"acemq receives from {queue}")
 
@@ -73,6 +74,7 @@ class SqsSubscription(LeasedSubscription[SqsLease]):
         """Open polls end by themselves, and then requeue their messages."""
         if self._closing is None:
             self._mark_closed()
+            self.ended.set()
             self._closing = self._parts.settler.requeue([lease for lease in self.held if not lease.is_released])
             self._parts.subscriptions.discard(self)
         return self._closing

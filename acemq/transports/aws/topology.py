@@ -55,6 +55,8 @@ class AwsTopology:
         self._server, self._directory, self._routes = server, directory, routes
         self._bindings = AwsBindings(server, directory)
         self.private = PrivateQueues(server, self._bindings)
+        self.declared: set[str] = set()
+        """Ordered queues that this client has declared. It tags no queue that an operator's tool manages."""
 
     async def apply(self, topology: Topology, mode: ApplyMode) -> list[Finding]:
         queues = await self._read_all(
@@ -96,6 +98,7 @@ class AwsTopology:
         if mode is not ApplyMode.CREATE:
             return findings
         await self._create(topology, queues, topics, incomplete)
+        self.declared.update(queue.name for queue in topology.queues if queue.ordered)
         return as_created(findings)
 
     async def delete(self, kind: Kind, name: str, *, only_if_empty: bool) -> bool:

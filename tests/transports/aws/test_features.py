@@ -12,7 +12,7 @@ from acemq.core.connection import runtime_of
 from acemq.ops.doctor import run_checks
 from acemq.transports.aws import capabilities
 from tests.docs.test_readme import run_the_bank
-from tests.waiting import until
+from tests.waiting import until, until_async
 
 SECOND, DAY = timedelta(seconds=1), timedelta(days=1)
 
@@ -122,3 +122,15 @@ async def test_a_tracked_message_becomes_a_job(mq):
 @pytest.mark.slow
 async def test_the_service_of_the_readme(moto_url, snippet, monkeypatch):
     await run_the_bank(moto_url, snippet, monkeypatch)
+
+
+@pytest.mark.full
+async def test_more_partitions_are_refused_until_the_last_consumer_has_stopped(mq, moto_url):
+    async with acemq.connect(moto_url) as old:
+        await (await old.ordered("ledger", int).partitions(1).declare()).consume(ignore)
+        await until_async(lambda: runtime_of(mq).transport.is_claimed("ledger.0"))
+        async with acemq.connect(moto_url) as stopped:
+            await (await stopped.ordered("ledger", int).partitions(1).declare()).consume(ignore)
+        with pytest.raises(acemq.PartitionCountError, match="a process consumes"):
+            await mq.ordered("ledger", int).partitions(2).declare()
+    await mq.ordered("ledger", int).partitions(2).declare()

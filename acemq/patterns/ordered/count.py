@@ -1,0 +1,141 @@
+"""Keeps two numbers of partitions from being in use at once. They would put one key into two partitions.
+
+The broker knows the number only by the queues that exist, and does not know the senders. So two rules work together:
+
+- `check_change`: partitions are added only after the queue was empty and without a consumer for `QUIET_SECONDS`.
+- `CountCheck`: a sender that has sent nothing for that long asks the broker before its next message.
+
+A sender that has not paused has left a message, or a consumer has taken it. Both prevent the change.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from contextlib import suppress
+from math import inf
+
+from acemq._util.inspection import implements
+from acemq.core.connection import Connection, Runtime, runtime_of
+from acemq.core.topology import MAX_NAME_BYTES
+from acemq.core.topology.names import head_queue_of
+from acemq.core.transport import Claims, Phase
+from acemq.errors import AcemqError, AuthenticationError, PartitionCountError, TopologyError
+from acemq.patterns.ordered.keys import queue_of, queues_of
+
+QUIET_SECONDS = 3.0
+"""It is also longer than the gap between two consumers of a partition."""
+RECOUNT_SECONDS = 30.0
+"""A busy sender asks this often, too, because an operator can create and delete queues without any check."""
+MAX_LOOKUP_SECONDS = 2.0
+
+
+async def check_change(runtime: Runtime, name: str, count: int) -> None:
+    """Raise `PartitionCountError` if creating the missing partitions could change the order of a key."""
+    more = queue_of(name, count)
+    if await runtime.topology.exists(more):
+        found = await _count(runtime, name, count)
+        raise PartitionCountError(
+            f"ordered queue {name!r} has more than {count} partitions: {more!r} exists. Stop its "
+            f"senders, wait until depths() are 0, delete {more!r} and those after it, then change the count",
+            name=name, wanted=count, found=found,
+        )  # fmt: skip
+    consumed_here = runtime.consumers.ordered_queues.get(name)
+    if consumed_here is not None and len(consumed_here.queues) == count:
+        return  # the number is in use already, so a missing partition was deleted by mistake
+    found = await _count(runtime, name, count)
+    if found in (0, count):
+        return
+    use = await _use_of(runtime, name, found)
+    if use is None:
+        await asyncio.sleep(QUIET_SECONDS)
+        use = await _use_of(runtime, name, found)
+    # Another process of the same build may have added the partitions meanwhile.
+    if use is not None and await _count(runtime, name, count) != count:
+        raise PartitionCountError(
+            f"ordered queue {name!r} has {found} of {count} partitions, and {use}, whose keys would move. Go back to "
+            f"{found}; or stop its senders, wait until depths() are 0, stop its consumers, then change the count "
+            "everywhere. repartitioning() gives up the order",
+            name=name, wanted=count, found=found,
+        )  # fmt: skip
+
+
+async def _use_of(runtime: Runtime, name: str, count: int) -> str | None:
+    """Return what shows that the queue is in use. `None`: nothing does."""
+    transport = runtime.transport
+    for queue in queues_of(name, count):
+        if not await runtime.topology.exists(queue):
+            continue
+        if waiting := await waiting_in(runtime, queue):
+            return f"{waiting} messages wait in {queue!r}"
+        if implements(transport, Claims) and await runtime.ask(transport.is_claimed(queue)):
+            return f"a process consumes {queue!r}"
+    return None
+
+
+class CountCheck:
+    """Tells a sender whether its number of partitions is still that of the broker."""
+
+    def __init__(self, runtime: Runtime, name: str, count: int) -> None:
+        self.count = count
+        self._runtime = runtime
+        self._name = name
+        self._used_at = -inf
+        self._counted_at = -inf
+        self._asking = asyncio.Lock()
+
+    def is_due(self) -> bool:
+        """Call it before each send. True: await `verify` first."""
+        now = time.monotonic()
+        if now - self._used_at >= QUIET_SECONDS or now - self._counted_at >= RECOUNT_SECONDS:
+            return True
+        self._used_at = now
+        return False
+
+    async def verify(self) -> None:
+        """Raise `PartitionCountError` if the broker has another number. The send itself reports all other failures."""
+        async with self._asking:
+            state = self._runtime.transport.state
+            if not self.is_due() or state.phase is not Phase.CONNECTED or state.blocked is not None:
+                return
+            found = 0
+            with suppress(AcemqError, TimeoutError):  # a sender may lack the right to look
+                async with asyncio.timeout(MAX_LOOKUP_SECONDS):
+                    found = await _count(self._runtime, self._name, self.count)
+            if found not in (0, self.count):
+                raise PartitionCountError(
+                    f"ordered queue {self._name!r} now has {found} partitions, but this sender has {self.count}, so "
+                    f"nothing was sent. Deploy it with partitions({found})",
+                    name=self._name, wanted=self.count, found=found,
+                )  # fmt: skip
+            self._used_at = self._counted_at = time.monotonic()
+
+
+async def count_partitions(connection: Connection, name: str) -> int:
+    """Return how many partitions an ordered queue has on the broker."""
+    return await _count(runtime_of(connection), name, 0)
+
+
+async def _count(runtime: Runtime, name: str, expected: int) -> int:
+    """Count by the last partition, so that an earlier one that was deleted changes nothing."""
+
+    async def exists(partition: int) -> bool:
+        queue = queue_of(name, partition)
+        return len(queue.encode()) <= MAX_NAME_BYTES and await runtime.topology.exists(queue)
+
+    count = expected
+    while await exists(count):
+        count += 1
+    while 0 < count <= expected and not await exists(count - 1):
+        count -= 1
+    return count
+
+
+async def waiting_in(runtime: Runtime, queue: str) -> int:
+    """Count the messages of a partition, with those in its head queue."""
+    depths = [await runtime.topology.depth(queue)]
+    if runtime.transport.capabilities_of("queue", queue).delivery_limit is not None:
+        # After these errors there is no head queue, or none that this user could fill.
+        with suppress(TopologyError, AuthenticationError):
+            depths.append(await runtime.topology.depth(head_queue_of(queue)))
+    return sum(depth.ready + (depth.held or 0) for depth in depths)

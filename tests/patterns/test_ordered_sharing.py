@@ -1,0 +1,220 @@
+"""Processes count each other, leave their partitions without a database, and never use two numbers of partitions."""
+
+import asyncio
+from contextlib import AsyncExitStack
+from datetime import timedelta
+
+import pytest
+
+import acemq
+from acemq import BatchPublishError, MemoryIdempotencyStore, PartitionCountError, Topology
+from acemq.core.connection import runtime_of
+from acemq.core.telemetry import OWNER_CHANGED
+from acemq.core.transport import AccessDenied
+from acemq.patterns.ordered.members import EXCHANGE, Members
+from acemq.testing import MessageHarness
+from tests.waiting import until
+
+
+async def ignore(message):
+    pass
+
+
+@pytest.fixture
+async def connect(name, diagnostics):
+    async with AsyncExitStack() as stack:
+        yield lambda: stack.enter_async_context(acemq.connect(f"memory://{name}", on_diagnostic=diagnostics.append))
+
+
+def described(mq, count=4):
+    return mq.ordered("ledger", str).partitions(count).keyed_by(str)
+
+
+async def sharing(mq, handler=ignore, **options):
+    ledger = await described(mq).sharing().declare()
+    return ledger, await ledger.consume(handler, **options)
+
+
+def shares(*processes):
+    return [len(ledger.owned_partitions) for ledger, _ in processes]
+
+
+# Sharing
+
+
+async def test_no_partition_moves_while_nothing_changes(connect, diagnostics):
+    processes = [await sharing(await connect()) for _ in range(5)]
+    await until(lambda: sorted(shares(*processes)) == [0, 1, 1, 1, 1])
+    diagnostics.clear()
+    await asyncio.sleep(70)
+    assert OWNER_CHANGED not in [each.name for each in diagnostics]
+
+
+async def test_the_share_of_a_process_that_ends_without_notice_is_divided(connect, monkeypatch):
+    first, second, third = [await sharing(await connect()) for _ in range(3)]
+    await until(lambda: sorted(shares(first, second, third)) == [1, 1, 2])
+    monkeypatch.setattr(Members, "_sign_off", ignore)
+    await first[1].close()
+    await asyncio.sleep(5)
+    assert sum(shares(second, third)) == 4
+    await until(lambda: shares(second, third) == [2, 2])
+
+
+async def test_a_paused_process_keeps_its_partitions_and_the_others_divide_the_rest(connect):
+    first, second = [await sharing(await connect()) for _ in range(2)]
+    await until(lambda: shares(first, second) == [2, 2])
+    first[1].pause()
+    others = [second, *[await sharing(await connect()) for _ in range(2)]]
+    await asyncio.sleep(10)
+    assert (shares(first), sorted(shares(*others))) == ([2], [0, 1, 1])
+
+
+async def test_a_process_with_at_most_keeps_its_share_beside_one_that_counts(connect):
+    fixed = await described(await connect()).sharing(at_most=1).declare()
+    processes = (fixed, await fixed.consume(ignore)), await sharing(await connect())
+    await asyncio.sleep(30)
+    assert shares(*processes) == [1, 3]
+
+
+async def test_foreign_messages_among_the_heartbeats_are_dropped(connect):
+    first = await sharing(mq := await connect())
+    for body in (b"\xff", b"[]", b'{"id": "x", "serves": -1, "is_available": true}'):
+        await mq.publish(EXCHANGE, "ledger", body)
+    second = await sharing(await connect())
+    await until(lambda: shares(first, second) == [2, 2])
+
+
+async def test_missing_rights_for_the_heartbeats_are_an_error_at_the_start(connect, monkeypatch):
+    async def refuse(*_):
+        raise AccessDenied("access refused")
+
+    ledger = await described(mq := await connect()).sharing().declare()
+    monkeypatch.setattr(runtime_of(mq).transport, "apply", refuse)
+    with pytest.raises(acemq.AuthenticationError, match=r"Allow the names that begin with acemq\.sharing"):
+        await ledger.consume(ignore)
+
+
+async def test_a_single_process_serves_all_at_once_and_sets_no_timer_in_a_harness():
+    async with MessageHarness() as h:
+        assert shares(await sharing(h.mq)) == [4]
+        await h.advance(timedelta(minutes=1))
+        assert h.clock.next() is None
+
+
+# Without a database
+
+
+class Link:
+    """The way of one process to a store."""
+
+    def __init__(self, store):
+        self._store, self.is_cut = store, False
+
+    def __getattr__(self, name):
+        if self.is_cut and name in ("claim", "renew", "release"):
+            return self._fail_while_cut(getattr(self._store, name))
+        return getattr(self._store, name)
+
+    def _fail_while_cut(self, method):
+        async def call(*arguments, **options):
+            if self.is_cut:
+                raise ConnectionError("no route")
+            return await method(*arguments, **options)
+
+        return call
+
+
+async def test_a_store_that_is_down_for_all_costs_each_process_one_delivery_and_the_first_one_back_serves(connect):
+    async def handle(message):
+        handled.append((message.payload, message.attempt, message.delivery.deliveries))
+
+    store, handled = MemoryIdempotencyStore(), []
+    links = {await connect(): Link(store) for _ in range(2)}
+    for mq, link in links.items():
+        ledger = await described(mq, 1).declare()
+        await ledger.consume(handle, idempotency=link)
+        link.is_cut = True
+    await ledger.send("a")
+    await asyncio.sleep(120)
+    for mq in links:
+        health = await mq.health()
+        assert health.status == "degraded"
+        assert "the idempotency store fails, so this process leaves 'ledger' to the others" in str(health)
+    link.is_cut = False
+    await until(lambda: handled)
+    assert handled == [("a", 1, 3)]
+    assert (await mq.health()).status == "up"
+
+
+async def test_a_process_that_loses_its_store_lets_a_running_handler_finish(connect):
+    async def handle(message):
+        link.is_cut = True
+        await ledger.send("b")
+        await asyncio.sleep(25)
+        handled.append((message.payload, ledger.partition_of("b") in ledger.owned_partitions))
+
+    link, handled = Link(MemoryIdempotencyStore()), []
+    ledger, _ = await sharing(await connect(), handle, idempotency=link)
+    await ledger.send("a")
+    await until(lambda: handled)
+    assert handled == [("a", False)]
+
+
+# The number of partitions
+
+
+@pytest.mark.parametrize("deleted", [None, 0, 2])
+async def test_more_partitions_are_refused_while_an_empty_queue_is_consumed(connect, deleted):
+    await sharing(await connect())
+    new = await connect()
+    if deleted is not None:
+        await new.delete(f"ledger.{deleted}")
+    with pytest.raises(PartitionCountError, match="has 4 of 8 partitions, and a process consumes"):
+        await described(new, 8).declare()
+    assert not await new.exists("ledger.7")
+    await described(new).declare()
+
+
+async def test_more_partitions_are_refused_if_a_sender_goes_on(connect):
+    old = await described(await connect()).declare()
+    growing = asyncio.ensure_future(described(await connect(), 8).declare())
+    await asyncio.sleep(2)
+    await old.send("a")
+    with pytest.raises(PartitionCountError, match="1 messages wait"):
+        await growing
+
+
+async def test_a_sender_that_was_idle_during_the_change_sends_nothing(connect):
+    old = await described(await connect()).declare()
+    async with old.consume(ignore):
+        await old.send("a")
+        await until(lambda: old.counters.handled)
+    new = await described(await connect(), 8).declare()
+    with pytest.raises(PartitionCountError, match="now has 8 partitions, but this sender has 4"):
+        await old.send("a")
+    with pytest.raises(BatchPublishError, match="now has 8 partitions"):
+        await old.send_many(["a", "b"])
+    assert not any((await new.depths()).values())
+
+
+@pytest.mark.parametrize("count", [3, 5])
+async def test_a_busy_sender_notices_queues_that_an_operator_has_changed(connect, count):
+    async def keep_sending():
+        for _ in range(31):
+            await asyncio.sleep(1)
+            await ledger.send("a")
+
+    ledger = await described(mq := await connect()).declare()
+    await ledger.send("a")
+    await (mq.delete("ledger.3") if count == 3 else mq.declare(Topology().queue("ledger.4")))
+    with pytest.raises(PartitionCountError, match=f"now has {count} partitions"):
+        await keep_sending()
+
+
+async def test_processes_of_a_new_build_start_together_after_the_old_ones_have_stopped(connect):
+    async def start(delay):
+        await asyncio.sleep(delay)
+        await (await described(await connect(), 8).declare()).consume(ignore)
+
+    await described(await connect()).declare()
+    await asyncio.gather(start(0), start(1))
