@@ -2,4 +2,6 @@
 
 `program` is what the workers run. It writes the history, which `checker` reads. `runner` starts `servers` and workers,
 and carries out `kills`. `results` has the figures of a run, and adds up those of several.
+
+After the kills, `stage` plays the events of `tests/bad_day.py` with the service `accounts`.
 """

@@ -11,10 +11,13 @@ import tempfile
 from math import inf
 from pathlib import Path
 
+from msgspec.structs import replace
+
 from tests.services import CannotBeHad
 from tests.soak.results import stored_table
 from tests.soak.runner import Soak
 from tests.soak.servers import DURABLE_BROKERS, WITHOUT_DISK, start_servers
+from tests.soak.stage import play_bad_day
 from tests.versions.install import CannotInstall
 
 
@@ -48,6 +51,9 @@ def passes(broker, options):
     with start_servers(broker) as servers:
         pace = {"seconds": options.minutes * 60, "rate": options.rate, "kills_per_minute": options.kills}
         result = asyncio.run(Soak(servers, folder, seed=options.seed, **pace).run())
+        if broker != WITHOUT_DISK:
+            figures = asyncio.run(play_bad_day(servers, folder, outage_seconds=min(options.minutes, 10) * 60))
+            result = replace(result, bad_day=tuple(figures))
     print(result, end="\n\n", flush=True)
     if options.store:
         result.store()

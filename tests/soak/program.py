@@ -163,7 +163,7 @@ class Program:
             .partitions(PARTITIONS)
             .keyed_by(key_of)
             .on_failure(PartitionFailure.RETRY_IN_PLACE, delay=SECOND / 20)
-            .sharing(at_most=-(-PARTITIONS // WORKERS), take_over_after=LEASE)
+            .sharing()
             .declare
         )
         await enter(lambda: self._ordered.consume(self._handle, prefetch=10))

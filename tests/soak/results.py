@@ -8,6 +8,7 @@ from statistics import median
 import msgspec
 
 from benches.page import table
+from tests.bad_day import Figure
 from tests.soak.checker import JOB_FLOWS, MESSAGE_FLOWS, RULES
 
 STORED = Path(__file__).with_name("stored")
@@ -60,6 +61,7 @@ class Result(msgspec.Struct, frozen=True, kw_only=True):
     megabytes: Growth
     files: Growth
     megabytes_on_disk: int
+    bad_day: tuple[Figure, ...] = ()
 
     @property
     def failures(self):
@@ -71,7 +73,7 @@ class Result(msgspec.Struct, frozen=True, kw_only=True):
                 found.append(f"memory grows: {self.megabytes} MB")
             if self.files.late > self.files.early + MAX_MORE_FILES:
                 found.append(f"file handles grow: {self.files}")
-        return found
+        return found + [str(figure) for figure in self.bad_day if not figure.holds]
 
     def count(self, what, flows=MESSAGE_FLOWS):
         return sum(self.counts.get(flow, {}).get(what, 0) for flow in flows)
@@ -89,6 +91,7 @@ class Result(msgspec.Struct, frozen=True, kw_only=True):
         notes.append(f"The longest standstill was that of {self.longest_standstill_of}.")
         if self.seconds < MIN_GROWTH_SECONDS:
             notes.append(f"Growth is judged only in runs of {MIN_GROWTH_SECONDS // 60} minutes or more.")
+        notes += [f"  {figure}" for figure in self.bad_day]
         return "\n".join([head, *rows, *notes, *([f"FAILED: {each}" for each in self.failures] or ["passed"])])
 
 

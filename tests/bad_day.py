@@ -1,0 +1,156 @@
+"""The events that a service with an ordered queue must survive without a person, and their bounds.
+
+The simulation plays them in virtual time, and the soak with real servers. Each gives `BadDay` a *stage* with:
+
+    await start(partitions)   returns a process, or `None` if it was refused for its number of partitions
+    await stop(process)       stops it in order
+    owned(process)            its partitions
+    await bookings()          the key, the number and the `time.time()` of each effect, in their order
+    gateway_away()            a block in which the handlers fail
+    cut_off(process)          a block in which the process does not reach its database
+"""
+
+import asyncio
+import itertools
+import time
+from collections import defaultdict
+
+import msgspec
+
+PARTITIONS = 8
+KEYS = 100
+EVEN_SECONDS = 30
+CALM_SECONDS = 15
+PATIENCE_SECONDS = 600
+LOOK_SECONDS = 0.5
+
+
+class Figure(msgspec.Struct, frozen=True):
+    name: str
+    value: float
+    bound: float
+
+    @property
+    def holds(self):
+        return self.value <= self.bound
+
+    def __str__(self):
+        return f"{self.name:72}{round(self.value, 1):>8g}, at most {self.bound:g}"
+
+
+def ledger_of(owner, partitions=PARTITIONS):
+    """Describe the queue on a connection or an `App`. A payload is a key and its number."""
+    return owner.ordered("accounts", tuple[str, int]).partitions(partitions).keyed_by(lambda entry: entry[0])
+
+
+class BadDay:
+    def __init__(self, stage, *, rate):
+        self._stage, self._rate = stage, rate
+        self._processes, self._figures, self._sent = [], [], {}
+        self._is_over = False
+
+    async def run(self, mq, *events):
+        """Play the events under steady load, and return the figures."""
+        await self._scale_to(2)
+        await self._until_even()
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(self._send(await ledger_of(mq).declare()))
+            for event in events:
+                await asyncio.sleep(2)
+                await event()
+            self._is_over = True
+        await self._longest_standstill(time.time())
+        await self._scale_to(0)
+        booked = _by_key(await self._stage.bookings())
+        wrong = sum(booked[key] != numbers for key, numbers in _by_key(self._sent).items())
+        self._note("keys with a lost, doubled or reordered effect", wrong, 0)
+        return self._figures
+
+    # The events
+
+    async def gateway_away(self, seconds):
+        with self._stage.gateway_away():
+            await asyncio.sleep(seconds)
+        standstill = await self._longest_standstill(time.time())
+        self._note(f"the handler's system is away for {seconds:g} s: standstill afterwards, s", standstill, 60)
+
+    async def scaling(self):
+        for count in (8, 1, 3):
+            name, began = f"processes go from {len(self._processes)} to {count}", time.time()
+            await self._scale_to(count)
+            self._note(f"{name}: uneven shares, s", await self._until_even(), EVEN_SECONDS)
+            self._note(f"{name}: moves after that", await self._moves(), 0)
+            self._note(f"{name}: standstill, s", await self._longest_standstill(began), 5)
+
+    async def database_cut(self):
+        name, began = "one process loses its database", time.time()
+        with self._stage.cut_off(self._processes[0]):
+            await asyncio.sleep(45)
+        self._note(f"{name}: standstill, s", await self._longest_standstill(began), 30)
+        self._note(f"{name}: uneven shares afterwards, s", await self._until_even(), EVEN_SECONDS)
+
+    async def other_number(self):
+        wrong = [await self._stage.start(count) for count in (2 * PARTITIONS, PARTITIONS // 2)]
+        rollback = await self._stage.start(PARTITIONS)
+        self._processes += filter(None, (*wrong, rollback))
+        self._note("a roll-out has another number of partitions: processes that start", sum(map(bool, wrong)), 0)
+        self._note("a roll-out has another number of partitions: refused rollbacks", int(rollback is None), 0)
+
+    # Acting and measuring
+
+    def _note(self, name, value, bound):
+        self._figures.append(Figure(name, value, bound))
+
+    async def _send(self, ledger):
+        for count in itertools.count():
+            if self._is_over:
+                return
+            entry = f"account-{count % KEYS}", count // KEYS
+            await ledger.send(entry)
+            self._sent[entry] = time.time()
+            await asyncio.sleep(1 / self._rate)
+
+    async def _scale_to(self, count):
+        while len(self._processes) < count:
+            self._processes.append(await self._stage.start(PARTITIONS))
+        await asyncio.gather(*map(self._stage.stop, self._processes[count:]))
+        del self._processes[count:]
+
+    def _shares(self):
+        return [self._stage.owned(process) for process in self._processes]
+
+    async def _until_even(self):
+        began = time.time()
+        while time.time() - began < 2 * EVEN_SECONDS:
+            sizes = [len(share) for share in self._shares()]
+            if sum(sizes) == PARTITIONS and max(sizes) - min(sizes) <= 1:
+                break
+            await asyncio.sleep(LOOK_SECONDS)
+        return time.time() - began
+
+    async def _moves(self):
+        seen = []
+        for _ in range(int(CALM_SECONDS / LOOK_SECONDS)):
+            seen.append(self._shares())
+            await asyncio.sleep(LOOK_SECONDS)
+        return sum(before != after for before, after in itertools.pairwise(seen))
+
+    async def _longest_standstill(self, since):
+        """Wait for the messages so far. Return the longest time in which a key had work and no effect."""
+        sent, end = dict(self._sent), time.time() + PATIENCE_SECONDS
+        while True:
+            booked = {(key, number): at for key, number, at in await self._stage.bookings()}
+            if sent.keys() <= booked.keys() or time.time() > end:
+                break
+            await asyncio.sleep(2)
+        return max(
+            booked.get((key, number), end) - max(since, at, booked.get((key, number - 1), 0))
+            for (key, number), at in sent.items()
+        )
+
+
+def _by_key(entries):
+    numbers = defaultdict(list)
+    for key, number, *_ in entries:
+        numbers[key].append(number)
+    return numbers

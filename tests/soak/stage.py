@@ -1,0 +1,78 @@
+"""Plays the events of `tests/bad_day.py` with real servers and processes. No kill disturbs them."""
+
+from contextlib import AsyncExitStack, contextmanager
+from functools import partial
+
+from sqlalchemy import text
+
+import acemq
+from tests.bad_day import BadDay
+from tests.crash.process import Worker
+from tests.crash.recording import Recorder
+from tests.proxy import Proxy
+from tests.services.server import LOOPBACK
+from tests.soak.accounts import TABLE, Plan, engine_of, outage_file
+from tests.soak.runner import MAX_START_SECONDS
+from tests.waiting import until
+
+RATE = 10
+
+
+async def play_bad_day(servers, folder, *, outage_seconds):
+    """Return the figures. The broker must have its tables."""
+    async with AsyncExitStack() as stack:
+        engine = engine_of(servers.database.url)
+        stack.push_async_callback(engine.dispose)
+        await acemq.DbIdempotencyStore(engine).create()
+        async with engine.begin() as connection:
+            await connection.execute(text(TABLE))
+        day = BadDay(Stage(servers, folder, engine, stack), rate=RATE)
+        outages = [partial(day.gateway_away, seconds) for seconds in (3, outage_seconds)]
+        async with acemq.connect(servers.broker.url) as mq:
+            return await day.run(mq, *outages, day.scaling, day.database_cut, day.other_number)
+
+
+class Stage:
+    def __init__(self, servers, folder, engine, stack):
+        self._servers, self._engine, self._stack = servers, engine, stack
+        self._record, self._log = str(folder / "accounts"), folder / "accounts.log"
+        self._history, self._proxies = Recorder(self._record), {}
+
+    async def start(self, partitions):
+        port = self._servers.database.port
+        proxy = await self._stack.enter_async_context(Proxy(LOOPBACK, port))
+        database = self._servers.urls({port: proxy.port})["database"]
+        plan = Plan(self._record, self._servers.broker.url, database, partitions)
+        process = Worker("tests.soak.accounts", plan, self._log)
+        self._stack.callback(process.bury)
+        self._proxies[process] = proxy
+        await until(lambda: self._history.lines(pid=process.pid) or not process.is_running, within=MAX_START_SECONDS)
+        if self._history.lines("refused", pid=process.pid):
+            return None
+        assert process.is_running, process.last_words()
+        return process
+
+    async def stop(self, process):
+        process.terminate()
+        await process.ended(within=MAX_START_SECONDS)
+
+    def owned(self, process):
+        return set(self._history.lines("owns", pid=process.pid)[-1].id.split(",")) - {""}
+
+    async def bookings(self):
+        async with self._engine.connect() as connection:
+            return (await connection.execute(text("SELECT key, number, at FROM booked ORDER BY id"))).all()
+
+    @contextmanager
+    def gateway_away(self):
+        outage_file(self._record).touch()
+        yield
+        outage_file(self._record).unlink()
+
+    @contextmanager
+    def cut_off(self, process):
+        proxy = self._proxies[process]
+        proxy.refuse()
+        proxy.cut()
+        yield
+        proxy.refuse(False)
