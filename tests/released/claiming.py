@@ -5,6 +5,7 @@ Argument: URL of the database.
 
 import asyncio
 import sys
+from datetime import UTC, datetime
 
 from sqlalchemy.ext.asyncio import create_async_engine
 
@@ -17,6 +18,8 @@ async def main(url):
     print("ready", flush=True)
     sys.stdin.readline()
     while await store.pending_count():
+        if hasattr(store, "release_due"):  # as the relay of a version with delayed records does
+            await store.release_due(datetime.now(UTC), 5)
         batch = await store.claim(5)
         ids = [record.id for record in batch.records]
         assert await store.published(ids, batch.token) == len(ids)

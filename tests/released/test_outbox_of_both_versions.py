@@ -35,8 +35,12 @@ def program(version, url, code=ADDING):
         def said():
             return running.stdout.readline().strip()
 
-        assert said() == "ready"
-        yield tell, said
+        try:
+            assert said() == "ready"
+            yield tell, said
+        except BaseException:
+            running.kill()  # Leaving the block waits for its end.
+            raise
         running.stdin.close()
 
 

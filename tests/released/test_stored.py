@@ -1,7 +1,7 @@
 """What a program of a released version has stored opens whole with this one.
 
 `stored/` was written by `storing.py` under `fcf3eb7`: `sqlite` is the file itself, the others are dumps by `pg_dump
---inserts` and `mariadb-dump --hex-blob --compact`, without comments. `f29e087` runs `storing.py` for each test.
+--inserts` and `mariadb-dump --hex-blob --compact`, without comments. Later releases run `storing.py` for each test.
 """
 
 import shutil
