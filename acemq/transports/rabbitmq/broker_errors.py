@@ -141,7 +141,7 @@ def queue_error(queue: str, error: TransportError) -> TransportError:
         case 404 if _UNAVAILABLE.search(str(error)):
             return queue_unavailable(queue, error)
         case 404:
-            return QueueMissing(f"queue {queue!r} does not exist: {error}", code=404)
+            return QueueMissing(f"there is no queue {queue!r}: {error}", code=404)
         case 403:
             return access_denied(f"queue {queue!r} must not be read: {error}")
         case 406 if f"invalid arg '{STREAM_OFFSET}'" in str(error):

@@ -448,7 +448,7 @@ async def _look_for(connection: AmqpConnection, queue: str) -> aiormq.spec.Queue
 async def _count_consumers(connection: AmqpConnection, queue: str) -> int:
     found = await _look_for(connection, queue)
     if found is None:
-        raise QueueMissing(f"queue {queue!r} does not exist", code=404)
+        raise QueueMissing(f"there is no queue {queue!r}", code=404)
     return found.consumer_count or 0
 
 

@@ -279,7 +279,7 @@ class DeclaredTopology:
                 found = await self._count(broker, queue)
             except TransportError as error:
                 if error.code == NOT_FOUND:
-                    raise QueueMissing(f"queue {queue!r} does not exist", code=NOT_FOUND) from None
+                    raise QueueMissing(f"there is no queue {queue!r}", code=NOT_FOUND) from None
                 raise explain_denial(error, f"queue {queue!r}") from None
         # RabbitMQ 4 counts the entries of a stream, which wait for no consumer.
         ready = 0 if self.is_stream(queue) else found.message_count or 0
@@ -365,7 +365,7 @@ class DeclaredTopology:
         self.refuse_stream(queue, "purged")
         done = await self._ask(lambda channel: methods.purge(channel, queue), f"queue {queue!r}")
         if done is None:
-            raise QueueMissing(f"queue {queue!r} does not exist", code=NOT_FOUND)
+            raise QueueMissing(f"there is no queue {queue!r}", code=NOT_FOUND)
         return done.message_count
 
     async def _ask(self, question: Method[T], what: str) -> T | None:

@@ -267,7 +267,7 @@ def _refusal(entry: NewEntry, queues: tuple[RedisQueue, ...] | None) -> PublishR
         if entry.exchange:
             text = f"key {entry.key!r} of exchange {entry.exchange!r} matches no binding"
         else:
-            text = f"queue {entry.key!r} does not exist"
+            text = f"there is no queue {entry.key!r}"
         return PublishResult(Published.UNROUTABLE, Unroutable(text))
     if entry.priority and not entry.exchange and queues and entry.priority >= queues[0].levels:
         levels = f"{entry.priority + 1} priority levels"

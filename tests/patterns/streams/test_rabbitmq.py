@@ -337,7 +337,7 @@ async def test_transport_neither_requeues_nor_repeats_an_entry_at_a_pause(rabbit
 
 
 async def test_queue_is_not_read_as_a_stream(rabbit, name):
-    with pytest.raises(acemq.TopologyError, match="does not exist"):
+    with pytest.raises(acemq.TopologyError, match="there is no queue"):
         await rabbit.stream(f"{name}-missing", int).read(print)
     with pytest.raises(acemq.UnroutableError, match=r"there is no stream .*Topology\(\).stream"):
         await rabbit.stream(f"{name}-missing", int).publish(1)

@@ -480,7 +480,7 @@ async def test_nothing_is_there_under_a_name_that_cannot_be(mq: AceMQ, impossibl
     assert not await mq.exists(impossible, "exchange")
     assert not await mq.delete(impossible)
     for asked in (mq.depth(impossible), mq.purge(impossible)):
-        with pytest.raises(TopologyError, match="does not exist"):
+        with pytest.raises(TopologyError, match="there is no queue"):
             await asked
 
 
