@@ -42,7 +42,7 @@ app = acemq.App(os.environ.get("ACEMQ_URL", "sqlite:///broker.db"), name="paymen
 app.declare(acemq.Topology().queue("reminders"))
 app.work(jobs := Jobs(job_store), "default")
 outbox = app.outbox(records)
-ledger = app.ordered("ledger", Payment).partitions(8).keyed_by(lambda payment: payment.account)
+ledger = app.ordered("ledger", Payment).partitions(8).keyed_by(lambda payment: payment.account).sharing()
 web = FastAPI(lifespan=app.lifespan)
 
 

@@ -6,4 +6,4 @@ from acemq import PartitionFailure
 ledger.on_failure(PartitionFailure.STOP, attempts=5, delay=10)
 
 # [sharing]
-ledger.sharing(at_most=4)  # 8 partitions, 2 processes
+ledger.sharing()

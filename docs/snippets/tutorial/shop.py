@@ -62,6 +62,7 @@ class Entry:
 
 
 ledger = app.ordered("ledger", Entry).keyed_by(lambda entry: entry.customer)
+ledger.sharing()
 
 
 # [once]
