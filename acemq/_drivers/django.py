@@ -49,25 +49,32 @@ def database_of(given: object) -> Any:
     return None
 
 
-def executor_of(database: Any) -> Callable[[str, dict[str, Any]], bool | None]:
-    """Return the function that `DbOutboxStore.add_through` takes, for the open transaction of Django."""
-    if not database.in_atomic_block:
-        raise ConfigurationError(
-            f"database {database.alias!r} has no transaction that a message could join; "
-            "call this within transaction.atomic()"
-        )
+class DjangoTransaction:
+    """Runs the statements of an outbox in the open transaction of Django."""
 
-    def execute(statement: str, values: dict[str, Any]) -> bool | None:
-        with database.cursor() as cursor:
+    def __init__(self, database: Any) -> None:
+        if not database.in_atomic_block:
+            raise ConfigurationError(
+                f"database {database.alias!r} has no transaction that a message could join; "
+                "call this within transaction.atomic()"
+            )
+        self._database = database
+
+    def execute(self, statement: str, values: dict[str, Any]) -> int | None:
+        """Return the number of rows that the statement has added or found, or `None` if MySQL has refused an id."""
+        with self._database.cursor() as cursor:
             try:
                 cursor.execute(statement, values)
             except sys.modules["django.db"].IntegrityError as error:
-                if database.vendor == "mysql" and error.args[0] == _MYSQL_DUPLICATE:
+                if self._database.vendor == "mysql" and error.args[0] == _MYSQL_DUPLICATE:
                     return None
                 raise
-            return bool(cursor.rowcount == 1) if cursor.description is None else cursor.fetchone() is not None
+            return int(cursor.rowcount) if cursor.description is None else len(cursor.fetchall())
 
-    return execute
+    def query(self, statement: str, values: dict[str, Any]) -> list[Any]:
+        with self._database.cursor() as cursor:
+            cursor.execute(statement, values)
+            return list(cursor.fetchall())
 
 
 def close_old_connections(*, only_broken: bool = False) -> list[Any]:

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
-from acemq.errors import ClosedError
+from acemq._util.urls import read_variable
+from acemq.app.program import URL_VARIABLE, Program
+from acemq.errors import AcemqError, ClosedError
 from acemq.mq import AceMQ
 from acemq.patterns.outbox import BoundOutbox, BoundSyncOutbox, Outbox
 from acemq.stores import OutboxStore
@@ -14,7 +17,6 @@ if TYPE_CHECKING:
     from sqlalchemy import Engine
 
     from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
-    from acemq.app.program import Program
 
 _WRITING_OPTIONS = ("name", "codec", "interceptors", "correlate", "interop", "clock", "on_diagnostic", "error_text")
 """The options of a connection that a message in an outbox depends on."""
@@ -50,7 +52,11 @@ class AppOutbox:
 
     @cached_property
     def _unopened(self) -> AceMQ:
+        """A connection that is never opened. With the URL of the broker, it knows the largest message."""
         kept: dict[str, Any] = {name: each for name, each in self._program.options.items() if name in _WRITING_OPTIONS}
+        if url := self._program.url or read_variable(URL_VARIABLE):
+            with suppress(AcemqError):  # A process that only writes may lack the broker's extra, or its secrets.
+                return AceMQ(url, **kept)
         return AceMQ("memory://", **kept)
 
 

@@ -571,7 +571,7 @@ class Adviser(Protocol):
 
 @runtime_checkable
 class Measures(Protocol):
-    """Optional part of a transport whose queues and exchanges differ in `max_message`."""
+    """Optional part of a transport that can tell in advance whether it takes a message, such as one for an outbox."""
 
     def size_of(self, message: Outgoing, /) -> int:
         """Return the bytes that count towards `max_message`. Raises `MessageRefused` if it cannot be sent. No I/O."""

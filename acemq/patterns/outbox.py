@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from datetime import timedelta
 from typing import TYPE_CHECKING, TypeAlias, TypeVar, Unpack
 
@@ -14,7 +15,7 @@ from acemq.core import headers as h
 from acemq.core.clock import Duration, check_duration
 from acemq.core.codec import Codecs
 from acemq.core.connection import Connection, Runtime, runtime_of
-from acemq.core.publishing import Destination, Draft, MessageAddress, PublishOptions, check_max_delay
+from acemq.core.publishing import Destination, Draft, MessageAddress, PublishOptions, check_max_delay, check_payloads
 from acemq.core.routes import Itinerary, RoutingSlip
 from acemq.core.topology import check_key
 from acemq.core.transport import Outgoing
@@ -22,7 +23,7 @@ from acemq.errors import ConfigurationError
 from acemq.patterns.relay import OutboxRelay
 from acemq.patterns.relay_publisher import OutboxPublisher, RelaySweep
 from acemq.patterns.routing_slip import first_address
-from acemq.stores import OutboxDelaying, OutboxRecord, OutboxStore, OutboxWriter
+from acemq.stores import OutboxAddingMany, OutboxDelaying, OutboxRecord, OutboxStore, OutboxWriter
 
 if TYPE_CHECKING:
     from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
@@ -51,7 +52,7 @@ class Outbox:
         self.connection, self.store = connection, store
 
     def bind(self, within: AsyncTransaction) -> BoundOutbox:
-        """Return an outbox for one transaction of the caller. It never commits, rolls back or flushes."""
+        """Return an outbox for one transaction of the caller. It never commits or rolls back."""
         return BoundOutbox(self.connection, self._writer(), within)
 
     def bind_sync(self, within: SyncTransaction) -> BoundSyncOutbox:
@@ -62,7 +63,8 @@ class Outbox:
         """Publish committed records until the relay is closed. Any number of processes can have one.
 
         A record is published at once if the store can wake the relay, and within `interval` in any case. Opening raises
-        `TopologyError` if the table of the store does not fit. A running relay raises nothing.
+        `TopologyError` if the table of the store does not fit. If its database is away, the relay starts as `FAILING`.
+        A running relay raises nothing.
         """
         interval = check_duration("interval", interval)
         check_range("batch", batch, 1, MAX_BATCH_SIZE)
@@ -104,6 +106,23 @@ class BoundOutbox:
         """
         return await self._write(_address_of(self._runtime, queue, payload, key, options), payload)
 
+    async def send_many(
+        self, queue: Target[T], payloads: Iterable[T], *, key: str | None = None, **options: Unpack[PublishOptions]
+    ) -> list[OutboxRecord]:
+        """Write a message for each payload, with a few statements. If one payload is refused, none is written.
+
+        Messages of one key keep the order of the payloads. The keys are locked in a fixed order, so two transactions
+        that each make one such call do not deadlock.
+        """
+        addressed = _address_each(self._runtime, queue, payloads, key, options)
+        records = [await self._encode(address, payload) for address, payload in addressed]
+        if implements(self._store, OutboxAddingMany):
+            await self._store.add_many(records, self._within)
+        else:
+            for record in records:
+                await self._store.add(record, self._within)
+        return records
+
     async def publish(
         self,
         exchange: str,
@@ -115,17 +134,22 @@ class BoundOutbox:
     ) -> OutboxRecord:
         """Write an encoded message for an exchange. It is published after the commit, at least once.
 
-        Records with the same `key` are published in the order of their commits. With `delay`, the record stays in the
-        outbox for that long, counted from this call; it cannot have a key. Use `mandatory=False` for an event that no
-        queue has to receive. Options that a record does not keep are refused: `timeout`, `persistent`, `priority`,
-        `expires_in`, `reply_to`, `ordering_key`.
+        Records with the same destination and `key` are published in the order of their commits. A key first flushes a
+        session that has `autoflush`. With `delay`, the record stays in the outbox for that long, counted from this
+        call; it cannot have a key. Use `mandatory=False` for an event that no queue has to receive. Options that a
+        record does not keep are refused: `timeout`, `persistent`, `priority`, `expires_in`, `reply_to`, `ordering_key`.
 
         A message whose id the outbox has already is not written again. Raises `ConfigurationError` if that id has
-        another exchange or routing key.
+        another destination or key, and `MessageTooLargeError` for a message that the connection would refuse.
         """
         return await self._write(MessageAddress(exchange, routing_key, options, key), payload)
 
     async def _write(self, address: MessageAddress, payload: object) -> OutboxRecord:
+        record = await self._encode(address, payload)
+        await self._store.add(record, self._within)
+        return record
+
+    async def _encode(self, address: MessageAddress, payload: object) -> OutboxRecord:
         draft, delay = _build_draft(self._runtime, self._store, address, payload)
         chain = self._runtime.producer.chain
         if chain is not None:
@@ -136,13 +160,11 @@ class BoundOutbox:
             encoded = None
             if codecs.is_async:
                 encoded = await codecs.write_async(draft.payload, content_type)
-            record = _build_record(self._runtime, draft, address, delay, encoded)
+            return _build_record(self._runtime, draft, address, delay, encoded)
         except Exception as error:
             if chain is not None:
                 await chain.run_after(draft, error)
             raise
-        await self._store.add(record, self._within)
-        return record
 
 
 class BoundSyncOutbox:
@@ -159,6 +181,19 @@ class BoundSyncOutbox:
         """See `BoundOutbox.send`."""
         return self._write(_address_of(self._runtime, queue, payload, key, options), payload)
 
+    def send_many(
+        self, queue: Target[T], payloads: Iterable[T], *, key: str | None = None, **options: Unpack[PublishOptions]
+    ) -> list[OutboxRecord]:
+        """See `BoundOutbox.send_many`."""
+        addressed = _address_each(self._runtime, queue, payloads, key, options)
+        records = [self._encode(address, payload) for address, payload in addressed]
+        if implements(self._store, OutboxAddingMany):
+            self._store.add_many_sync(records, self._within)
+        else:
+            for record in records:
+                self._store.add_sync(record, self._within)
+        return records
+
     def publish(
         self,
         exchange: str,
@@ -172,13 +207,24 @@ class BoundSyncOutbox:
         return self._write(MessageAddress(exchange, routing_key, options, key), payload)
 
     def _write(self, address: MessageAddress, payload: object) -> OutboxRecord:
+        record = self._encode(address, payload)
+        self._store.add_sync(record, self._within)
+        return record
+
+    def _encode(self, address: MessageAddress, payload: object) -> OutboxRecord:
         draft, delay = _build_draft(self._runtime, self._store, address, payload)
         chain = self._runtime.producer.chain
         if chain is not None:
             chain.run_before_sync(draft)
-        record = _build_record(self._runtime, draft, address, delay)
-        self._store.add_sync(record, self._within)
-        return record
+        return _build_record(self._runtime, draft, address, delay)
+
+
+def _address_each(
+    runtime: Runtime, to: Target[T], payloads: Iterable[T], key: str | None, options: PublishOptions
+) -> list[tuple[MessageAddress, T]]:
+    if options.keys() & {"message_id", "envelope"}:
+        raise ConfigurationError("message_id and envelope belong to one message; send_many gives each its own id")
+    return [(_address_of(runtime, to, each, key, options), each) for each in check_payloads("payloads", payloads)]
 
 
 def _address_of(
@@ -228,6 +274,10 @@ def _build_record(
         draft.exchange, draft.routing_key, draft.payload, draft.options(), encoded
     )
     headers = {**outgoing.headers, **address.reserved_headers, **runtime.telemetry.trace_headers()}
+    if delay:
+        # `give_up_after` counts from this time, and the wait in the outbox is not the message's failure.
+        headers[h.FIRST_SEEN] = h.count(headers, h.FIRST_SEEN) + delay // timedelta(milliseconds=1)
+    runtime.producer.encoder.check_size(replace(outgoing, headers=headers))
     # A hook may have changed the destination.
     is_redirected = (draft.exchange, draft.routing_key) != (address.exchange, address.routing_key)
     if address.target is not None and not is_redirected:

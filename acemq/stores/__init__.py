@@ -28,6 +28,7 @@ from acemq.stores.outbox import ERROR_LIMIT as ERROR_LIMIT
 from acemq.stores.outbox import ID_LIMIT as ID_LIMIT
 from acemq.stores.outbox import MAX_ATTEMPTS as MAX_ATTEMPTS
 from acemq.stores.outbox import RELAY_LEASE as RELAY_LEASE
+from acemq.stores.outbox import OutboxAddingMany as OutboxAddingMany
 from acemq.stores.outbox import OutboxBatch as OutboxBatch
 from acemq.stores.outbox import OutboxDelaying as OutboxDelaying
 from acemq.stores.outbox import OutboxDiagnosing as OutboxDiagnosing
@@ -35,6 +36,7 @@ from acemq.stores.outbox import OutboxFailingMany as OutboxFailingMany
 from acemq.stores.outbox import OutboxFinding as OutboxFinding
 from acemq.stores.outbox import OutboxKeeper as OutboxKeeper
 from acemq.stores.outbox import OutboxListening as OutboxListening
+from acemq.stores.outbox import OutboxPostponing as OutboxPostponing
 from acemq.stores.outbox import OutboxRecord as OutboxRecord
 from acemq.stores.outbox import OutboxRetiring as OutboxRetiring
 from acemq.stores.outbox import OutboxStatus as OutboxStatus

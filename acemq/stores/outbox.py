@@ -122,11 +122,11 @@ def check_target(exchange: str, routing_key: str) -> None:
 
 
 def id_taken_error(record: OutboxRecord) -> ConfigurationError:
-    """Return the error for a record whose id the store has with another exchange or routing key."""
+    """Return the error for a record whose id the store has with another exchange, routing key or key."""
     target = describe_target(record.exchange, record.routing_key)
     return ConfigurationError(
-        f"message {record.id} to {target} is not written: the outbox has this id with another destination, and keeps "
-        "each id once. Give each message an id of its own, or publish one message to an exchange"
+        f"message {record.id} to {target} is not written: the outbox has this id with another destination or key, and "
+        "keeps each id once. Give each message an id of its own, or publish one message to an exchange"
     )
 
 
@@ -191,11 +191,22 @@ class OutboxWriter(Protocol):
     async def add(self, record: OutboxRecord, within: Any, /) -> bool:
         """Add a record. Returns False and changes nothing if the store has that id already.
 
-        The stores of acemq raise `ConfigurationError` if they have it with another exchange or routing key.
+        The stores of acemq raise `ConfigurationError` if they have it with another exchange, routing key or key.
         """
         ...
 
     def add_sync(self, record: OutboxRecord, within: Any, /) -> bool: ...
+
+
+@runtime_checkable
+class OutboxAddingMany(Protocol):
+    """A store that adds many records in one call."""
+
+    async def add_many(self, records: Sequence[OutboxRecord], within: Any, /) -> int:
+        """Add the records in their order, as `OutboxWriter.add` would, and return how many were new."""
+        ...
+
+    def add_many_sync(self, records: Sequence[OutboxRecord], within: Any, /) -> int: ...
 
 
 class OutboxStatus(msgspec.Struct, frozen=True):
@@ -276,6 +287,15 @@ class OutboxFailingMany(Protocol):
 
     async def failed_many(self, errors: Mapping[str, str], token: int, /) -> int:
         """Count a failed attempt of each record, given errors by their ids. Returns the number of changed rows."""
+        ...
+
+
+@runtime_checkable
+class OutboxPostponing(Protocol):
+    """A store that lets a relay change the end of a lease."""
+
+    async def postpone(self, ids: Sequence[str], token: int, /, *, by: timedelta) -> int:
+        """End the lease this long from now, without counting an attempt. Returns the number of changed rows."""
         ...
 
 

@@ -2,11 +2,13 @@
 
 import asyncio
 
+import pytest
 from sqlalchemy import event
 from sqlalchemy.ext.asyncio import create_async_engine
 
 from acemq import DbIdempotencyStore, with_savepoints
 from acemq.stores import ClaimKey
+from tests.stores.places import DATABASES
 
 
 async def test_the_first_claim_waits_for_another_writer_and_succeeds(tmp_path):
@@ -26,3 +28,29 @@ async def test_the_first_claim_waits_for_another_writer_and_succeeds(tmp_path):
         await first.commit()
         assert (await claiming).answer == "claimed"
     await engine.dispose()
+
+
+@pytest.mark.parametrize("place", DATABASES, indirect=True)
+async def test_a_new_table_stays_new_although_its_first_handler_has_failed(place):
+    first = await place.claims()
+    for number, store in enumerate([first, first, DbIdempotencyStore(place.engine)]):
+        await store.purge_periodically()
+        async with place.session() as session:
+            await store.claim_within(ClaimKey(f"q:m-{number}", f"m-{number}"), session)
+            await (session.commit() if number else session.rollback())
+    assert await place.execute("SELECT count(*) FROM acemq_idempotency WHERE token <> 0") == [(2,)]
+
+
+@pytest.mark.parametrize("place", ["sqlite"], indirect=True)
+async def test_a_short_lived_process_purges_more_than_it_claims_and_knows_that_the_table_is_old(place):
+    store = await place.claims()
+    await place.execute(
+        "INSERT INTO acemq_idempotency WITH RECURSIVE n (i) AS (SELECT 1 UNION SELECT i + 1 FROM n WHERE i < 2500) "
+        "SELECT i, 'CONFIRMED', 1, NULL, 0, 0 FROM n"
+    )
+    for _ in range(50):
+        await store.purge_periodically()
+    assert await store.purge() == 0
+    async with place.session() as session, session.begin():
+        await store.claim_within(ClaimKey("q:m", "m"), session)
+    assert await place.execute("SELECT message_id FROM acemq_idempotency WHERE token < 0") == [("m",)]

@@ -378,16 +378,17 @@ async def test_transactions_without_a_common_key_do_not_wait_for_each_other(plac
 
 @pytest.mark.full
 @pytest.mark.parametrize("place", ["mariadb"], indirect=True)
-async def test_a_table_with_the_locks_of_the_released_version_serves_until_it_has_more(place: Sql) -> None:
+@pytest.mark.parametrize("last", [255, 32_767])
+async def test_a_table_with_the_locks_of_the_released_version_serves_until_it_has_more(place: Sql, last: int) -> None:
     store = await place.outbox()
-    await place.execute("DELETE FROM acemq_outbox_slots WHERE slot >= 256")
+    await place.execute(f"DELETE FROM acemq_outbox_slots WHERE slot NOT BETWEEN 0 AND {last}")
     stores = [DbOutboxStore(place.engine) for _ in range(8)]
     for _ in range(2):
         await asyncio.gather(*(place.add(each, record(n, key="k")) for n, each in enumerate(stores)))
         assert await store.pending_count() == 8
         await place.execute("DELETE FROM acemq_outbox")
         await store.create()
-    assert await place.execute("SELECT count(*), max(slot) FROM acemq_outbox_slots") == [(32_768, 32_767)]
+    assert await place.execute("SELECT count(*), max(slot) FROM acemq_outbox_slots") == [(65_536, 32_767)]
 
 
 @pytest.mark.parametrize("of_the_engine", [False, True])

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any, Protocol, TypeAlias, TypeVar, cast
 
 from sqlalchemy import URL, Connection, Engine, table, update
-from sqlalchemy.exc import UnboundExecutionError
+from sqlalchemy.exc import InvalidRequestError, UnboundExecutionError
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession, async_scoped_session
 from sqlalchemy.orm import Session, scoped_session
 from sqlalchemy.util import greenlet_spawn
@@ -51,6 +51,18 @@ def writing_engine(session: Session) -> Engine:
 def writing_connection(session: Session) -> Connection:
     """Return the connection on which a session writes, and begin its transaction if necessary."""
     return session.connection(bind_arguments={"clause": _A_WRITE})
+
+
+def autoflush(given: Committer) -> None:
+    """Flush a session as a query would: if it has `autoflush`, and the caller is not a listener of a flush."""
+    if not isinstance(given, Session) or not given.autoflush:
+        return
+    try:
+        given.flush()
+    except InvalidRequestError as error:
+        # SQLAlchemy has neither a public flag nor a class of error for this.
+        if "already flushing" not in str(error):
+            raise
 
 
 class CallerTransactions:
@@ -119,7 +131,9 @@ class CallerTransactions:
         try:
             self._check_engine(given.engine if isinstance(given, Connection) else writing_engine(given))
         except UnboundExecutionError as error:
-            text = f"{self._argument} is a session without one engine for all its objects: {error}"
+            text = (
+                f"{self._argument} is a session without one engine for all its objects: it is not bound; give it bind="
+            )
             raise ConfigurationError(text) from error
         # `Session.execute` could flush objects that the caller has not finished.
         return given if isinstance(given, Connection) else writing_connection(given)

@@ -32,7 +32,9 @@ class TableNames(msgspec.Struct, frozen=True):
 
     def fill(self, text: str, dialect: Dialect) -> str:
         # The schema needs quotes, as its name may be a reserved word. A table has its prefix.
-        qualified = f'"{self.schema}".{self.prefix}' if self.schema else self.prefix
+        quote = "`" if dialect.kind == "mysql" else '"'
+        schema = self.schema.replace(quote, 2 * quote)
+        qualified = f"{quote}{schema}{quote}.{self.prefix}" if self.schema else self.prefix
         for mark, value in (
             ("{t}", qualified),
             ("{prefix}", qualified),

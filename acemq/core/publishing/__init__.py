@@ -4,7 +4,7 @@ Import these names from here, and not from the modules of the package.
 """
 
 from acemq.core.publishing import delay_queues, delays
-from acemq.core.publishing.checks import check_envelope
+from acemq.core.publishing.checks import check_envelope, check_payloads
 from acemq.core.publishing.copies import is_too_large, publish_smaller_copy
 from acemq.core.publishing.delay_queues import SCHEDULED_TYPE, DelayedTarget
 from acemq.core.publishing.delays import DelayMethod, check_max_delay
@@ -31,6 +31,7 @@ __all__ = [
     "build_draft",
     "check_envelope",
     "check_max_delay",
+    "check_payloads",
     "delay_queues",
     "delays",
     "is_too_large",

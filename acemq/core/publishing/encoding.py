@@ -238,15 +238,15 @@ class Encoder:
         return delay_queues.to_quorum_queue(copy) if self.has_quorum_delay_queues else copy
 
     def _into_control_queue(self, outgoing: Outgoing, delay: timedelta, content_type: str) -> Outgoing:
-        self._check_size(outgoing)
+        self.check_size(outgoing)
         now_ms = self._now_ms()
         due_ms = now_ms + delay // _MILLISECOND
         target = delay_queues.DelayedTarget(outgoing.exchange, outgoing.routing_key, due_ms, content_type)
         longest = self._control_queue_capabilities().publish_delay or _ZERO
         return delays.first_hop(target, outgoing, now_ms=now_ms, longest=longest)
 
-    def _check_size(self, out: Outgoing) -> None:
-        """Refuse a message that is too large for its destination. The transport sees only the queue on its way."""
+    def check_size(self, out: Outgoing) -> None:
+        """Refuse a message that waits on its way, if its destination is known to refuse it afterwards. No I/O."""
         limit = self.capabilities_of(out.exchange, out.routing_key).max_message
         try:
             size = self._transport.size_of(out) if implements(self._transport, Measures) else len(out.body)

@@ -315,7 +315,9 @@ class Telemetry:
 
     def trace_headers(self) -> dict[str, HeaderValue]:
         """Return the current trace context as headers, for a message that is published later."""
-        return {**headers_of(trace.get_current_span())} if self.tracing else {}
+        # `tracing` is not enough: a process that only writes to an outbox never opens its connection.
+        headers = headers_of(trace.get_current_span())
+        return {**headers} if headers and is_sdk(trace.get_tracer_provider()) else {}
 
     def run_finished(self, pipeline: str, step: str, outcome: str, age_seconds: float) -> None:
         if self.metering:

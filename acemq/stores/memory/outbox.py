@@ -60,6 +60,8 @@ class MemoryOutboxStore:
         if (known := self._rows.get(record.id)) is not None:
             if (known.record.exchange, known.record.routing_key) != (record.exchange, record.routing_key):
                 raise id_taken_error(record)
+            if None not in (known.record.key, record.key) and known.record.key != record.key:
+                raise id_taken_error(record)
             return False
         self._rows[record.id] = _OutboxRow(record, next(self._sequence))
         for wake in self._listeners:
@@ -123,6 +125,12 @@ class MemoryOutboxStore:
         held = self._leased_rows(ids, token)
         for row in held:
             row.leased_until = None
+        return len(held)
+
+    async def postpone(self, ids: Sequence[str], token: int, /, *, by: timedelta) -> int:
+        held = self._leased_rows(ids, token)
+        for row in held:
+            row.leased_until = self._clock.now() + by
         return len(held)
 
     async def pending_count(self) -> int:

@@ -13,13 +13,14 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers.sql.database import retry_transaction
 from acemq._drivers.sql.errors import is_duplicate_key, is_lock_timeout, is_rolled_back
+from acemq._drivers.sql.home_schema import HomeSchema, visible_schema
 from acemq._drivers.sql.install_lock import stable_hash
 from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 from acemq._util.checks import check_range
 from acemq.core.clock import Duration, check_duration
 from acemq.core.security import CredentialsSource, Tls
 from acemq.errors import IdempotencyConflictError
-from acemq.stores import RETENTION, Fingerprint, IdempotencyClaim, check_claim_key
+from acemq.stores import RETENTION, ClaimKey, Fingerprint, IdempotencyClaim, check_claim_key
 from acemq.stores.sql.idempotency_statements import (
     CLAIMED,
     CONFIRMED,
@@ -33,8 +34,11 @@ from acemq.stores.sql.table_store import TableStore
 from acemq.stores.sql.tables import claims_table
 
 _MILLISECOND = timedelta(milliseconds=1)
+_PURGE_BATCH_SIZE = 1_000
 _CLAIMS_PER_PURGE = 500
 """Fewer than a purge deletes, so that the table does not grow."""
+_CLAIMS_PER_FULL_PURGE = 20
+"""Claims until the next purge, if the last one has left expired claims."""
 _MYSQL_FINGERPRINT_BYTES = 255
 """Width of the column. The other databases have no limit, and may hold longer fingerprints already."""
 _MAX_TRIES = 5
@@ -63,20 +67,38 @@ class DbIdempotencyStore(TableStore):
         """`tls` and `credentials`: those of `connect()`, if `engine` is the URL of a database."""
         source = EngineSource(engine, tls, credentials, schema=schema)
         super().__init__(source, source.table_name(table, "idempotency"), claims_table, part="idempotency")
-        self._statements = IdempotencyStatements(self._table, self._engine)
+        self._home = HomeSchema(self._table, self._engine.kind, source.engine)
+        self._without_schema = IdempotencyStatements(self._table, self._engine)
+        self._statements = self._without_schema
         self._legacy_claims = LegacyClaims(self._statements)
-        self._claims_made = 0
+        self._has_noted_age = False
+        self._claims_until_purge = 0
+
+    async def check(self) -> None:
+        """Raise `TopologyError` if the table is missing or lacks columns."""
+        await super().check()
+        if self._engine.kind == "postgresql" and self._home.name is None:
+            await self._engine.run(self._home.search_again)
+
+    def _use_home_schema(self, connection: Connection) -> None:
+        """Name the schema in all statements from now on, as a caller may switch to that of a tenant."""
+        if (schema := self._home.find(connection)) != self._statements.schema:
+            self._statements = IdempotencyStatements(self._table, self._engine, schema)
+            self._legacy_claims.statements = self._statements
 
     # Claims with a lease
 
     async def claim(self, key: str, /, *, lease: timedelta, fingerprint: bytes | None = None) -> IdempotencyClaim:
         """Claim the key for `lease`, in a transaction of its own."""
         key = check_claim_key(key)
-        await self.purge_periodically()
+        if isinstance(key, ClaimKey) and key.legacy:
+            await retry_transaction(self._note_age, _is_blocked)
+        await self._purge_if_due()
         given = self._parameters(CLAIMED, check_duration("lease", lease), fingerprint)
 
         def attempt(connection: Connection) -> IdempotencyClaim | None:
             with self._engine.translate_errors(self._table):
+                self._use_home_schema(connection)
                 keyed = {**given, "key": self._statements.key_parameter(connection, key)}
                 legacy = self._legacy_claims.legacy_key(connection, key)
                 return self._try_claim(connection, self._statements.claim, keyed, key, legacy)
@@ -98,18 +120,37 @@ class DbIdempotencyStore(TableStore):
         return await self._update_held(self._statements.release, key, token, timedelta())
 
     async def purge_periodically(self) -> None:
-        """Purge before every 500th claim. Call it outside of the caller's transaction."""
-        self._claims_made += 1
-        if self._claims_made % _CLAIMS_PER_PURGE == 0:
-            with suppress(DBAPIError):  # the next purge deletes them
-                await self.purge()
+        """Purge before the first claim and every 500th. Call it before each, outside of the caller's transaction."""
+        await self._note_age()
+        await self._purge_if_due()
 
-    async def purge(self, *, batch: int = 1_000) -> int:
+    async def _note_age(self) -> None:
+        def note(connection: Connection) -> None:
+            self._use_home_schema(connection)
+            self._legacy_claims.note_age(connection)
+
+        if not self._has_noted_age:
+            with self._engine.translate_errors(self._table):
+                await self._engine.run_urgently(note)
+            self._has_noted_age = True
+
+    async def _purge_if_due(self) -> None:
+        self._claims_until_purge -= 1
+        if self._claims_until_purge > 0:
+            return
+        self._claims_until_purge = _CLAIMS_PER_PURGE
+        with suppress(DBAPIError):  # the next purge deletes them
+            if await self.purge() == _PURGE_BATCH_SIZE:
+                self._claims_until_purge = _CLAIMS_PER_FULL_PURGE
+
+    async def purge(self, *, batch: int = _PURGE_BATCH_SIZE) -> int:
         """Delete at most `batch` expired claims and return their number. It only saves room: correctness does not
         depend on it."""
         check_range("batch", batch, 1)
         given = {"most": batch}
-        return await self._engine.run(lambda connection: connection.execute(self._statements.purge, given).rowcount)
+        return await self._engine.run_urgently(
+            lambda connection: connection.execute(self._statements.purge, given).rowcount
+        )
 
     # Claims in the caller's transaction
 
@@ -168,6 +209,7 @@ class DbIdempotencyStore(TableStore):
         return {"state": state, "length": length // _MILLISECOND, "fingerprint": fingerprint}
 
     def _claim_in_transaction(self, connection: Connection, given: dict[str, Any], key: str) -> IdempotencyClaim:
+        self._use_home_schema(connection)
         sql = self._statements
         with self._engine.translate_errors(self._table), short_lock_waits(connection, sql.kind) as undoes_all:
             try:
@@ -181,13 +223,26 @@ class DbIdempotencyStore(TableStore):
                         if not connection.execute(sql.try_lock, lock).scalar_one():
                             # Another transaction is claiming it now. A committed claim can already be read.
                             return self._existing_claim(connection, given, key) or IdempotencyClaim("in_progress")
-                claim = self._try_claim(connection, sql.claim_within, given, key, legacy)
+                claim = self._claim_in_copy(connection, given) if self._home.has_copies else None
+                claim = claim or self._try_claim(connection, sql.claim_within, given, key, legacy)
                 return claim or IdempotencyClaim("in_progress")
             except OperationalError as error:
                 # If the caller's transaction was rolled back, too, the caller must know.
                 if undoes_all or not is_lock_timeout(error):
                     raise
                 return IdempotencyClaim("in_progress")
+
+    def _claim_in_copy(self, connection: Connection, given: dict[str, Any]) -> IdempotencyClaim | None:
+        """Find a claim of a released version, which has followed the caller's `search_path` to a tenant's table."""
+        if visible_schema(connection, self.name) in (None, self._home.name):
+            return None
+        assert self._statements.try_lock is not None
+        if not connection.execute(self._statements.try_lock, {"lock": given["lock"]}).scalar_one():
+            return IdempotencyClaim("in_progress")
+        row = connection.execute(self._without_schema.read_claim, {"key": given["key"]}).first()
+        if row is None:
+            return None
+        return IdempotencyClaim("duplicate" if row.state == CONFIRMED else "in_progress")
 
     def _try_claim(
         self, connection: Connection, taking: Upsert, given: dict[str, Any], key: str, legacy: str | None

@@ -28,11 +28,12 @@ class Upsert(msgspec.Struct, frozen=True):
 
 
 class IdempotencyStatements:
-    def __init__(self, table: Table, database: StoreEngine) -> None:
+    def __init__(self, table: Table, database: StoreEngine, schema: str | None = None) -> None:
+        self.schema = schema
         self.kind = kind = database.kind
         self._encoding: str | None = None
         """Encoding of the PostgreSQL database; read when the first key is not ASCII."""
-        t = quoted_name(table, database.dialect)
+        t = quoted_name(table, database.dialect, schema)
         now = NOW_MILLISECONDS[kind]
         types: dict[str, Any] = {
             "key": table.c.message_id.type,

@@ -29,8 +29,16 @@ class LegacyClaims:
     """Knows whether legacy claims can still matter. Where a table has none, each process looks once."""
 
     def __init__(self, sql: IdempotencyStatements) -> None:
-        self._statements = sql
+        self.statements = sql
         self._relevant_until: dict[str, float] = {}
+
+    def note_age(self, connection: Connection) -> None:
+        """Note whether the table is new, before this process adds or purges a claim.
+
+        It needs a transaction of its own. That of a handler may be rolled back, and other claims would then look old.
+        """
+        left = self._remaining_milliseconds(connection, _BY_ID, is_callers=False)
+        self._relevant_until[_BY_ID] = time.monotonic() + left / 1000
 
     def legacy_key(self, connection: Connection, key: str) -> str | None:
         """Return the key of the released version, or `None` once its claims no longer matter."""
@@ -43,34 +51,35 @@ class LegacyClaims:
                 self._relevant_until[each] = time.monotonic() + self._remaining_milliseconds(connection, each) / 1000
         return key.legacy if time.monotonic() < self._relevant_until[marker] else None
 
-    def _remaining_milliseconds(self, connection: Connection, marker: str) -> int:
+    def _remaining_milliseconds(self, connection: Connection, marker: str, *, is_callers: bool = True) -> int:
         """Return for how many milliseconds legacy claims can still matter."""
-        if self._statements.kind == "sqlite":
+        if self.statements.kind == "sqlite":
             # After these reads, the claim's write would fail if another transaction had committed meanwhile.
-            connection.execute(self._statements.become_writer)
+            connection.execute(self.statements.become_writer)
+        # This is read before the marker. Otherwise the first claim of another process could be seen without its marker.
+        longest: int | None = connection.execute(self.statements.longest_remaining).scalar()
         noted: int | None = connection.execute(
-            self._statements.read_marker, {"key": self._statements.key_parameter(connection, marker)}
+            self.statements.read_marker, {"key": self.statements.key_parameter(connection, marker)}
         ).scalar()
         if noted is not None:
             return int(noted)
         # Without the marker, all claims in the table may be legacy ones. In a quiet table all may have expired while
         # processes of a released version still run. Only an empty one is taken for too new to have met fcf3eb7.
-        longest: int | None = connection.execute(self._statements.longest_remaining).scalar()
         is_new = longest is None and marker == _BY_ID
         left = 0 if is_new else max(int(longest or 0), 0) + _SIDE_BY_SIDE // timedelta(milliseconds=1)
-        self._write_marker(connection, marker, left)
+        self._write_marker(connection, marker, left, is_callers=is_callers)
         return left
 
-    def _write_marker(self, connection: Connection, marker: str, left: int) -> None:
+    def _write_marker(self, connection: Connection, marker: str, left: int, *, is_callers: bool) -> None:
         """Write the marker, unless another transaction is doing so: that one may take long."""
-        sql = self._statements
+        sql = self.statements
         if (
             sql.try_lock is not None
             and not connection.execute(sql.try_lock, {"lock": stable_hash(marker)}).scalar_one()
         ):
             return
         with short_lock_waits(connection, sql.kind) as undoes_all:
-            if undoes_all:
+            if undoes_all and is_callers:
                 return
             try:
                 connection.execute(sql.write_marker, {"key": sql.key_parameter(connection, marker), "length": left})

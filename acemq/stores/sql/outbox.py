@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
-from typing import Any
+from typing import Any, TypeVar
 
 from msgspec.structs import replace
 from sqlalchemy import Connection, Engine, MetaData, Table, TextClause
@@ -18,15 +18,16 @@ from acemq._drivers.sql.commits import CommitNotifier, Committer
 from acemq._drivers.sql.ddl import TableLocation, creating, script
 from acemq._drivers.sql.dialects import find_dialect
 from acemq._drivers.sql.errors import is_duplicate_key
+from acemq._drivers.sql.home_schema import HomeSchema
 from acemq._drivers.sql.install_lock import stable_hash
-from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
+from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction, autoflush
 from acemq._drivers.sql.notifications import PostgresListener
 from acemq._util.checks import check_range, check_switch
 from acemq.core.clock import Duration, check_duration
 from acemq.core.envelope import from_millis, to_millis
 from acemq.core.security import CredentialsSource, Tls
 from acemq.core.topology import check_key
-from acemq.errors import ConfigurationError, TopologyError
+from acemq.errors import ConfigurationError
 from acemq.stores import (
     ERROR_LIMIT,
     MAX_ATTEMPTS,
@@ -37,24 +38,27 @@ from acemq.stores import (
     check_id,
     check_target,
 )
-from acemq.stores.outbox import check_max_attempts, id_taken_error
-from acemq.stores.sql.outbox_headers import encode_headers
+from acemq.stores.outbox import check_max_attempts
+from acemq.stores.sql.outbox_inserts import OutboxInserts
 from acemq.stores.sql.outbox_leases import RowLeases
 from acemq.stores.sql.outbox_rows import read_record
 from acemq.stores.sql.outbox_statements import (
     DELAYED,
-    KEY_GROUPS,
     MAX_BACKOFF_MILLISECONDS,
+    SLOT_RANGES,
     OutboxStatements,
-    waiting_key,
+    text_parameter,
 )
+from acemq.stores.sql.outbox_writer import RowWriter
 from acemq.stores.sql.source import EngineSource
 from acemq.stores.sql.store_engine import (
     StoreEngine,
     check_identifier,
     store_metadata,
 )
-from acemq.stores.sql.tables import LEGACY_SLOTS, SLOTS, outbox_table, slots_table
+from acemq.stores.sql.tables import outbox_table, slots_table
+
+R = TypeVar("R")
 
 KEEP_PUBLISHED = timedelta(hours=24)
 _FIRST_BACKOFF = timedelta(seconds=1)
@@ -65,18 +69,18 @@ _COMMITS_BY_TABLE: dict[object, CommitNotifier] = {}
 class DbOutboxStore:
     """An outbox in a table of PostgreSQL, MySQL 8, MariaDB 10.6 or SQLite.
 
-    `add` writes in the caller's transaction and never commits, rolls back or flushes it: the record exists if and only
-    if that transaction commits. It refuses sessions in autocommit mode or on another database, and SQLite in memory.
+    `add` writes in the caller's transaction and never ends it: the record exists if and only if that transaction
+    commits. It refuses sessions in autocommit mode or on another database, and SQLite in memory.
 
-    On PostgreSQL (12 or newer), each key takes a lock from a table that all sessions share. After
-    `max_locks_per_transaction` times `max_connections` keyed records (default: 6,400), a transaction locks 64 groups of
+    On PostgreSQL (12 or newer), each key takes two locks from a table that all sessions share. After half of
+    `max_locks_per_transaction` times `max_connections` keyed records (default: 3,200), a transaction locks 64 groups of
     keys instead, and other transactions with keys wait for its commit. Such an import must change its rows first and
     add its records last, or it can deadlock. Two imports at once can fail with "out of shared memory": run them in
     turn. If the table is new, or was empty at its last analysis, each fetch reads the whole backlog until autovacuum
     analyses it.
 
     On MariaDB and MySQL, keys are compared byte by byte, and share the locks in the table `{table}_slots`. A
-    transaction with hundreds of keys can deadlock with one that has other keys; repeat it then. That table needs 32,768
+    transaction with hundreds of keys can deadlock with one that has other keys; repeat it then. That table needs 65,536
     rows, which `create()` adds also while programs run; restart them afterwards. If 2,000 records or more wait behind a
     retired one, each fetch becomes slower.
 
@@ -130,12 +134,12 @@ class DbOutboxStore:
         if notify and source.options["listen"] and database.kind == "postgresql":
             channel = f"acemq_{stable_hash(schema or '', table):x}".replace("-", "_")
         self._channel = channel
-        statements_for = functools.partial(
-            OutboxStatements, self._table, slots, database.dialect, database.kind, channel
-        )
-        self._leases = RowLeases(database, self._table, statements_for, self._lease)
-        self._add_keyed = self._statements.add_keyed
-        self._first_group = stable_hash("groups", schema or "", table) // KEY_GROUPS * KEY_GROUPS
+        self._home = HomeSchema(self._table, database.kind, source.engine)
+        layout = (self._table, slots, database.dialect, database.kind, channel)
+        statements_for = functools.partial(OutboxStatements, *layout)
+        self._leases = RowLeases(database, self._table, self._home, statements_for, self._lease)
+        self._inserts_for = functools.partial(OutboxInserts, *layout)
+        self._writers: dict[str | None, RowWriter] = {}
         self._rows_beyond_time: list[int] = []
         """Rows whose `created_at` is too large for a time, such as microseconds. The next fetch retires them."""
         self._commits = _COMMITS_BY_TABLE.setdefault((database.identity, self._table.fullname), CommitNotifier())
@@ -148,18 +152,25 @@ class DbOutboxStore:
 
     async def add(self, record: OutboxRecord, within: AsyncTransaction, /) -> bool:
         """Add the record in the caller's transaction, and begin that if necessary. Returns False if the id exists
-        already, and raises `ConfigurationError` if it exists with another exchange or routing key.
+        already, and raises `ConfigurationError` if it exists with another exchange, routing key or key.
 
-        With a key, it waits until the transaction that added the same key before has ended.
+        With a key, it first flushes a session that has `autoflush`. It then waits for the end of other transactions
+        that have added this key for the same destination.
         """
-        _check_record(record)
-        return await self._engine.callers.join(within, functools.partial(self._add, record))
+        return await self._engine.callers.join(within, functools.partial(self._add, [_check_record(record)])) == 1
 
     def add_sync(self, record: OutboxRecord, within: SyncTransaction, /) -> bool:
         """Add the record as `add` does, in a synchronous session or connection, or within Django's `atomic()`."""
-        if (database := django.database_of(within)) is not None:
-            return self.add_through(django.executor_of(database), record, kind=database.vendor)
-        return self._engine.callers.join_sync(within, functools.partial(self._add, _check_record(record)))
+        return self._add_sync([_check_record(record)], within) == 1
+
+    async def add_many(self, records: Sequence[OutboxRecord], within: AsyncTransaction, /) -> int:
+        """Add the records in their order, with a few statements, and return how many were new. See `add`."""
+        checked = [_check_record(record) for record in records]
+        return await self._engine.callers.join(within, functools.partial(self._add, checked))
+
+    def add_many_sync(self, records: Sequence[OutboxRecord], within: SyncTransaction, /) -> int:
+        """Add the records as `add_many` does, in a transaction that `add_sync` takes."""
+        return self._add_sync([_check_record(record) for record in records], within)
 
     def add_through(
         self, execute: Callable[[str, dict[str, Any]], bool | None], record: OutboxRecord, *, kind: str
@@ -172,17 +183,31 @@ class DbOutboxStore:
         database: postgresql, mysql or sqlite. Relays learn of the commit on PostgreSQL; otherwise they find it when
         they poll.
         """
+        writer = self._writer_for(self._home.name if kind == "postgresql" else None)
+        return writer.add([_check_record(record)], self._with_text(execute, kind)) == 1
+
+    def _add_sync(self, records: Sequence[OutboxRecord], within: SyncTransaction) -> int:
+        database = django.database_of(within)
+        if database is None:
+            return self._engine.callers.join_sync(within, functools.partial(self._add, records))
+        transaction = django.DjangoTransaction(database)
+        # On MySQL, the store's schema is the database of its URL, and a test of Django must not write there.
+        schema = None
+        if database.vendor == "postgresql":
+            schema = self._home.find_through(self._with_text(transaction.query, database.vendor))
+        return self._writer_for(schema).add(records, self._with_text(transaction.execute, database.vendor))
+
+    def _with_text(
+        self, run: Callable[[str, dict[str, Any]], R], kind: str
+    ) -> Callable[[TextClause, dict[str, Any]], R]:
+        """Let a function of another library run the statements of SQLAlchemy."""
         if kind != self._engine.kind:
             raise ConfigurationError(f"the transaction is on {kind}, and the store on {self._engine.kind}")
         dialect = registry.load(kind)(paramstyle="pyformat")
+        return lambda statement, given: run(str(statement.compile(dialect=dialect)), given)
 
-        def run(statement: TextClause, given: dict[str, Any]) -> bool | None:
-            return execute(str(statement.compile(dialect=dialect)), given)
-
-        return self._insert(_check_record(record), run)
-
-    def _add(self, record: OutboxRecord, connection: Connection, committer: Committer) -> bool:
-        def execute(statement: TextClause, given: dict[str, Any]) -> bool | None:
+    def _add(self, records: Sequence[OutboxRecord], connection: Connection, committer: Committer) -> int:
+        def execute(statement: TextClause, given: dict[str, Any]) -> int | None:
             with self._engine.translate_errors(self._table):
                 try:
                     result = connection.execute(statement, given)
@@ -190,60 +215,27 @@ class DbOutboxStore:
                     if not is_duplicate_key(error):
                         raise
                     return None
-                return result.first() is not None if result.returns_rows else result.rowcount == 1
+                return len(result.all()) if result.returns_rows else result.rowcount
 
-        added = self._insert(record, execute)
+        if any(record.key is not None for record in records):
+            # The caller's rows must be locked before the key, in the order that its code shows.
+            autoflush(committer)
+        added = self._writer_for(self._home.find(connection)).add(records, execute)
         if added:
             self._commits.notify_after_commit(committer)
         return added
 
-    def _insert(self, record: OutboxRecord, execute: Callable[[TextClause, dict[str, Any]], bool | None]) -> bool:
-        """`execute` says whether a row was added or found, or `None` if the id exists."""
-        due_at = None if record.due_at is None else to_millis(record.due_at)
-        given: dict[str, Any] = {
-            "id": self._text_parameter(record.id),
-            "key": None if record.key is None else self._text_parameter(record.key),
-            "exchange": self._text_parameter(record.exchange),
-            "routing_key": self._text_parameter(record.routing_key),
-            "body": record.body,
-            "content_type": None if record.content_type is None else self._text_parameter(record.content_type),
-            "headers": encode_headers(record.headers),
-            "created_at": to_millis(record.created_at) if due_at is None else DELAYED + due_at,
-            "due_at": due_at,
-        }
-        statement = self._statements.add
-        if due_at is not None:
-            given["key"] = self._text_parameter(waiting_key(due_at))
-        if record.key is not None and self._engine.kind != "sqlite":
-            statement = self._add_keyed
-            lock = stable_hash(self._table.fullname, record.key)
-            given["lock"] = lock
-            given["group"] = self._first_group + lock % KEY_GROUPS
-            if self._engine.kind == "mysql":
-                given["lock"] = LEGACY_SLOTS + lock % (SLOTS - LEGACY_SLOTS)
-                given["former_lock"] = lock % LEGACY_SLOTS
-        added = execute(statement, given)
-        if added is False and self._engine.kind == "mysql":
-            # No row of the slots table was there to lock.
-            formerly = self._statements.add_keyed_legacy
-            if formerly is None or self._add_keyed is formerly:
-                slots = f"table '{self._table.fullname}_slots' lacks some of its {SLOTS} rows"
-                raise TopologyError(slots, advice="Run await create()")
-            # Later calls use the legacy statement, too: each search for a missing row locks a gap, and keeps `create()`
-            # from filling it.
-            self._add_keyed = formerly
-            return self._insert(record, execute)
-        sql = self._statements
-        if not added and not execute(sql.has_same_target, given) and execute(sql.has_other_target, given):
-            raise id_taken_error(record)
-        return bool(added)
+    def _writer_for(self, schema: str | None) -> RowWriter:
+        if schema not in self._writers:
+            self._writers[schema] = RowWriter(self._table.fullname, self._engine.kind, self._inserts_for(schema))
+        return self._writers[schema]
 
     # For the relay
 
     async def claim(self, most: int, /) -> OutboxBatch:
         """Lease records by the clock of the database. Records that another relay is leasing now are skipped.
 
-        While more records are due than a batch takes, those that have failed get one batch in ten.
+        A batch ends at 8 MiB. While more records are due than it takes, those that have failed get one batch in ten.
         """
         rows = await self._leases.take(most, self.max_attempts)
         token = max((row.lease_token for row in rows), default=0)
@@ -308,6 +300,10 @@ class DbOutboxStore:
         return await self._execute(
             self._statements.give_back, ids=[self._text_parameter(id) for id in ids], token=token
         )
+
+    async def postpone(self, ids: Sequence[str], token: int, /, *, by: timedelta) -> int:
+        held = [self._text_parameter(id) for id in ids]
+        return await self._execute(self._statements.postpone, ids=held, token=token, lease=by // _MILLISECOND)
 
     async def listen(self, wake: Callable[[], None], /) -> None:
         """Call `wake` after commits: on PostgreSQL those of all processes, through a connection of its own; elsewhere
@@ -425,7 +421,7 @@ class DbOutboxStore:
         """Return the table, for Alembic and for queries. On MySQL and MariaDB it also adds `{table}_slots` to
         `metadata`.
 
-        `create()`, or the last two statements of `create_table_sql()`, insert the rows of that table.
+        `create()`, or the last three statements of `create_table_sql()`, insert the rows of that table.
         """
         if self._engine.kind == "mysql":
             slots_table(self.name, metadata, self._metadata.schema)
@@ -436,12 +432,11 @@ class DbOutboxStore:
         of that name has other columns."""
 
         def fill(connection: Connection) -> None:
-            there = connection.execute(self._statements.count_slots).scalar_one()
-            former, others = self._statements.fill_slots
-            if there < LEGACY_SLOTS:
-                connection.exec_driver_sql(former)
-            if there < SLOTS:
-                connection.exec_driver_sql(others)
+            sql = self._statements
+            for slots, statement in zip(SLOT_RANGES, sql.fill_slots, strict=True):
+                there = connection.execute(sql.count_slots, {"low": slots.start, "end": slots.stop}).scalar_one()
+                if there < len(slots):
+                    connection.exec_driver_sql(statement)
 
         await self._engine.create_tables(self._metadata, self._table.fullname, fill)
         await self.check()
@@ -449,6 +444,8 @@ class DbOutboxStore:
     async def check(self) -> None:
         """Raise `TopologyError` if the table is missing or lacks columns."""
         await self._engine.check_table(self._table)
+        if self._engine.kind == "postgresql" and self._home.name is None:
+            await self._engine.run(self._home.search_again)
         if self._engine.kind == "mysql":
             await self._engine.check_table(self._metadata.tables[f"{self._table.fullname}_slots"])
 
@@ -476,7 +473,7 @@ class DbOutboxStore:
         self._commits.notify()
 
     def _text_parameter(self, text: str) -> Any:
-        return text.encode() if self._engine.kind == "mysql" else text
+        return text_parameter(self._engine.kind, text)
 
 
 def _age(written_at: Any) -> timedelta:

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from datetime import timedelta
+from itertools import accumulate
 from typing import Any
 
 from sqlalchemy import Connection, Row, Table
 
+from acemq._drivers.sql.home_schema import HomeSchema
 from acemq._drivers.sql.plans import TableSize
 from acemq.stores.sql.outbox_statements import (
+    MAX_BATCH_BYTES,
     OutboxStatements,
 )
 from acemq.stores.sql.store_engine import (
@@ -29,29 +32,39 @@ class RowLeases:
         self,
         engine: StoreEngine,
         table: Table,
-        statements_for: Callable[[TableSize], OutboxStatements],
+        home: HomeSchema,
+        statements_for: Callable[[str | None, TableSize], OutboxStatements],
         lease: timedelta,
     ) -> None:
         self._engine = engine
         self._table = table
         self._lease_milliseconds = lease // timedelta(milliseconds=1)
         self._statements_for = statements_for
-        self.statements = statements_for(TableSize())
-        """The statements for the size of the table that the last fetch has seen."""
+        self._home = home
+        self._statements = statements_for(home.name, TableSize())
         self._fetches_until_retries = 0
+        self._most_large_rows: int | None = None
+        """Limit of the next fetch on MySQL while batches end by their bytes. It reads each body to learn its length."""
+
+    @property
+    def statements(self) -> OutboxStatements:
+        """The statements for the schema of the table, and for the size that the last fetch has seen."""
+        if self._statements.schema != self._home.name:
+            self._statements = self._statements_for(self._home.name, self._statements.size)
+        return self._statements
 
     async def take(self, most: int, max_attempts: int) -> Sequence[Row[Any]]:
         """Lease up to `most` rows that are not retired. While batches are full, failed rows get one in ten."""
         rows: Sequence[Row[Any]] = ()
         if self._fetches_until_retries:
             rows = await self._lease_rows(most, below_attempts=1)
-            if len(rows) == most:
+            if _is_full(rows, most):
                 self._fetches_until_retries = max(self._fetches_until_retries - 1, 0)
             else:
                 self._fetches_until_retries = 0
         if not rows:
             rows = await self._lease_rows(most, below_attempts=max_attempts)
-            if len(rows) == most and any(row.attempts for row in rows):
+            if _is_full(rows, most) and any(row.attempts for row in rows):
                 self._fetches_until_retries = _FETCHES_BETWEEN_RETRIES
         return rows
 
@@ -70,13 +83,14 @@ class RowLeases:
             sql = self.statements
             rows = connection.execute(sql.fetch_with(**due)).all()
             if (size := sql.size.updated(rows[0].table_bytes)) is not sql.size:
-                self.statements = self._statements_for(size)
+                self._statements = self._statements_for(sql.schema, size)
             if size.max_bytes <= sql.size.max_bytes:
                 return [] if rows[0].seq is None else rows
 
     def _fetch_in_steps(self, connection: Connection, due: dict[str, int]) -> Sequence[Row[Any]]:
         sql = self.statements
-        most = due["most"]
+        most = min(due["most"], self._most_large_rows or due["most"])
+        due = {**due, "most": most}
         waiting = connection.execute(sql.count_pending, due).scalar_one()
         if not waiting:
             return []
@@ -100,7 +114,13 @@ class RowLeases:
             locked = [row for row in locked if row.order_key is None or foremost.get(row.order_key) == row.seq]
         if not locked:
             return []
-        seqs = [row.seq for row in locked]
+        earlier_bytes = accumulate((row.bytes for row in locked), initial=0)
+        seqs = [row.seq for row, earlier in zip(locked, earlier_bytes, strict=False) if earlier < MAX_BATCH_BYTES]
+        self._most_large_rows = 2 * len(seqs) if len(seqs) < len(locked) else None
         token = 1 + max(row.lease_token for row in locked)
         connection.execute(self.statements.lease, {"seqs": seqs, "token": token, "lease": due["lease"]})
         return connection.execute(self.statements.read_leased, {"seqs": seqs}).all()
+
+
+def _is_full(rows: Sequence[Row[Any]], most: int) -> bool:
+    return len(rows) == most or sum(len(row.body) + len(row.headers) for row in rows) >= MAX_BATCH_BYTES

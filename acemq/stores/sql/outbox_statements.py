@@ -4,7 +4,7 @@ Several relays fetch from one table, and the records of one key must be publishe
 rules achieve that:
 
 - An insert locks its key until the commit, and gets its number `seq` only then. So the numbers of a key grow in the
-  order of the commits. PostgreSQL uses an advisory lock, MySQL a row of `{table}_slots`, and SQLite its single writer.
+  order of the commits to each destination. These statements are in `outbox_inserts.py`.
 - A fetch takes only the first pending record of each key. A record is pending while `published_at` is null.
 - A fetch leases its records under a new, higher fencing token, `lease_token`. The relay's later writes name that token,
   so they change nothing once another relay has fetched the record.
@@ -38,13 +38,13 @@ from acemq._drivers.sql.dialects import DatabaseKind
 from acemq._drivers.sql.plans import TableSize
 from acemq.core.envelope import MAX_EPOCH_MS
 from acemq.stores.sql.store_engine import NOW_MILLISECONDS, quoted_name
-from acemq.stores.sql.tables import LEGACY_SLOTS
+from acemq.stores.sql.tables import LEGACY_SLOTS, SLOTS
 
 MAX_BACKOFF_MILLISECONDS = 300_000
 """Longest pause after a failure."""
 
-KEY_GROUPS = 64
-"""On PostgreSQL, the number of locks that stand for all keys of a transaction with very many."""
+MAX_BATCH_BYTES = 8 * 1024 * 1024
+"""A fetch ends with the record whose body and headers reach this sum."""
 
 DELAYED = 10**14
 """Added to the due time of a delayed record, in its column `created_at`, until a relay releases it.
@@ -65,11 +65,37 @@ def waiting_key(due_at: int) -> str:
 COLUMNS = (
     "seq, id, order_key, exchange_name, routing_key, body, content_type, headers, created_at, attempts, last_error"
 )
-_INSERTED_COLUMNS = "id, order_key, exchange_name, routing_key, body, content_type, headers, created_at, not_before"
-_INSERTED_VALUES = ":id, :key, :exchange, :routing_key, :body, :content_type, :headers, :created_at, :due_at"
 _DUE_COLUMNS = "r.seq, r.lease_token, r.created_at, r.id"
 _INTEGERS = ("seq", "created_at", "attempts")
-_TEXT_PARAMETERS = {"exchange_name": "exchange", "routing_key": "routing_key", "content_type": "content_type"}
+TEXT_PARAMETERS = {"exchange_name": "exchange", "routing_key": "routing_key", "content_type": "content_type"}
+
+
+def text_parameter(kind: DatabaseKind, value: str) -> str | bytes:
+    return value.encode() if kind == "mysql" else value
+
+
+def typed_statement(table: Table, kind: DatabaseKind, statement: str) -> TextClause:
+    """Give each parameter the type that its name stands for, without the digits at its end."""
+    types: dict[str, TypeEngine[Any]] = {
+        **dict.fromkeys(("id", "ids"), table.c.id.type),
+        **dict.fromkeys(("key", "keys"), table.c.order_key.type),
+        **dict.fromkeys(TEXT_PARAMETERS.values(), LargeBinary() if kind == "mysql" else String()),
+        **dict.fromkeys(("locks_of_destination", "locks_of_key", "locks_of_group"), ARRAY(BigInteger())),
+        "error": String(),
+        "body": LargeBinary(),
+        "headers": Text(),
+        "doublings": SmallInteger(),  # PostgreSQL shifts by an INTEGER at most
+    }
+    lists = {"ids", "keys", "seqs"}
+    if kind == "postgresql":
+        # As a list, each number of ids would be another statement, which each connection prepares and plans.
+        lists.remove("ids")
+        types["ids"] = ARRAY(Text())
+    given = [
+        bindparam(name, type_=types.get(name.rstrip(digits), _DEFAULT_TYPE), expanding=name in lists)
+        for name in dict.fromkeys(_PARAMETER.findall(statement))
+    ]
+    return text(statement).bindparams(*given)
 
 
 class OutboxStatements:
@@ -77,36 +103,23 @@ class OutboxStatements:
     the application is a parameter."""
 
     def __init__(
-        self, table: Table, slots: Table, dialect: Dialect, kind: DatabaseKind, channel: str | None, size: TableSize
+        self,
+        table: Table,
+        slots: Table,
+        dialect: Dialect,
+        kind: DatabaseKind,
+        channel: str | None,
+        schema: str | None,
+        size: TableSize,
     ) -> None:
+        self.schema = schema
         self.size = size
-        t = quoted_name(table, dialect)
+        t = quoted_name(table, dialect, schema)
         now = NOW_MILLISECONDS[kind]
-        types: dict[str, TypeEngine[Any]] = {
-            **dict.fromkeys(("id", "ids"), table.c.id.type),
-            **dict.fromkeys(("key", "keys"), table.c.order_key.type),
-            **dict.fromkeys(_TEXT_PARAMETERS.values(), LargeBinary() if kind == "mysql" else String()),
-            "error": String(),
-            "body": LargeBinary(),
-            "headers": Text(),
-            "doublings": SmallInteger(),  # PostgreSQL shifts by an INTEGER at most
-        }
-
-        lists = {"ids", "keys", "seqs"}
-        has_ids = "id IN :ids"
-        if kind == "postgresql":
-            # As a list, each number of ids would be another statement, which each connection prepares and plans.
-            lists = lists - {"ids"}
-            has_ids = "id = ANY (:ids)"
-            types["ids"] = ARRAY(Text())
+        has_ids = "id = ANY (:ids)" if kind == "postgresql" else "id IN :ids"
 
         def sql(statement: str) -> TextClause:
-            names = dict.fromkeys(_PARAMETER.findall(statement))
-            given = [
-                bindparam(each, type_=types.get(each.rstrip(digits), _DEFAULT_TYPE), expanding=each in lists)
-                for each in names
-            ]
-            return text(statement + size.comment).bindparams(*given)
+            return typed_statement(table, kind, statement + size.comment)
 
         # MySQL and MariaDB are told each index: by their statistics they would read the whole backlog.
         name = dialect.identifier_preparer.quote
@@ -115,12 +128,10 @@ class OutboxStatements:
         )
         due = _DueRecords(t, kind, by_key)
         taken = f"SET lease_token = 1 + (SELECT max(lease_token) FROM due), leased_until = {now} + :lease"
-        values = _INSERTED_VALUES
         columns = COLUMNS
         if kind == "mysql":
-            # Texts are sent as bytes: a connection with another character set would replace unknown characters by `?`.
-            for column, given in _TEXT_PARAMETERS.items():
-                values = values.replace(f":{given}", f"CONVERT(:{given} USING utf8mb4)")
+            # Texts are read as bytes: a connection with another character set would replace unknown characters by `?`.
+            for column in TEXT_PARAMETERS:
                 columns = columns.replace(column, f"CAST({column} AS BINARY) AS {column}")
         elif kind == "sqlite":
             # SQLite stores any bytes that another program has written, and its driver raises for text that is not
@@ -129,21 +140,10 @@ class OutboxStatements:
                 column if column in _INTEGERS else f"CAST({column} AS BLOB) AS {column}"
                 for column in columns.split(", ")
             )
-        notify = f", pg_notify('{channel}', '')" if channel else ""
 
-        self.add: TextClause
-        self.add_keyed: TextClause
-        self.add_keyed_legacy: TextClause | None = None
         self.fetch: TextClause
         match kind:
             case "postgresql":
-                into = f"INSERT INTO {t} ({_INSERTED_COLUMNS})"
-                ending = f"ON CONFLICT (id) DO NOTHING RETURNING seq) SELECT seq{notify} FROM added"
-                self.add = sql(f"WITH added AS ({into} VALUES ({values}) {ending}")
-                # The lock comes before the number, so that the numbers of one key grow in the order of commits.
-                self.add_keyed = sql(
-                    f"WITH held AS MATERIALIZED ({_LOCK_KEY}), added AS ({into} SELECT {values} FROM held {ending}"
-                )
                 # It returns one row at least, with the size of the table. If that has outgrown the plan, it takes none.
                 self.fetch = sql(
                     f"WITH RECURSIVE {due.with_clauses('FOR UPDATE OF r SKIP LOCKED')}, "
@@ -153,9 +153,6 @@ class OutboxStatements:
                     f"SELECT * FROM size LEFT JOIN leased ON true"
                 )
             case "sqlite":
-                # SQLite's single writer is the lock: no other transaction inserts before this one commits.
-                self.add = sql(f"INSERT INTO {t} ({_INSERTED_COLUMNS}) VALUES ({values}) ON CONFLICT (id) DO NOTHING")
-                self.add_keyed = self.add
                 self.fetch = sql(
                     f"WITH RECURSIVE {due.with_clauses()} "
                     # With `IN`, SQLite may read the whole table if that was small when it was analysed.
@@ -163,19 +160,7 @@ class OutboxStatements:
                     f"RETURNING {columns}, lease_token"
                 )
             case "mysql":
-                self.add = sql(f"INSERT INTO {t} ({_INSERTED_COLUMNS}) VALUES ({values})")
-                locks = quoted_name(slots, dialect)
-                keyed = f"INSERT INTO {t} ({_INSERTED_COLUMNS}) SELECT {values} FROM {locks}"
-                # The legacy lock is shared, so that it only keeps out the released version. It refers to the other lock
-                # (`+ 0 *`), so that it is not taken where that row is missing. Without the hint, MySQL takes it even
-                # then, and callers that go on to the legacy statement deadlock.
-                self.add_keyed = sql(
-                    f"{keyed} AS own WHERE own.slot = :lock "
-                    f"AND EXISTS (SELECT /*+ NO_SEMIJOIN() */ 1 FROM {locks} AS former "
-                    f"WHERE former.slot = :former_lock + 0 * own.slot LOCK IN SHARE MODE) FOR UPDATE"
-                )
-                self.add_keyed_legacy = sql(f"{keyed} WHERE slot = :former_lock FOR UPDATE")
-                taking = "SELECT r.seq, r.order_key, r.lease_token FROM"
+                taking = f"SELECT r.seq, r.order_key, r.lease_token, {due.bytes} FROM"
                 locking = "FOR UPDATE SKIP LOCKED"
                 self.fetch = sql(
                     # The rows keep the order of `o`: sorting would lock more rows than are taken.
@@ -207,15 +192,6 @@ class OutboxStatements:
         self.fetch_with = lru_cache(maxsize=16)(fetch_with)
         """The fetch with its numbers in the text. With unknown limits, PostgreSQL would plan it at each call."""
 
-        exchange, routing_key = (
-            f"CAST({each} AS BINARY)" if kind == "mysql" else each for each in ("exchange_name", "routing_key")
-        )
-        is_same = f"{exchange} = :exchange AND {routing_key} = :routing_key"
-        self.has_same_target = sql(f"SELECT 1 FROM {t} WHERE id = :id AND {is_same}")
-        # Without a lock, MySQL misses a record that is younger than the caller's snapshot.
-        latest = " LOCK IN SHARE MODE" if kind == "mysql" else ""
-        self.has_other_target = sql(f"SELECT 1 FROM {t} WHERE id = :id AND NOT ({is_same}){latest}")
-
         # The rest of a fetch on MySQL. It reads locked rows as they are now, but keys as they were when the transaction
         # began.
         self.first_of_keys = sql(
@@ -231,6 +207,7 @@ class OutboxStatements:
         self.published = sql(f"UPDATE {t} SET published_at = {now}, leased_until = NULL WHERE {held}")
         self.delete_published = sql(f"DELETE FROM {t} WHERE {held}")
         self.give_back = sql(f"UPDATE {t} SET leased_until = NULL WHERE {held}")
+        self.postpone = sql(f"UPDATE {t} SET leased_until = {now} + :lease WHERE {held}")
         wait = ":backoff * (1 << (attempts * :doublings))"
         is_long = f"attempts * :doublings > 20 OR {wait} > {MAX_BACKOFF_MILLISECONDS}"
 
@@ -308,7 +285,7 @@ class OutboxStatements:
         )
         self.now = sql(f"SELECT {now}")
         self.notify = sql(f"SELECT pg_notify('{channel}', '')") if channel else None
-        self.count_slots = sql(f"SELECT count(*) FROM {quoted_name(slots, dialect)}")
+        self.count_slots = sql(f"SELECT count(*) FROM {quoted_name(slots, dialect)} WHERE slot >= :low AND slot < :end")
         self.fill_slots = _fill_slots(quoted_name(slots, dialect))
 
 
@@ -327,6 +304,8 @@ class _DueRecords:
         now = NOW_MILLISECONDS[kind]
         # The condition is written exactly as in the index `{table}_order`, so that the planner can use that index.
         self._is_pending = "{}.published_at IS NULL" if kind == "mysql" else "COALESCE({}.published_at, 0) = 0"
+        length = "length" if kind == "sqlite" else "octet_length"
+        self.bytes = f"{length}(r.body) + {length}(r.headers) AS bytes"
         self.is_free = (
             f"r.attempts < :ceiling AND (r.leased_until IS NULL OR r.leased_until <= {now}) "
             f"AND (r.not_before IS NULL OR r.not_before <= {now})"
@@ -348,7 +327,8 @@ class _DueRecords:
         """Return the parts of a `WITH RECURSIVE` for PostgreSQL and SQLite. The last one is `due`."""
         t = self._table
         is_pending = self._is_pending.format("f")
-        columns = _DUE_COLUMNS
+        measured = f"{_DUE_COLUMNS}, {self.bytes}"
+        columns = measured if self._kind == "sqlite" else f"{_DUE_COLUMNS}, r.bytes"
         first_of_oldest = self._join("o.seq", f"{self.is_available} AND {self.is_first_of_key}", lock)
         first_of_each_key = self._join(self._first_of_key("keys.order_key"), self.is_available, lock)
         # SQLite would check `EXISTS` for each record of the backlog. At a limit of 0 it reads none.
@@ -372,13 +352,18 @@ class _DueRecords:
                 WHERE {self.unlikely("keys.order_key IS NOT NULL")} LIMIT :most
             ),
             keyless AS MATERIALIZED (
-                SELECT {columns} FROM {t} r
+                SELECT {measured} FROM {t} r
                 WHERE {self.unlikely("r.order_key IS NULL")} AND {self._is_pending.format("r")}
                 AND EXISTS (SELECT 1 FROM others) AND {self._is_due} ORDER BY r.order_key, r.seq LIMIT {most} {lock}
             ),
-            due AS MATERIALIZED (
+            chosen AS (
                 SELECT * FROM oldest UNION SELECT * FROM keyed UNION SELECT * FROM keyless
                 ORDER BY created_at, id LIMIT :most
+            ),
+            due AS MATERIALIZED (
+                SELECT seq, lease_token FROM (
+                    SELECT seq, lease_token, sum(bytes) OVER (ORDER BY created_at, id) - bytes AS earlier FROM chosen
+                ) summed WHERE earlier < {MAX_BATCH_BYTES}
             )"""
 
     def _join(self, seq: str, condition: str, lock: str) -> str:
@@ -386,7 +371,7 @@ class _DueRecords:
         if self._kind == "sqlite":
             return f"CROSS JOIN {self._table} r ON r.seq = {seq} AND {condition}"
         # With a plain join and old statistics, PostgreSQL may read the whole table, even once for each record.
-        found = f"SELECT {_DUE_COLUMNS} FROM {self._table} r WHERE r.seq = {seq} AND {condition} {lock}"
+        found = f"SELECT {_DUE_COLUMNS}, {self.bytes} FROM {self._table} r WHERE r.seq = {seq} AND {condition} {lock}"
         return f"CROSS JOIN LATERAL ({found}) r"
 
     def unlikely(self, condition: str) -> str:
@@ -410,32 +395,24 @@ While its statistics say that nothing is pending, a planner would rather read a 
 of them. With `+ 0`, no such index fits.
 """
 
-_LOCK_KEY = """
-    SELECT CASE
-        WHEN CAST(set_config('acemq.keyed_records', CAST(1 + CAST(
-                '0' || COALESCE(current_setting('acemq.keyed_records', true), '') AS integer) AS text), true) AS integer
-            ) <= CAST(current_setting('max_locks_per_transaction') AS integer)
-                * CAST(current_setting('max_connections') AS integer) THEN false
-        ELSE pg_try_advisory_xact_lock(:group)
-    END OR concat(pg_advisory_xact_lock(:lock), pg_advisory_xact_lock_shared(:group)) = ''"""
-"""Locks a key on PostgreSQL, as the released versions do, and shares the lock of its group.
-
-All sessions of a server have one table of locks. A transaction that may have used its nominal size locks whole groups
-instead. It never waits for a group, since two such transactions would deadlock; it then locks the key as before."""
-
 _PARAMETER = re.compile(r":(\w+)")
 _DEFAULT_TYPE = BigInteger()
 
 
-def _fill_slots(slots: str) -> tuple[str, str]:
-    """Return the statements that insert the legacy rows and the others. They are separate, because a transaction may
-    lock legacy rows for long."""
+SLOT_RANGES = (range(-SLOTS, 0), range(LEGACY_SLOTS), range(LEGACY_SLOTS, SLOTS))
+
+
+def _fill_slots(slots: str) -> tuple[str, str, str]:
+    """Return a statement for each of `SLOT_RANGES`. They are separate, because a transaction may lock the rows that
+    exist for long."""
     former = ", ".join(f"({number})" for number in range(LEGACY_SLOTS))
     octal = " UNION ALL ".join(f"SELECT {digit} AS n" for digit in range(8))
     number = "a.n + 8 * b.n + 64 * c.n + 512 * d.n + 4096 * e.n"
     unless_there = "ON DUPLICATE KEY UPDATE slot = slot"  # with INSERT IGNORE, a driver logs a warning for each row
+    insert = f"INSERT INTO {slots} (slot) WITH digits AS ({octal}) SELECT"
+    numbers = "FROM digits a, digits b, digits c, digits d, digits e"
     return (
+        f"{insert} {number} - {SLOTS} {numbers} WHERE true {unless_there}",
         f"INSERT INTO {slots} (slot) VALUES {former} {unless_there}",
-        f"INSERT INTO {slots} (slot) WITH digits AS ({octal}) SELECT {number} "
-        f"FROM digits a, digits b, digits c, digits d, digits e WHERE {number} >= {LEGACY_SLOTS} {unless_there}",
+        f"{insert} {number} {numbers} WHERE {number} >= {LEGACY_SLOTS} {unless_there}",
     )

@@ -177,9 +177,11 @@ def check_identifier(what: str, name: str) -> str:
     return name
 
 
-def quoted_name(table: Table, dialect: Any) -> str:
-    name: str = dialect.identifier_preparer.format_table(table)
-    return name
+def quoted_name(table: Table, dialect: Any, schema: str | None = None) -> str:
+    """`schema`: applies if the table has none."""
+    preparer = dialect.identifier_preparer
+    name: str = preparer.format_table(table)
+    return f"{preparer.quote_schema(schema)}.{name}" if schema and not table.schema else name
 
 
 def store_metadata(schema: str | None) -> MetaData:

@@ -37,8 +37,8 @@ _MYSQL_OPTIONS: dict[str, Any] = {
 }
 LEGACY_SLOTS = 256
 SLOTS = 32_768
-"""Rows of `{table}_slots` on MySQL and MariaDB: a transaction locks one for each key. The released version locks only
-the first 256, too few for transactions with many keys."""
+"""On MySQL and MariaDB, `{table}_slots` has the rows from `-SLOTS` to `SLOTS - 1`, which stand for the locks of keys.
+Released versions lack the negative ones, and the first had only 256."""
 
 
 def _key_type(length: int) -> String:

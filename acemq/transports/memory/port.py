@@ -38,6 +38,7 @@ from acemq.transports.base.arguments import check_mode, check_subscription
 from acemq.transports.memory import topology as memory_topology
 from acemq.transports.memory.connection import MemoryConnection
 from acemq.transports.memory.faults import Delay, Effect, Raises
+from acemq.transports.memory.queues import check_headers
 from acemq.transports.memory.subscription import ClientLink, DeliveryHolder, Subscription, log
 
 CALL_TIMEOUT_SECONDS = 10.0
@@ -121,6 +122,10 @@ class MemoryTransport:
         return effect
 
     # Publishing
+
+    def size_of(self, message: Outgoing, /) -> int:
+        _, of_headers, _ = check_headers(message.headers)
+        return of_headers + len(message.body)
 
     async def publish(
         self, batch: Sequence[Outgoing], *, within: timedelta, transaction: object | None = None

@@ -46,6 +46,7 @@ BASIC_NACK = 60 << 16 | 120
 METHODS_WITH_CONTENT = frozenset((BASIC_RETURN, BASIC_DELIVER, BASIC_GET_OK))
 """Methods that a broker sends with a content header and a body."""
 
+_CONTENT_HEADER_BYTES = 14
 MAX_MESSAGE_BYTES = 16 * 1024 * 1024
 """Largest message, properties included. AMQP does not report the broker's limit; this is the default of RabbitMQ 4."""
 MAX_RECEIVED_BODY_BYTES = 512 * 1024 * 1024
@@ -127,6 +128,19 @@ def _publish_method(channel: int, exchange: str, routing_key: str, mandatory: bo
     )
 
 
+def size_of(message: Outgoing, frame_max: int | None) -> int:
+    """Return the bytes that count towards `MAX_MESSAGE_BYTES`. `frame_max` is `None` without a connection."""
+    payload = _CONTENT_HEADER_BYTES + len(_properties(message)[1])
+    if frame_max is not None and payload > frame_max - _FRAME_OVERHEAD_BYTES:
+        raise _headers_too_large(payload, frame_max - _FRAME_OVERHEAD_BYTES)
+    return payload + len(message.body)
+
+
+def _headers_too_large(size: int, room: int) -> MessageTooLarge:
+    text = f"headers and properties have {size} bytes; they must fit one frame of {room}"
+    return MessageTooLarge(text, size=size, limit=room)
+
+
 class PublishFrames:
     """Encodes messages as frames for one channel."""
 
@@ -151,13 +165,9 @@ class PublishFrames:
         except UnicodeEncodeError as error:
             raise TransportError(f"half of a surrogate pair in {error.object!r}, which no UTF-8 can carry") from None
         size = len(body)
-        payload = 14 + len(properties)
+        payload = _CONTENT_HEADER_BYTES + len(properties)
         if payload > room:
-            raise MessageTooLarge(
-                f"headers and properties have {payload} bytes; they must fit one frame of {room}",
-                size=payload,
-                limit=room,
-            )
+            raise _headers_too_large(payload, room)
         limit = MAX_RECEIVED_BODY_BYTES if message.is_copy else MAX_MESSAGE_BYTES
         if size + payload > limit:
             raise MessageTooLarge(

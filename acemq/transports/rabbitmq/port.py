@@ -47,7 +47,7 @@ from acemq.transports.base.arguments import check_mode
 from acemq.transports.base.life_cycle import LifeCycle
 from acemq.transports.base.reconnecting import FailureLog
 
-from . import capabilities, unacked
+from . import capabilities, frames, unacked
 from .address import BrokerAddress
 from .authentication import Authenticator
 from .availability import is_orphaned
@@ -281,6 +281,10 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
 
     def advice(self, topology: Topology) -> Sequence[str]:
         return tuple(capabilities.advice(topology))
+
+    def size_of(self, message: Outgoing, /) -> int:
+        connection = None if self._parts is None else self._parts.reconnectors[0].connection
+        return frames.size_of(message, None if connection is None else connection.frame_max)
 
     async def publish(
         self, batch: Sequence[Outgoing], *, within: timedelta, transaction: object | None = None

@@ -162,6 +162,13 @@ class RedisTransport(LifeCycle[RedisParts]):
 
     # Messages
 
+    def size_of(self, message: Outgoing, /) -> int:
+        entry = to_entry(message, self.options.max_message)
+        if isinstance(entry, PublishResult):
+            assert entry.error is not None
+            raise entry.error
+        return entry.size
+
     async def publish(
         self, batch: Sequence[Outgoing], *, within: timedelta, transaction: object | None = None
     ) -> Sequence[PublishResult]:

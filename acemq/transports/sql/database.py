@@ -26,6 +26,7 @@ from acemq._drivers.sql.dialects import Dialect, ErrorKind
 from acemq._drivers.sql.driver_connection import is_closed, is_ended_by_server, terminate
 from acemq._drivers.sql.engines import Login, connecting
 from acemq._drivers.sql.errors import advice_for, error_text
+from acemq._drivers.sql.home_schema import visible_schema
 from acemq._drivers.sql.isolation import isolation_level
 from acemq._drivers.sql.own_pool import with_own_pool
 from acemq._drivers.sql.server import ServerInfo, read_server_info
@@ -65,6 +66,20 @@ class Database(ABC):
         self.tables = TableNames.of(self.dialect.name, options.prefix, options.schema)
         self.statements = Statements("acemq.transports.sql", address.dialect, self.tables)
         self.server_info: ServerInfo | None = None
+        self._home_schema: str | None = None
+        """The schema in which the transport's own connections find the tables, if the URL names none."""
+        self._statements_by_schema: dict[str, Statements] = {}
+
+    def statements_for(self, caller: sa.Connection) -> Statements:
+        """Return statements that name their schema, as a caller's transaction may have switched to a tenant's."""
+        home = self._home_schema
+        is_other_database = self.dialect.kind == "mysql" and caller.engine.url.database != home
+        if home is None or is_other_database:
+            return self.statements
+        if home not in self._statements_by_schema:
+            tables = TableNames(self.tables.prefix, home)
+            self._statements_by_schema[home] = Statements("acemq.transports.sql", self.dialect, tables)
+        return self._statements_by_schema[home]
 
     def now(self) -> int:
         """Return the host's time in microseconds. Only SQLite uses it; servers use their own clock."""
@@ -118,6 +133,10 @@ class Database(ABC):
                 connection.rollback()  # otherwise the new transaction would see the old snapshot
             version = schema.create(connection, self.dialect, self.tables, self.statements)
         schema.check(version, self.dialect, self.tables, self.address.endpoint)
+        if self.dialect.kind == "mysql":
+            self._home_schema = connection.engine.url.database
+        elif self.dialect.kind == "postgresql" and not self.tables.schema:
+            self._home_schema = visible_schema(connection, f"{self.tables.prefix}message")
         try:
             # Checks for write access and removes nothing. After a failover the address may still lead to the old
             # server, which is read-only.

@@ -236,6 +236,13 @@ class SqlTransport(LifeCycle[SqlParts]):
 
     # Publishing
 
+    def size_of(self, message: Outgoing, /) -> int:
+        prepared = prepare(message, self._capabilities.max_message or 0, self._max_packet_bytes)
+        if isinstance(prepared, PublishResult):
+            assert prepared.error is not None
+            raise prepared.error
+        return prepared.size
+
     async def publish(
         self, batch: Sequence[Outgoing], *, within: timedelta, transaction: object | None = None
     ) -> Sequence[PublishResult]:

@@ -36,13 +36,14 @@ async def publish_in_transaction(
 
     def work(connection: sa.Connection, committer: Committer) -> list[PublishResult]:
         results: list[PublishResult] = []
+        statements = database.statements_for(connection)
         notice = parts.wake_ups.caller_notification()
         if database.dialect.name == "sqlite":
             # Waits for the write lock, and removes nothing. After a read, SQLite would fail at once instead.
-            connection.execute(database.statements["delete_meta"], {"name": ""})
+            connection.execute(statements["delete_meta"], {"name": ""})
         for portion in split_batch(batch):
             written = write_messages(
-                connection, parts.database.now(), database.dialect, database.statements, parts.topology.routes, portion,
+                connection, parts.database.now(), database.dialect, statements, parts.topology.routes, portion,
                 notice=notice,
             )  # fmt: skip
             results += written.results

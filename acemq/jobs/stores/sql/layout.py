@@ -5,26 +5,23 @@ from __future__ import annotations
 import time
 
 import sqlalchemy as sa
+from sqlalchemy.ext.asyncio import AsyncEngine
 
-from acemq.errors import SchemaMissingError, WrongDatabaseError
+from acemq._drivers.sql.dialects import find_dialect
+from acemq._drivers.sql.home_schema import HomeSchema
+from acemq.errors import SchemaMissingError
 from acemq.jobs.stores.sql import schema
-from acemq.jobs.stores.sql.tables import MYSQL, JobTables
+from acemq.jobs.stores.sql.tables import JobTables
 from acemq.jobs.stores.sql.transaction import JobTransaction
 
 UPGRADE_CHECK_SECONDS = 5.0
 
-_COPIES = sa.text("""
-SELECT nspname, pg_table_is_visible(t.oid) AND (SELECT setting = reset_val FROM pg_settings WHERE name = 'search_path')
-FROM pg_class t JOIN pg_namespace n ON n.oid = relnamespace WHERE relname = :name""")
-"""Each schema with such a table, and whether a new connection would use that one."""
-
 
 class TableLayout:
-    def __init__(self, latest: JobTables, database: str | None = None) -> None:
-        """`database`: the one in the store's URL."""
+    def __init__(self, latest: JobTables, engine: AsyncEngine | sa.Engine | None = None) -> None:
         self.latest = latest
         self.has_groups = False
-        self._schema = latest.jobs.schema or (database if latest.dialect in MYSQL else None)
+        self._home = HomeSchema(latest.jobs, find_dialect(latest.dialect).kind, engine)
         self._next_look = 0.0
 
     @property
@@ -34,31 +31,20 @@ class TableLayout:
     def note(self, found: schema.Found) -> None:
         """Remember what a connection of the store has found."""
         self.has_groups = found.has_groups
-        self._schema = found.schema or self._schema
+        self._home.name = found.schema or self._home.name
         self._next_look = time.monotonic() + UPGRADE_CHECK_SECONDS
 
     def tables(self, connection: sa.Connection, *, is_callers: bool) -> JobTables:
         """Return the tables as they are. For a caller they name their schema: it may have switched to a tenant's."""
-        if is_callers and self._schema is None and self.latest.dialect == "postgresql":
-            self._schema = _find_schema(connection, self.latest)
+        if is_callers:
+            self._home.find(connection)
         if not self.is_known:
             self.has_groups = schema.has_groups(connection, self.known(is_callers=is_callers))
             self._next_look = time.monotonic() + UPGRADE_CHECK_SECONDS
         return self.known(is_callers=is_callers)
 
     def known(self, *, is_callers: bool) -> JobTables:
-        return self.latest.variant(self._schema if is_callers else None, has_groups=self.has_groups)
-
-
-def _find_schema(connection: sa.Connection, tables: JobTables) -> str | None:
-    copies = connection.execute(_COPIES, {"name": tables.jobs.name}).all()
-    found: str | None = next((name for name, is_default in copies if is_default or len(copies) == 1), None)
-    if copies and found is None:
-        raise WrongDatabaseError(
-            f"several schemas have a table {tables.jobs.name!r}, and the search_path of this transaction does not show "
-            "which one the workers use; give the job store a schema, or open it first"
-        )
-    return found
+        return self.latest.variant(self._home.name if is_callers else None, has_groups=self.has_groups)
 
 
 def find_groups(tx: JobTransaction) -> bool:

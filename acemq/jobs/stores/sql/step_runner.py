@@ -60,7 +60,7 @@ class Runner:
         self.database = JobDatabase(engine, durability, is_own=is_own)
         self.dialect = self.database.dialect
         self.tables = shared_tables(self.dialect, prefix, schema)
-        self._layout = TableLayout(self.tables, engine.url.database)
+        self._layout = TableLayout(self.tables, engine)
         self.notifications = Notifications(self.database, self.tables, clock, listen=listen)
         self.turns = Turns(clock or SYSTEM)
         self.fast: FastSteps | None = None

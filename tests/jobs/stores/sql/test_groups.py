@@ -6,7 +6,7 @@ from collections import Counter
 import pytest
 import sqlalchemy as sa
 
-from acemq.errors import SchemaMissingError, WrongDatabaseError
+from acemq.errors import SchemaMissingError
 from acemq.jobs.stores.signals import as_entry
 from acemq.jobs.values import GROUP_HEADER, Signal, Succeed
 from acemq.testing.conformance.jobs.bench import HOUR, OPERATOR, SECOND
@@ -175,7 +175,7 @@ async def test_a_caller_on_the_schema_of_a_tenant_writes_the_tables_of_the_worke
 
 
 @on_postgresql
-async def test_a_store_that_was_never_open_refuses_to_guess_between_schemas(url, opened):
+async def test_a_store_that_was_never_open_asks_a_new_connection_for_its_schema(url, opened):
     bench, engine = await with_tenant(url, opened), sync_engine(url, poolclass=sa.NullPool)
     store = job_store(engine, bench.clock)
 
@@ -185,9 +185,7 @@ async def test_a_store_that_was_never_open_refuses_to_guess_between_schemas(url,
                 connection.exec_driver_sql(statement)
             return store.insert_in_sync(connection, [bench.job()])[0].id
 
-    with pytest.raises(WrongDatabaseError, match="give the job store a schema"):
-        enqueue(TENANT)
-    assert [enqueue(), enqueue(TENANT)] == await bench.fetch_ids(5)
+    assert [enqueue(TENANT), enqueue()] == await bench.fetch_ids(5)
 
 
 @pytest.mark.parametrize("url", ["mariadb"], indirect=True)

@@ -1,0 +1,159 @@
+"""SQL statements that lock keys and add records to an outbox table, in the caller's transaction.
+
+A record gets its number `seq` only after its key is locked, and the lock lasts until the commit. So the numbers of a
+key grow in the order of the commits. SQLite's single writer is that lock. On a server, a record takes three:
+
+    lock                          mode        purpose
+    its destination and key       exclusive   the order. Order 7 in one queue does not wait for customer 7 in another.
+    its key alone                 shared      keeps out released versions, which take this lock exclusively
+    the group of its key          shared      PostgreSQL: keeps out a large import. MySQL: keeps out the first release.
+
+PostgreSQL has advisory locks for that. MySQL locks rows of `{table}_slots`, where each of the three has its own range.
+"""
+
+from __future__ import annotations
+
+import re
+from functools import lru_cache, partial
+from typing import NamedTuple
+
+from sqlalchemy import Table, TextClause
+from sqlalchemy.engine import Dialect
+
+from acemq._drivers.sql.dialects import DatabaseKind
+from acemq._drivers.sql.install_lock import stable_hash
+from acemq.core.topology.names import ordered_queue_of
+from acemq.stores import OutboxRecord
+from acemq.stores.sql.outbox_statements import DELAYED, TEXT_PARAMETERS, typed_statement
+from acemq.stores.sql.store_engine import quoted_name
+from acemq.stores.sql.tables import LEGACY_SLOTS, SLOTS
+
+KEY_GROUPS = 64
+"""On PostgreSQL, the number of locks that stand for all keys of a transaction with very many."""
+
+_COLUMNS = "id, order_key, exchange_name, routing_key, body, content_type, headers, created_at, not_before"
+_VALUES = ":id, :key, :exchange, :routing_key, :body, :content_type, :headers, :created_at, :due_at"
+
+_LOCK_KEY = """
+    CASE
+        WHEN 2 * CAST(set_config('acemq.keyed_records', CAST(1 + CAST(
+                '0' || COALESCE(current_setting('acemq.keyed_records', true), '') AS integer) AS text), true) AS integer
+            ) <= CAST(current_setting('max_locks_per_transaction') AS integer)
+                * CAST(current_setting('max_connections') AS integer) THEN false
+        ELSE pg_try_advisory_xact_lock(:of_group)
+    END OR concat(
+        pg_advisory_xact_lock(:of_destination), pg_advisory_xact_lock_shared(:of_key),
+        pg_advisory_xact_lock_shared(:of_group)
+    ) = ''"""
+"""Takes the locks of a record on PostgreSQL.
+
+All sessions of a server have one table of locks. A transaction that may have used its nominal size locks whole groups
+instead. It never waits for a group, since two such transactions would deadlock; it then locks the key as before."""
+
+
+class KeyLocks(NamedTuple):
+    """The numbers of the three locks of a record. The names are parameters of the statements."""
+
+    of_destination: int
+    of_key: int
+    of_group: int
+
+
+class OutboxInserts:
+    """The statements for one table in one schema."""
+
+    def __init__(
+        self, table: Table, slots: Table, dialect: Dialect, kind: DatabaseKind, channel: str | None, schema: str | None
+    ) -> None:
+        self._kind = kind
+        self._name = table.fullname
+        self._first_group = stable_hash("groups", table.schema or "", table.name) // KEY_GROUPS * KEY_GROUPS
+        self._table = quoted_name(table, dialect, schema)
+        self._slots = quoted_name(slots, dialect, schema)
+        self._notify = f", pg_notify('{channel}', '')" if channel else ""
+        self._sql = partial(typed_statement, table, kind)
+        self._values = _VALUES
+        if kind == "mysql":
+            # Texts are sent as bytes: a connection with another character set would replace unknown characters by `?`.
+            for given in TEXT_PARAMETERS.values():
+                self._values = self._values.replace(f":{given}", f"CONVERT(:{given} USING utf8mb4)")
+
+        self.add = self._insert(f"VALUES ({self._values})")
+        self.add_keyed = self._add_keyed()
+        """By the number of ranges that the table of slots lacks. On MySQL, it adds no row if a slot is missing."""
+        self.add_many = lru_cache(maxsize=16)(self._add_many)
+        """By the number of records. Each parameter ends in the number of its record. It takes no lock of a key."""
+        self.lock_keys = self._sql(
+            f"SELECT count({_LOCK_KEY.replace(':of_', 'of_')}) FROM unnest("
+            + ", ".join(f"CAST(:locks_{name} AS bigint[])" for name in KeyLocks._fields)
+            + f") AS locks ({', '.join(KeyLocks._fields)})"
+        )
+        """Takes the locks of many records on PostgreSQL, in the order of the arrays."""
+        self.has_same_target, self.has_other_target = self._comparisons()
+
+    def locks_of(self, record: OutboxRecord, key: str) -> KeyLocks:
+        # Senders with different numbers of partitions must meet at one lock.
+        destination = record.exchange or ordered_queue_of(record.routing_key) or record.routing_key
+        of_destination = stable_hash(self._name, key, destination)
+        of_key = stable_hash(self._name, key)
+        if self._kind != "mysql":
+            return KeyLocks(of_destination, of_key, self._first_group + of_key % KEY_GROUPS)
+        return KeyLocks(
+            of_destination=of_destination % SLOTS - SLOTS,
+            of_key=LEGACY_SLOTS + of_key % (SLOTS - LEGACY_SLOTS),
+            of_group=of_key % LEGACY_SLOTS,
+        )
+
+    def lock_slots(self, slots: list[int], *, is_shared: bool) -> TextClause:
+        """Return a statement for MySQL that locks these slots in ascending order, and returns a row for each."""
+        numbers = ", ".join(f"{slot:d}" for slot in slots)
+        mode = "LOCK IN SHARE MODE" if is_shared else "FOR UPDATE"
+        return self._sql(
+            f"SELECT slot FROM {self._slots} FORCE INDEX (PRIMARY) WHERE slot IN ({numbers}) ORDER BY slot {mode}"
+        )
+
+    def _insert(self, source: str, locking: str = "") -> TextClause:
+        insert = f"INSERT INTO {self._table} ({_COLUMNS}) {source}"
+        if self._kind != "mysql":
+            insert += " ON CONFLICT (id) DO NOTHING"
+        if self._kind == "postgresql":
+            insert = f"WITH {locking}added AS ({insert} RETURNING seq) SELECT seq{self._notify} FROM added"
+        return self._sql(insert)
+
+    def _add_keyed(self) -> list[TextClause]:
+        if self._kind == "sqlite":
+            return [self.add]
+        if self._kind == "postgresql":
+            return [self._insert(f"SELECT {self._values} FROM held", f"held AS MATERIALIZED (SELECT {_LOCK_KEY}), ")]
+        names = KeyLocks._fields
+        return [self._add_with_slots(*names[missing:]) for missing in range(len(names))]
+
+    def _add_with_slots(self, exclusive: str, *shared: str) -> TextClause:
+        # Each lock refers to the one before it (`+ 0 *`), so that it is not taken where that row is missing. Without
+        # the hint, MySQL takes it even then, and callers that go on to lock it exclusively deadlock.
+        condition = ""
+        for before, name in reversed(list(zip((exclusive, *shared), shared, strict=False))):
+            condition = (
+                f"AND EXISTS (SELECT /*+ NO_SEMIJOIN() */ 1 FROM {self._slots} AS {name} "
+                f"WHERE {name}.slot = :{name} + 0 * {before}.slot {condition} LOCK IN SHARE MODE)"
+            )
+        return self._insert(
+            f"SELECT {self._values} FROM {self._slots} AS {exclusive} "
+            f"WHERE {exclusive}.slot = :{exclusive} {condition} FOR UPDATE"
+        )
+
+    def _add_many(self, count: int) -> TextClause:
+        row = re.sub(r":\w+", r"\g<0>{0}", f"({self._values})")
+        return self._insert(f"VALUES {', '.join(row.format(number) for number in range(count))}")
+
+    def _comparisons(self) -> tuple[TextClause, TextClause]:
+        """Return the queries for a record with this id: with the same destination and key, and with others."""
+        exact = "CAST({} AS BINARY)" if self._kind == "mysql" else "{}"
+        is_same = (
+            f"{exact.format('exchange_name')} = :exchange AND {exact.format('routing_key')} = :routing_key "
+            f"AND (COALESCE(order_key = :key, true) OR created_at >= {DELAYED})"
+        )
+        with_id = f"SELECT 1 FROM {self._table} WHERE id = :id"
+        # Without a lock, MySQL misses a record that is younger than the caller's snapshot.
+        latest = " LOCK IN SHARE MODE" if self._kind == "mysql" else ""
+        return self._sql(f"{with_id} AND {is_same}"), self._sql(f"{with_id} AND NOT ({is_same}){latest}")

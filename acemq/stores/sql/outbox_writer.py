@@ -1,0 +1,143 @@
+"""Writes records to an outbox table, through the connection of any library. `outbox_inserts.py` explains the locks."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, TypeAlias
+
+from sqlalchemy import TextClause
+
+from acemq._drivers.sql.dialects import DatabaseKind
+from acemq.core.envelope import to_millis
+from acemq.errors import TopologyError
+from acemq.stores import OutboxRecord
+from acemq.stores.outbox import id_taken_error
+from acemq.stores.sql.outbox_headers import encode_headers
+from acemq.stores.sql.outbox_inserts import KeyLocks, OutboxInserts
+from acemq.stores.sql.outbox_statements import DELAYED, text_parameter, waiting_key
+
+Execute: TypeAlias = Callable[[TextClause, dict[str, Any]], int | None]
+"""Runs a statement. Returns the number of rows that it has added or found, or `None` if MySQL has refused an id."""
+
+MAX_RECORDS_PER_INSERT = 500
+MAX_BYTES_PER_INSERT = 4 * 1024 * 1024
+"""A driver may double them by escapes, and MariaDB takes 16 MiB in a statement."""
+MAX_SLOTS_PER_LOCK = 900
+"""From 1,000 values on, MariaDB turns a list into a join, which locks in another order."""
+
+
+class RowWriter:
+    """Adds records in a transaction of the caller."""
+
+    def __init__(self, table: str, kind: DatabaseKind, statements: OutboxInserts) -> None:
+        self._table = table
+        self._kind: DatabaseKind = kind
+        self._statements = statements
+        self._missing_ranges = 0
+        """Ranges of slots that a MySQL table from a released version lacks. The locks are then those of that version.
+
+        It is remembered: each search for a missing row locks a gap, and keeps `create()` from filling it."""
+
+    def add(self, records: Sequence[OutboxRecord], execute: Execute) -> int:
+        """Add the records in their order, except those whose id exists. Return the number of added ones."""
+        if len(records) == 1:
+            return self._add_one(records[0], execute)
+        self._lock_keys(records, execute)
+        return sum(self._add_locked(part, execute) for part in _parts_of(records))
+
+    def _add_one(self, record: OutboxRecord, execute: Execute) -> int:
+        sql = self._statements
+        given = self._parameters(record)
+        missing = self._missing_ranges
+        if record.key is None or self._kind == "sqlite":
+            added = execute(sql.add, given)
+        else:
+            added = execute(sql.add_keyed[missing], given | sql.locks_of(record, record.key)._asdict())
+        if added:
+            return added
+        if added == 0 and self._kind == "mysql":
+            self._use_older_slots(missing)
+            return self._add_one(record, execute)
+        given["key"] = self._text(record.key)
+        if not execute(sql.has_same_target, given) and execute(sql.has_other_target, given):
+            raise id_taken_error(record)
+        return 0
+
+    def _add_locked(self, records: Sequence[OutboxRecord], execute: Execute) -> int:
+        given = {
+            f"{name}{number}": value
+            for number, record in enumerate(records)
+            for name, value in self._parameters(record).items()
+        }
+        added = execute(self._statements.add_many(len(records)), given) or 0
+        if added < len(records):
+            # An id exists already. Each record is compared with the stored one, and MySQL has added none of them.
+            added += sum(self._add_one(record, execute) for record in records)
+        return added
+
+    def _lock_keys(self, records: Sequence[OutboxRecord], execute: Execute) -> None:
+        """Lock in ascending order, so that two transactions with the same keys wait for each other, not deadlock."""
+        if self._kind == "sqlite":
+            return
+        sql = self._statements
+        locks = sorted({sql.locks_of(record, record.key) for record in records if record.key is not None})
+        if not locks:
+            return
+        columns: list[list[int]] = [list(column) for column in zip(*locks, strict=True)]
+        if self._kind == "postgresql":
+            names = (f"locks_{name}" for name in KeyLocks._fields)
+            execute(sql.lock_keys, dict(zip(names, columns, strict=True)))
+            return
+        while True:
+            missing = self._missing_ranges
+            if self._lock_slots(columns[missing:], execute):
+                return
+            self._use_older_slots(missing)
+
+    def _lock_slots(self, ranges: Sequence[list[int]], execute: Execute) -> bool:
+        """Lock the slots of the first range exclusively, and share the others. Return False if one is missing."""
+        for position, numbers in enumerate(ranges):
+            slots = sorted(set(numbers))
+            for start in range(0, len(slots), MAX_SLOTS_PER_LOCK):
+                part = slots[start : start + MAX_SLOTS_PER_LOCK]
+                if execute(self._statements.lock_slots(part, is_shared=position > 0), {}) != len(part):
+                    return False
+        return True
+
+    def _use_older_slots(self, missing: int) -> None:
+        """`missing`: the value that the caller has tried. Another transaction may have raised it meanwhile."""
+        if missing + 1 == len(KeyLocks._fields):
+            raise TopologyError(f"table '{self._table}_slots' lacks some of its rows", advice="Run await create()")
+        self._missing_ranges = max(self._missing_ranges, missing + 1)
+
+    def _parameters(self, record: OutboxRecord) -> dict[str, Any]:
+        due_at = None if record.due_at is None else to_millis(record.due_at)
+        return {
+            "id": self._text(record.id),
+            "key": self._text(record.key if due_at is None else waiting_key(due_at)),
+            "exchange": self._text(record.exchange),
+            "routing_key": self._text(record.routing_key),
+            "body": record.body,
+            "content_type": self._text(record.content_type),
+            "headers": encode_headers(record.headers),
+            "created_at": to_millis(record.created_at) if due_at is None else DELAYED + due_at,
+            "due_at": due_at,
+        }
+
+    def _text(self, text: str | None) -> str | bytes | None:
+        return None if text is None else text_parameter(self._kind, text)
+
+
+def _parts_of(records: Sequence[OutboxRecord]) -> Iterator[Sequence[OutboxRecord]]:
+    """Split the records into the parts that one statement takes."""
+    part: list[OutboxRecord] = []
+    size = 0
+    for record in records:
+        size += len(record.body)
+        if part and (len(part) == MAX_RECORDS_PER_INSERT or size > MAX_BYTES_PER_INSERT):
+            yield part
+            part = []
+            size = len(record.body)
+        part.append(record)
+    if part:
+        yield part
