@@ -16,6 +16,7 @@ from acemq.cli.steps import StepWriter
 from acemq.errors import ConfigurationError
 from acemq.mq import AceMQ, connect
 from acemq.ops.databases import reaching
+from acemq.stores.outbox_names import outbox_names
 
 if TYPE_CHECKING:
     from acemq.jobs import Jobs
@@ -106,7 +107,7 @@ class OutboxAccess(Access):
     def require_one(self) -> None:
         """Refuse an act that could mean several outboxes."""
         if len(stores := self.finder.own_outboxes) > 1:
-            tables = ", ".join(each.name for each in stores)
+            tables = ", ".join(outbox_names(stores))
             raise ConfigurationError(
                 f"{self.finder.app} relays several outboxes: {tables}; name one with --table or --database"
             )

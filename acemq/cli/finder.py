@@ -27,6 +27,7 @@ from acemq.ops.audit import RECORD_SECONDS, log
 from acemq.ops.databases import check_database_url
 from acemq.ops.sources import SourceName
 from acemq.stores import MAX_ATTEMPTS, OutboxKeeper
+from acemq.stores.outbox_names import full_outbox_name, outbox_names
 
 if TYPE_CHECKING:
     from acemq.app.parts import Part
@@ -160,7 +161,7 @@ class SourceFinder:
         """Return the outbox, which `close_outbox` closes. Among those of an `App`, `--table` selects one."""
         if self.own_outboxes:
             return self._first(self.own_outboxes, "outbox", "--table or --database")
-        if tables := ", ".join(each.name for each in self.relayed):
+        if tables := ", ".join(outbox_names(self.relayed)):
             raise ConfigurationError(f"{self.app} relays no outbox {self.table!r}; its outboxes are: {tables}")
         if not (url := self.database or settings.named_database_url()):
             return None
@@ -177,14 +178,15 @@ class SourceFinder:
     @property
     def own_outboxes(self) -> list[DbOutboxStore]:
         """The outbox stores of the `App` that `--table` selects."""
-        return [each for each in self.relayed if self.table in (None, each.name)]
+        named = zip(self.relayed, outbox_names(self.relayed), strict=True)
+        return [store for store, name in named if self.table in (None, store.name, name)]
 
     @property
     def relayed(self) -> list[DbOutboxStore]:
         """The database outboxes that the `App` relays. The list is empty if `--database` is given."""
-        stores = dict.fromkeys(self.program.outbox_stores if self.program and not self.database else ())
+        stores = self.program.outbox_stores if self.program and not self.database else ()
         kept: list[Any] = [each for each in stores if implements(each, OutboxKeeper) and hasattr(each, "location")]
-        return kept
+        return list({full_outbox_name(each): each for each in kept}.values())
 
     def _first(self, stores: Sequence[T], kind: SourceName, option: str) -> T | None:
         if len(stores) > 1:

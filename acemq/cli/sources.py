@@ -95,8 +95,10 @@ class SourcesAccess(Access):
         broker = self._broker(closing)
         if (jobs := finder.find_jobs()) is not None:
             closing.push_async_callback(jobs.close)
-        if (outbox := finder.find_outbox()) is not None:
-            closing.push_async_callback(close_outbox, outbox)
+        further_outboxes = finder.own_outboxes[1:]
+        outbox = finder.own_outboxes[0] if further_outboxes else finder.find_outbox()
+        for store in () if outbox is None else (outbox, *further_outboxes):
+            closing.push_async_callback(close_outbox, store)
         if broker is None and jobs is None and outbox is None:
             raise ConfigurationError(
                 "no broker, job store or database is named; give --app, --url, --jobs or --database, "
@@ -113,6 +115,7 @@ class SourcesAccess(Access):
             program=finder.program,
             jobs=jobs,
             outbox=outbox,
+            further_outboxes=tuple(further_outboxes),
             if_present=frozenset(if_present),
             unread=tuple(finder.unread.items()),
         )

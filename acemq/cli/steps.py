@@ -15,6 +15,7 @@ from acemq.cli.programs import name_beside
 from acemq.core.topology.names import lane_queues_of, ordered_queue_of
 from acemq.errors import ConfigurationError
 from acemq.jobs.stores.registry import backend_of
+from acemq.stores.outbox_names import outbox_names
 
 if TYPE_CHECKING:
     from acemq.ops.attention.entries import NextStep
@@ -39,7 +40,7 @@ class StepWriter:
         if step.command == "jobs work":
             return self._starting_worker(*step.arguments)
         own = [word for option in step.options.items() for word in option if word is not None]
-        options = [*own, *self._sources_for(step.command)]
+        options = [*own, *self._sources_for(step.command, without=step.options)]
         is_like_option = any(each.startswith("-") for each in step.arguments)
         rest = (*options, "--", *step.arguments) if is_like_option else (*step.arguments, *options)
         return f"acemq {step.command} {shlex.join(rest)}".rstrip()
@@ -58,7 +59,8 @@ class StepWriter:
             return _HINT.sub(completed, text)
         return text
 
-    def _sources_for(self, command: str, source: SourceName | None = None) -> list[str]:
+    def _sources_for(self, command: str, source: SourceName | None = None, without: Collection[str] = ()) -> list[str]:
+        """`without`: options that the step has already."""
         finder = self._finder
         takes = SHARED_OPTIONS[command]
         given = {
@@ -76,7 +78,9 @@ class StepWriter:
             given["app"] = self._name_of_jobs()
         elif command.startswith("outbox"):
             given |= self._for_outbox()
-        options = {name: value for name, value in given.items() if value and name in takes}
+        options = {
+            name: value for name, value in given.items() if value and name in takes and f"--{name}" not in without
+        }
         shown = {name: self._without_password(each) if name in _URL_OPTIONS else each for name, each in options.items()}
         return [word for name, value in shown.items() for word in (f"--{name.replace('_', '-')}", value)]
 
@@ -109,14 +113,9 @@ class StepWriter:
         finder = self._finder
         if not (own := finder.own_outboxes):
             return {} if finder.database else {"app": None}
-        first, *others = own
-        if any(each.name == first.name for each in others):
-            url, schema, table, _ = first.location
-            database = url.render_as_string(hide_password=False)
-            return {"database": database, "table": table, "schema": schema, "max_attempts": str(first.max_attempts)}
         # The schema is that of a job store, and would be refused as that of the outbox.
         without_audit = dict.fromkeys(NO_AUDIT if finder.schema else ())
-        return {"table": first.name if others else finder.table, **without_audit}
+        return {"table": outbox_names(own)[0] if len(own) > 1 else finder.table, **without_audit}
 
     def _job_store_for(self, takes: Collection[str]) -> dict[str, str | None]:
         finder = self._finder

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import os
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -143,12 +143,14 @@ def _of_program(program: Program, given: Sources) -> Sources:
         return program.mq
 
     url = program.url or os.environ.get(URL_VARIABLE) or NO_BROKER_URL
-    outboxes = (each for each in program.outbox_stores if implements(each, OutboxKeeper))
+    relayed = (each for each in dict.fromkeys(program.outbox_stores) if implements(each, OutboxKeeper))
+    outboxes: Iterator[OutboxKeeper] = relayed if given.outbox is None else iter([given.outbox])
     return Sources(
         broker=connection if program.needs_broker or url != NO_BROKER_URL else None,
         topology=given.topology or program.topology,
         queues=tuple(each.source for each in program.handlers if not (each.is_private or each.partitions)),
         program=program,
         jobs=given.jobs or next(iter(program.jobs), None),
-        outbox=next(outboxes, None) if given.outbox is None else given.outbox,
+        outbox=next(outboxes, None),
+        further_outboxes=tuple(outboxes),
     )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from typing import NamedTuple
 
 from acemq.deck.addresses import address
@@ -18,6 +19,8 @@ def step_of(entry: Entry) -> StepLink:
     step = entry.next_step
     subject = entry.subject
     match entry.source, entry.what:
+        case "outbox", _ if "--table" in step.options:
+            return _command_for_one_outbox(step)
         case _, "no answer":
             return StepLink(f"acemq {step.command}", None)
         case "outbox", what:
@@ -52,6 +55,12 @@ def step_of(entry: Entry) -> StepLink:
             return StepLink("See the queue", address("queues", "broker" if source == "broker" else "jobs", subject))
 
 
+def _command_for_one_outbox(step: NextStep) -> StepLink:
+    """The page of the outbox shows only the first of several."""
+    options = [word for option in step.options.items() for word in option if word is not None]
+    return StepLink(f"acemq {step.command} {shlex.join(options)} --app MODULE:NAME", None)
+
+
 def link_of(step: NextStep) -> StepLink | None:
     """Return the link for a next step of `explain`."""
     match step.command:
@@ -59,6 +68,8 @@ def link_of(step: NextStep) -> StepLink | None:
             return StepLink("See the job", address("jobs", *step.arguments))
         case "dlq show":
             return StepLink("See the message", address("dead", *step.arguments))
+        case "outbox release" if "--table" in step.options:
+            return None
         case "outbox release":
             return StepLink("See the record", address("outbox", *step.arguments))
         case "ordered ls":

@@ -27,11 +27,11 @@ from acemq.ops.attention.entries import NextStep
 from acemq.ops.broker_survey import BrokerSurvey, survey_broker
 from acemq.ops.dead_letters import MAX_MESSAGES, DeadLetter, peek
 from acemq.ops.facts import awaited
-from acemq.ops.sources import SOURCE_LIMIT, SourceName, Sources, SourceStatus, read_each
+from acemq.ops.sources import SOURCE_LIMIT, NamedOutbox, SourceName, Sources, SourceStatus, read_each, read_outboxes
 from acemq.ops.wording import counted
 from acemq.patterns.control.messages import plain
 from acemq.patterns.replay.copies import replayed_at
-from acemq.stores import OutboxFinding, OutboxKeeper, OutboxRecord
+from acemq.stores import OutboxFinding, OutboxRecord
 from acemq.stores.outbox import describe_target
 
 MAX_ID_CHARACTERS = 1_000
@@ -111,22 +111,23 @@ async def explain(sources: Sources, id: str, *, within: Duration = SOURCE_LIMIT)
         return Trace(source="broker", looked=()) if is_job else await _trace_in_broker(mq, survey, id)
 
     readers: dict[SourceName, Callable[[], Awaitable[Trace]]] = {}
-    if sources.outbox is not None:
-        readers["outbox"] = partial(_trace_in_outbox, sources.outbox, id)
     if sources.broker is not None:
         readers["broker"] = partial(in_broker, sources.broker)
     if sources.jobs is not None:
         readers["job store"] = partial(in_jobs, sources.jobs)
-    readings = await read_each(sources, readers, within)
+    outboxes, others = await asyncio.gather(
+        read_outboxes(sources, partial(_trace_in_outbox, id=id), within), read_each(sources, readers, within)
+    )
+    readings = [*(reading for _, reading in outboxes), *others]
     traces = tuple(each.value for each in readings if each.value is not None)
-    statuses = tuple(each.status for each in readings)
+    statuses = tuple(dict.fromkeys(each.status for each in readings))
     events = sorted((event for each in traces for event in each.events), key=_order)
     gaps = (
         *(f"The {each.name} has not answered: {each.detail}" for each in statuses if each.state == "no answer"),
         *(gap for each in traces for gap in each.gaps if each.events or not is_job),
         *(() if is_job else (NO_RECORD_TEXT,)),
     )
-    return Explanation(id, tuple(events), gaps, traces, statuses)
+    return Explanation(id, tuple(events), tuple(dict.fromkeys(gaps)), traces, statuses)
 
 
 def _order(event: Event) -> datetime:
@@ -194,16 +195,17 @@ def _state_of(job: JobRecord) -> str:
 # The outbox
 
 
-async def _trace_in_outbox(store: OutboxKeeper, id: str) -> Trace:
+async def _trace_in_outbox(outbox: NamedOutbox, id: str) -> Trace:
+    store = outbox.store
     await store.check()
     if not implements(store, OutboxFinding):
-        return Trace(source="outbox", looked=(), gaps=(f"Outbox {store.name} cannot look for an id.",))
-    looked = (f"outbox {store.name}",)
+        return Trace(source="outbox", looked=(), gaps=(f"Outbox {outbox.name} cannot look for an id.",))
+    looked = (f"outbox {outbox.name}",)
     if (found := await store.find(id)) is None:
         return Trace(source="outbox", looked=looked, gaps=("An outbox deletes a published record after a time.",))
     record, ended_at = found
     is_retired = ended_at is None and record.attempts >= store.max_attempts
-    steps = (NextStep("outbox release", (id,)),) if is_retired else ()
+    steps = (NextStep("outbox release", (id,), outbox.options),) if is_retired else ()
     events = tuple(_events_of_record(record, ended_at, looked[0], is_retired=is_retired))
     return Trace(source="outbox", looked=looked, events=events, next_steps=steps)
 

@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from contextvars import ContextVar
 from datetime import timedelta
+from functools import partial
 from typing import TYPE_CHECKING, Generic, Literal, TypeAlias, TypeVar
 
 import msgspec
@@ -15,6 +16,7 @@ from acemq.core.clock import convert_durations
 from acemq.core.security import redact_user
 from acemq.core.telemetry import text_of
 from acemq.errors import SchemaMissingError, TopologyError
+from acemq.stores.outbox_names import outbox_names
 
 if TYPE_CHECKING:
     from acemq.app.program import Program
@@ -47,6 +49,8 @@ class Sources(msgspec.Struct, frozen=True, kw_only=True):
     """Tells which queues and streams must have a consumer."""
     jobs: Jobs | None = None
     outbox: OutboxKeeper | None = None
+    further_outboxes: tuple[OutboxKeeper, ...] = ()
+    """Other outboxes of an `App`, such as those of its tenants."""
     if_present: frozenset[SourceName] = frozenset()
     """Stores that count only if the database has their tables."""
     unread: tuple[tuple[SourceName, str], ...] = ()
@@ -56,6 +60,13 @@ class Sources(msgspec.Struct, frozen=True, kw_only=True):
 
     def __post_init__(self) -> None:
         convert_durations(self, "answer_wait", zero=True, optional=True)
+
+
+class NamedOutbox(msgspec.Struct, frozen=True):
+    store: OutboxKeeper
+    name: str
+    options: Mapping[str, str]
+    """The options with which a command selects it among several."""
 
 
 class SourceStatus(msgspec.Struct, frozen=True):
@@ -93,6 +104,22 @@ async def read_each(
             return Reading(SourceStatus(name, "no answer", reason_of(error, seconds + extra)))
 
     return list(await asyncio.gather(*map(read, readers)))
+
+
+async def read_outboxes(
+    sources: Sources, read: Callable[[NamedOutbox], Awaitable[T]], within: timedelta
+) -> list[tuple[NamedOutbox, Reading[T]]]:
+    """Read all outboxes at the same time, each as a source of its own."""
+    stores = [] if sources.outbox is None else [sources.outbox, *sources.further_outboxes]
+
+    async def read_one(store: OutboxKeeper, name: str) -> tuple[NamedOutbox, Reading[T]]:
+        outbox = NamedOutbox(store, name, {"--table": name} if len(stores) > 1 else {})
+        (reading,) = await read_each(sources, {"outbox": partial(read, outbox)}, within)
+        if len(stores) > 1 and reading.status.state == "no answer":
+            return outbox, Reading(SourceStatus("outbox", "no answer", f"{name}: {reading.status.detail}"))
+        return outbox, reading
+
+    return list(await asyncio.gather(*map(read_one, stores, outbox_names(stores))))
 
 
 async def read_parts(parts: Mapping[str, Awaitable[T]]) -> tuple[list[T], dict[str, str]]:

@@ -23,6 +23,7 @@ from acemq.core.connection import Connection, HealthPart, runtime_of
 from acemq.core.consuming import DrainResult, ShutdownOnce
 from acemq.core.telemetry import OUTBOX_FAILED, Diagnostic
 from acemq.core.transport import Phase
+from acemq.errors import ConfigurationError, TopologyError
 from acemq.patterns.relay_publisher import OutboxPublisher, RelayCounters, RelaySweep, call_store
 from acemq.stores import (
     OutboxBatch,
@@ -33,6 +34,7 @@ from acemq.stores import (
     OutboxStore,
 )
 from acemq.stores.outbox import describe_target
+from acemq.stores.outbox_names import full_outbox_name, outbox_names
 
 log = logging.getLogger("acemq")
 
@@ -45,6 +47,8 @@ MAX_CONCURRENT_PASSES = 3
 """Passes at the same time: one fetches records while others wait for confirms and marks."""
 BLOCKED_POLL_SECONDS = 0.2
 """Time after which a relay that cannot publish checks the connection again. That needs no query and no I/O."""
+START_CHECK_SECONDS = 5.0
+"""Longest wait of a start for the store. The relay then starts without it, so that it holds up no other part."""
 MAINTENANCE_INTERVAL = timedelta(seconds=15)
 """Time between two purges. The age of the oldest record is measured, too."""
 PURGE_BATCH_SIZE = 1_000
@@ -79,6 +83,7 @@ class OutboxRelay(Closable):
         """Name of its part in the connection's health."""
         self._wake = asyncio.Event()
         self._is_waiting = False
+        self._is_checked = False
         self._pace: Pace | None = None
         self._tasks: list[asyncio.Task[None]] = []
         self._passes: set[asyncio.Task[RelaySweep]] = set()
@@ -92,19 +97,38 @@ class OutboxRelay(Closable):
         if not (rules.may_consume(self.name) and rules.may_use(OutboxStore, store)):
             self.state = RelayState.CLOSED
             return self
-        if implements(store, OutboxKeeper):
-            await store.check()
+        try:
+            await self._check_store(START_CHECK_SECONDS)
+        except (ConfigurationError, TopologyError):
+            raise
+        except Exception as error:  # The database is away, and may be that of one tenant among many.
+            self._report_store_failure(error)
         # This comes after the last wait, so that a close finds all tasks.
         self._runtime.attach(self, self.close)
-        names = (self.name if n == 1 else f"{self.name} ({n})" for n in itertools.count(1))
-        self.name = next(name for name in names if not self._runtime.checks.has(name))
-        self._runtime.checks.add(self.name, self._health)
+        self._add_health()
         self._start_task(self._run())
         if implements(store, OutboxListening):
             self._start_task(self._listen(store))
         if implements(store, OutboxKeeper):
             self._start_task(self._maintain(store))
         return self
+
+    async def _check_store(self, within: float | None = None) -> None:
+        if not self._is_checked and implements(self._store, OutboxKeeper):
+            await call_store(self._store.check(), within)
+        self._is_checked = True
+
+    def _add_health(self) -> None:
+        """Name all relays of the connection anew: tables of one name are told apart by their databases."""
+        checks = self._runtime.checks
+        earlier = [each for each in self._runtime.attached if isinstance(each, OutboxRelay) and each is not self]
+        for relay in earlier:
+            checks.drop(relay.name)
+        relays = [*earlier, self]
+        for relay, outbox in zip(relays, outbox_names([each._store for each in relays]), strict=True):
+            names = (f"outbox {outbox}" if n == 1 else f"outbox {outbox} ({n})" for n in itertools.count(1))
+            relay.name = next(name for name in names if not checks.has(name))
+            checks.add(relay.name, relay._health)
 
     @property
     def is_busy(self) -> bool:
@@ -172,6 +196,7 @@ class OutboxRelay(Closable):
                 await self._wait(self._interval)
                 continue
             try:
+                await self._check_store()
                 batch, lease_until = await self._publisher.fetch(self._batch)
             except Exception as error:
                 self._report_store_failure(error)
@@ -230,7 +255,7 @@ class OutboxRelay(Closable):
         report = self._runtime.report
         text = report.named(error)
         if self.state is not RelayState.FAILING:
-            said = f"the outbox store fails, and is tried again: {text}"
+            said = f"the outbox store fails, and is tried again: {text} ({full_outbox_name(self._store)})"
             report(Diagnostic(OUTBOX_FAILED, "error", said, failure=report.shown(error)))
         self.state = RelayState.FAILING
         self.last_error = text

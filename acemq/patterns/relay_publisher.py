@@ -336,17 +336,18 @@ class OutboxPublisher:
         )
 
 
-async def call_store(call: Awaitable[T]) -> T:
+async def call_store(call: Awaitable[T], within: float | None = None) -> T:
     """Await a call to the store. It has a task of its own, as a driver that hangs may also ignore a cancellation."""
+    within = within or MAX_STORE_CALL_SECONDS
     asked = asyncio.ensure_future(call)
     asked.add_done_callback(mark_as_read)
     try:
-        await asyncio.wait({asked}, timeout=MAX_STORE_CALL_SECONDS)
+        await asyncio.wait({asked}, timeout=within)
     finally:
         if is_late := asked.cancel():
             await asyncio.wait({asked}, timeout=1)
     if is_late:
-        raise TimeoutError(f"no answer within {MAX_STORE_CALL_SECONDS:g} s")
+        raise TimeoutError(f"no answer within {within:g} s")
     if asked.cancelled():
         raise AcemqError("the call was cancelled, but not by the relay")
     return asked.result()

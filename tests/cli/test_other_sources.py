@@ -95,8 +95,8 @@ async def test_an_act_needs_the_table_among_several_outboxes(run, app, database,
     for act in ("release --all", "discard s-1 --reason wrong"):
         assert "several outboxes" in await refusal(run, f"outbox {act} --yes")
     assert "relays no outbox 'other'" in await refusal(run, "outbox status --table other")
-    (step,) = (each["next_step"] for each in await entries(run) if each["what"] == "retired")
-    for line, table in ((step, "billing_outbox"), (step.replace("billing", "acemq"), "acemq_outbox")):
+    steps = [each["next_step"] for each in await entries(run) if each["what"] == "retired"]
+    for line, table in zip(steps, ("billing_outbox", "acemq_outbox"), strict=True):
         done = (await paste(run, line, "--yes", "--json")).json
         assert (done["outbox"], done["affected"]) == (table, 1)
 
@@ -107,9 +107,13 @@ async def test_a_step_tells_outboxes_of_one_name_apart_by_their_database(run, ap
         await with_retired_record(url)
         app.relay(DbOutboxStore(url, max_attempts=1))
     assert "several outboxes" in await refusal(run, "outbox release --all --yes --table acemq_outbox")
-    (step,) = (each["next_step"] for each in await entries(run) if each["what"] == "retired")
-    assert "shop.db" in step
-    assert "1 of 1 released" in (await paste(run, step, "--yes")).out
+    app.relay(DbOutboxStore(database.replace("shop.db", "missing/away.db")))
+    away, *retired = (each for each in await entries(run) if each["source"] == "outbox")
+    assert away["what"] == "no answer"
+    assert "away.db.acemq_outbox" in away["detail"]
+    for entry, name in zip(retired, ("shop.db", "other.db"), strict=True):
+        assert f"--table {name}.acemq_outbox" in entry["next_step"]
+        assert "1 of 1 released" in (await paste(run, entry["next_step"], "--yes")).out
 
 
 @pytest.mark.parametrize(

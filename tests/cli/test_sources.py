@@ -246,7 +246,7 @@ async def test_further_stores_of_an_app_are_unread_and_can_be_named(run, as_modu
     as_module(app=app, first=first)
 
     items = (await run("overview", *APP, "--timeout", "30s", "--json")).json["items"]
-    assert {"job store", "outbox"} <= {each["source"] for each in items if each["what"] == "unknown"}
+    assert {each["source"] for each in items if each["what"] == "unknown"} - {"broker"} == {"job store"}
     assert "acemq jobs breakers --close post --app shop:first" in [each["next_step"] for each in items]
     assert "Only the first outbox" in (await run("outbox", "status", *APP)).out
     assert (await run("outbox", "status", *APP, "--table", "two", "--json")).json["items"][0]["outbox"] == "two"

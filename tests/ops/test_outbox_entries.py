@@ -4,6 +4,7 @@ import pytest
 
 from acemq import DbOutboxStore, OutboxRecord, Topology, UnroutableError, connect
 from acemq.ops.attention.outbox import outbox_findings
+from acemq.ops.sources import NamedOutbox
 from acemq.ops.wording import quoted, without_code
 from tests.jobs.databases import sync_engine
 
@@ -34,7 +35,7 @@ async def test_failed_records_are_listed_before_they_are_late(tmp_path, failed, 
     batch = await store.claim(failed)
     for record in batch.records:
         await store.failed(record.id, "there is no queue 'q'; declare it first: `await mq.declare()`", batch.token)
-    entries = (await outbox_findings(store)).entries
+    entries = (await outbox_findings(NamedOutbox(store, store.name, {}))).entries
     engine.dispose()
     assert [each.what for each in entries] == expected
     assert all(each.detail.endswith("the oldest: there is no queue 'q'") for each in entries)

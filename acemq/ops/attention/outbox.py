@@ -5,31 +5,33 @@ from __future__ import annotations
 from acemq.ops.attention.entries import Entry, Findings, NextStep
 from acemq.ops.dead_letters import MAX_MESSAGES
 from acemq.ops.outbox import OutboxSummary, list_failing, summarize
+from acemq.ops.sources import NamedOutbox
 from acemq.ops.trend import Trend
 from acemq.ops.wording import counted, quoted, without_code
 from acemq.patterns.relay import OLD_RECORD_AGE
-from acemq.stores import OutboxKeeper
 
 
-async def outbox_findings(store: OutboxKeeper) -> Findings:
+async def outbox_findings(outbox: NamedOutbox) -> Findings:
+    store = outbox.store
     await store.check()
     summary = await summarize(store)
     entries = list[Entry]()
     for oldest in await store.retired(1) if summary.retired else ():
         error = quoted(without_code(oldest.last_error or "no error is stored"))
-        detail = f"{store.name} has {counted(summary.retired, 'retired record')}; the oldest: {error}"
-        entries.append(Entry("outbox", "retired", store.name, detail, NextStep("outbox release", (), {"--all": None})))
+        detail = f"{outbox.name} has {counted(summary.retired, 'retired record')}; the oldest: {error}"
+        release = NextStep("outbox release", (), {"--all": None, **outbox.options})
+        entries.append(Entry("outbox", "retired", outbox.name, detail, release))
     waiting = summary.pending - summary.retired
-    step = NextStep("outbox status")
-    detail = f"{store.name} has {counted(waiting, 'waiting record')}"
+    step = NextStep("outbox status", (), outbox.options)
+    detail = f"{outbox.name} has {counted(waiting, 'waiting record')}"
     if summary.oldest is not None and summary.oldest > OLD_RECORD_AGE:
-        entries.append(Entry("outbox", "late", store.name, f"{detail}{_cause(summary)}", step, summary.oldest))
+        entries.append(Entry("outbox", "late", outbox.name, f"{detail}{_cause(summary)}", step, summary.oldest))
     elif summary.failing is not None:
         # A store does not count the attempts that have succeeded, so the waiting records stand for the runs.
         failed = len(await list_failing(store, limit=MAX_MESSAGES))
         if Trend((min(waiting, MAX_MESSAGES),), (failed,)).failing(is_retrying=True):
             detail += f", of which most have failed; the oldest: {quoted(without_code(summary.failing.error))}"
-            entries.append(Entry("outbox", "failing", store.name, detail, step, summary.oldest))
+            entries.append(Entry("outbox", "failing", outbox.name, detail, step, summary.oldest))
     return Findings(tuple(entries))
 
 

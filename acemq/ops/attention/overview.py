@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from datetime import timedelta
 from functools import partial
 from typing import get_args
@@ -26,6 +26,7 @@ from acemq.ops.sources import (
     SourceStatus,
     extra_seconds_of,
     read_each,
+    read_outboxes,
     reason_of,
 )
 
@@ -64,23 +65,26 @@ async def read_overview(
     readers: dict[SourceName, Callable[[], Awaitable[Findings]]] = {}
     if sources.jobs is not None:
         readers["job store"] = partial(job_findings, sources.jobs, check_schedules)
-    if sources.outbox is not None:
-        readers["outbox"] = partial(outbox_findings, sources.outbox)
-    broker, readings = await asyncio.gather(
-        _read_broker(sources, within, waits_in_full), read_each(sources, readers, within)
+    broker, readings, outboxes = await asyncio.gather(
+        _read_broker(sources, within, waits_in_full),
+        read_each(sources, readers, within),
+        read_outboxes(sources, outbox_findings, within),
     )
     survey = None if broker is None else broker.value
     if broker is not None:
         findings = None if survey is None else broker_findings(survey, sources)
         readings.insert(0, Reading(broker.status, findings))
-    found = [each.value or _without_findings(each.status) for each in readings]
+    found = [each.value or _without_findings(each.status, {}) for each in readings]
+    for outbox, reading in outboxes:
+        readings.append(reading)
+        found.append(reading.value or _without_findings(reading.status, outbox.options))
     entries = [entry for each in found for entry in each.entries]
     entries += [Entry(name, "unknown", "", text, NextStep(_CHECKS[name])) for name, text in sources.unread]
     if survey is not None:
         entries += list(unhealthy_entries(survey.processes.answers, entries))
     entries.sort(key=lambda entry: get_args(What).index(entry.what))
     notes = tuple(note for each in found for note in each.notes)
-    return Overview(tuple(entries), tuple(each.status for each in readings), notes, survey)
+    return Overview(tuple(entries), tuple(dict.fromkeys(each.status for each in readings)), notes, survey)
 
 
 async def _read_broker(sources: Sources, within: timedelta, waits_in_full: bool) -> Reading[BrokerSurvey] | None:
@@ -99,8 +103,8 @@ async def _read_broker(sources: Sources, within: timedelta, waits_in_full: bool)
     return Reading(connected.status, survey)
 
 
-def _without_findings(status: SourceStatus) -> Findings:
+def _without_findings(status: SourceStatus, options: Mapping[str, str]) -> Findings:
     if status.state == "absent":
         return Findings()
     name = status.name
-    return Findings((Entry(name, "no answer", name, f"{name}: {status.detail}", NextStep(_CHECKS[name])),))
+    return Findings((Entry(name, "no answer", name, f"{name}: {status.detail}", NextStep(_CHECKS[name], (), options)),))
