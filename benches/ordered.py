@@ -13,12 +13,15 @@ from benches.running import Figures, Task, python_client, run_client
 from benches.targets import Target
 
 HANDLED = "consume, 8 partitions, one process"
+WAITED = "consume, 8 partitions, 1,000 keys, a handler of 20 ms"
 SENT = "send, 256 awaiting a confirm"
 TAKEN_OVER = "takeover after kill -9"
 
 ORDERED, ORDINARY = "ordered queue", "ordinary queues"
+CONCURRENT = "concurrency=128"
 
 TARGETS = (
+    Target(name=f"{WAITED}, {CONCURRENT}, of the default", measure=WAITED, ours=CONCURRENT, peer=ORDERED, at_least=5),
     Target(name=f"{HANDLED}, of {ORDINARY}", measure=HANDLED, ours=ORDERED, peer=ORDINARY, at_least=0.5),
     Target(name=f"{SENT}, of {ORDINARY}", measure=SENT, ours=ORDERED, peer=ORDINARY, at_least=0.9),
     Target(name=f"{TAKEN_OVER}, ms", measure=TAKEN_OVER, ours=ORDERED, figure="ms", at_most=3_000),
@@ -31,6 +34,7 @@ _SETTLING = 0.5
 def measures(url: str, *, quick: bool = False) -> Sequence[Measure]:
     limit = 3.0 if quick else 8.0
     handled = Task(job="ordered", url=url, queue=_QUEUE, count=4_000 if quick else 20_000, limit=limit)
+    waited = replace(handled, job="waiting", keys=1_000)
     sent = replace(handled, job="send_ordered", window=256)
     return (
         Measure(
@@ -38,6 +42,13 @@ def measures(url: str, *, quick: bool = False) -> Sequence[Measure]:
             candidates={
                 ORDERED: partial(_run, handled, handled.count),
                 ORDINARY: partial(_run, replace(handled, job="plain"), handled.count),
+            },
+        ),
+        Measure(
+            name=WAITED,
+            candidates={
+                CONCURRENT: partial(_run, replace(waited, job="concurrent"), waited.count),
+                ORDERED: partial(_run, waited, waited.count),
             },
         ),
         Measure(

@@ -20,6 +20,7 @@ from acemq.core.message import HandlerDecorator, Takes, callable_name
 from acemq.core.publishing import Encoder, MessageAddress
 from acemq.core.publishing.options import PublishOptions
 from acemq.core.publishing.receipt import Receipt
+from acemq.core.retry import RetryPolicy
 from acemq.core.topology import Topology
 from acemq.errors import AuthenticationError, ConfigurationError, ConnectionFailedError, PublishRefusedError
 from acemq.mq import AceMQ
@@ -148,7 +149,11 @@ class AppOrdered(Generic[T]):
 
     def on_failure(self, mode: PartitionFailure, *, attempts: int = 3, delay: Duration = timedelta(seconds=1)) -> Self:
         """See `Ordered.on_failure`."""
-        return self._as(self._part.described.on_failure(mode, attempts=attempts, delay=delay))
+        part = self._part
+        described = part.described.on_failure(mode, attempts=attempts, delay=delay)
+        if part.handler is not None:
+            OrderedQueue(described).consume(part.handler, **part.options).drop()  # This refuses it beside `retry=`.
+        return self._as(described)
 
     def sharing(self, at_most: int | None = None, *, take_over_after: Duration = timedelta(seconds=15)) -> Self:
         """See `Ordered.sharing`."""
@@ -165,7 +170,9 @@ class AppOrdered(Generic[T]):
     def consume(
         self,
         *,
-        prefetch: int = 1,
+        concurrency: int | None = None,
+        retry: RetryPolicy | None = None,
+        prefetch: int | None = None,
         handler_timeout: Duration | None = None,
         idempotency: IdempotencyStore | Idempotency | None = None,
         hold: Duration = HOLD,
@@ -173,6 +180,8 @@ class AppOrdered(Generic[T]):
         """Decorate its one handler. The options are those of `OrderedQueue.consume`."""
         part = self._part
         options: dict[str, Any] = {
+            "concurrency": concurrency,
+            "retry": retry,
             "prefetch": prefetch,
             "handler_timeout": optional_duration("handler_timeout", handler_timeout),
             "idempotency": idempotency,

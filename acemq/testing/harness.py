@@ -25,7 +25,7 @@ from acemq.core.headers import Headers
 from acemq.core.message import Message
 from acemq.core.publishing.missing_queues import GENERAL_ADVICE
 from acemq.core.topology import dead_letter_queue_of, parked_queue_of
-from acemq.core.topology.names import ordered_queue_of
+from acemq.core.topology.names import head_queue_of, ordered_queue_of
 from acemq.core.transport import ApplyMode, Delivery, Transport
 from acemq.core.transport_registry import transport_for
 from acemq.errors import ClosedError, ConfigurationError, EncodeError, TopologyError
@@ -33,6 +33,7 @@ from acemq.jobs import ConfiguredTask, JobHandle, Jobs
 from acemq.jobs.limits import check_span
 from acemq.jobs.values import JobRecord
 from acemq.mq import AceMQ
+from acemq.patterns.ordered.consumer import PartitionConsumer
 from acemq.patterns.streams.reader import StreamConsumer
 from acemq.stores import OffsetStore, OutboxStore
 from acemq.testing.isolated_jobs import IsolatedJobs
@@ -193,7 +194,7 @@ class MessageHarness:
         """Move the clock, by `bound` at most, until all messages are settled, and no job or record is due within it.
 
         Jobs and delayed outbox records that are due later stay in their stores. Dead-lettered and parked messages do
-        not count. Raises `AssertionError` with the open messages.
+        not count, nor do those of a halted partition. Raises `AssertionError` with the open messages.
         """
         timeline = self._timeline()
         began = self.clock.now()
@@ -288,12 +289,15 @@ class MessageHarness:
 
     def _open(self) -> list[str]:
         consumed = {queue for consumer in self._runtime.consumers for queue in consumer.queues}
+        partitions = [each for each in self._runtime.consumers if isinstance(each, PartitionConsumer)]
+        halted = {each.queue for each in partitions if each.halt is not None and each.blocked_by is None}
+        halted |= set(map(head_queue_of, halted))
         counts = Counter(
             (each.queue, each.state)
             for each in self.broker.snapshot()
             if each.queue in consumed or not each.queue.endswith(_FAILURE_SUFFIXES) or each.state == "held"
         )
-        open = [f"{count} {state} in {queue!r}" for (queue, state), count in counts.items()]
+        open = [f"{count} {state} in {queue!r}" for (queue, state), count in counts.items() if queue not in halted]
         readers = [each for each in self._runtime.consumers if isinstance(each, StreamConsumer)]
         open += [
             each.halted or f"a reader of stream {each.queue!r} has entries to handle"

@@ -19,14 +19,17 @@ from benches.running import Figures, Meter, Task, pump, serve
 
 PARTITIONS = 8
 KEYS = 512
-
-
-def key_of(order: Order) -> str:
-    return str(order.id % KEYS)
+HANDLER_SECONDS = 0.02
 
 
 async def declared(mq: AceMQ, task: Task) -> OrderedQueue[Order]:
-    return await mq.ordered(task.queue, Order).partitions(PARTITIONS).keyed_by(key_of).declare()
+    keys = task.keys or KEYS
+    return (
+        await mq.ordered(task.queue, Order)
+        .partitions(PARTITIONS)
+        .keyed_by(lambda order: str(order.id % keys))
+        .declare()
+    )
 
 
 async def fill(task: Task) -> Figures:
@@ -53,6 +56,30 @@ async def ordered(task: Task) -> Figures:
             await meter.over.wait()
         assert ledger.counters.handled >= meter.messages
     return meter.figures()
+
+
+async def waiting(task: Task, concurrency: int | None = None) -> Figures:
+    """Consume with a handler that waits, as for a database. It checks the order of each key."""
+    meter = Meter(task.count, task.limit)
+    last: dict[int, int] = {}
+
+    async def handle(order: Order) -> None:
+        key = order.id % task.keys
+        assert order.id == last.get(key, key - task.keys) + task.keys
+        await asyncio.sleep(HANDLER_SECONDS)
+        last[key] = order.id
+        meter.hit()
+
+    async with acemq.connect(task.url) as mq:
+        ledger = await declared(mq, task)
+        async with ledger.consume(handle, concurrency=concurrency):
+            await meter.over.wait()
+        assert not ledger.counters.retried
+    return meter.figures()
+
+
+async def concurrent(task: Task) -> Figures:
+    return await waiting(task, concurrency=128)
 
 
 async def plain(task: Task) -> Figures:
@@ -128,4 +155,9 @@ async def take_over(task: Task) -> Figures:
 
 
 if __name__ == "__main__":
-    serve({job.__name__: job for job in (fill, ordered, plain, send_ordered, send_plain, own, take_over)})
+    serve(
+        {
+            job.__name__: job
+            for job in (fill, ordered, waiting, concurrent, plain, send_ordered, send_plain, own, take_over)
+        }
+    )

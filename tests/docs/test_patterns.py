@@ -116,6 +116,17 @@ async def test_options_change_the_attempts_and_the_share(load, clients, monkeypa
 
 
 @pytest.mark.full
+async def test_each_of_many_keys_gets_its_attempts(load, clients, monkeypatch):
+    load("ordered_ledger")
+    module = load("ordered_consume")
+    monkeypatch.setattr(clients.books, "add", failing := AsyncMock(side_effect=OSError("closed")))
+    async with MessageHarness(module.app) as h:
+        await module.ledger.send_many(module.Entry(f"acct-{number}", 100) for number in range(8))
+        await h.advance(10)
+        assert failing.await_count == 8 * 4
+
+
+@pytest.mark.full
 async def test_once_bills_a_duplicate_once(load, db):
     module = load("once_billing")
     await module.inbox.create()

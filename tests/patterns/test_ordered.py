@@ -206,7 +206,7 @@ async def test_skip_sends_it_to_the_dead_letters_and_goes_on(mq: AceMQ, describe
         await until(lambda: book.done["a"] == [1, 2, 3, 4, 6, 7, 8, 9, 10])
         letter = await mq.pull(f"{ledger.queues[ledger.partition_of('a')]}.dlq", Entry, wait=timedelta(seconds=2))
         assert letter is not None
-        assert (letter.payload, letter.attempt) == (Entry("a", 5), 1)
+        assert (letter.payload, letter.attempt) == (Entry("a", 5), 3)
         assert letter.failure is not None
         assert letter.failure.text == "exhausted 3 attempts: no such account"
         await letter.accept()

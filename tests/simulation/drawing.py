@@ -67,8 +67,20 @@ def draw(seed, broker=None):
     for share, vary in _VARIATIONS:
         if random.random() < share:
             scenario = vary(scenario, random)
+    scenario = replace(scenario, flows=tuple(_with_consume_options(flow, random) for flow in scenario.flows))
     events = (*scenario.events, *_gaps(scenario))
     return replace(scenario, events=tuple(sorted(events, key=lambda event: event.at)))
+
+
+def _with_consume_options(flow, random):
+    """Let an ordered queue run several keys at once, and end its halts by itself."""
+    if not isinstance(flow, Ordered):
+        return flow
+    if random.random() < 0.5:
+        flow = replace(flow, concurrency=random.choice((1, 2, 3, 3)), prefetch=random.choice((3, 10, 10)))
+    if flow.on_failure == "STOP" and random.random() < 0.6:
+        flow = replace(flow, on_failure=None, away_seconds=random.choice((0, 0, 3, 100)))
+    return flow
 
 
 def _with_events(scenario, *events):

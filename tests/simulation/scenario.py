@@ -68,6 +68,7 @@ TIMEOUT_SECONDS = 10
 """The `handler_timeout` of a flow that has one."""
 ASKED_SECONDS = 3
 """The delay that the troubles `retry_later` and `in_progress` ask for."""
+AWAY_AT = 2
 MAX_AGE_SECONDS = 8
 LONG_WAIT_SECONDS = 1_000
 """Longer than SQS can delay a message."""
@@ -123,7 +124,11 @@ class Queue(Flow):
 @dataclass(frozen=True, repr=False)
 class Ordered(Flow):
     partitions: int = 1
-    on_failure: Literal["STOP", "RETRY_IN_PLACE", "SKIP"] = "STOP"
+    on_failure: Literal["STOP", "RETRY_IN_PLACE", "SKIP"] | None = "STOP"
+    """`None`: it has `retry=` or the defaults, so a halted message is tried again by itself."""
+    concurrency: int | None = None
+    away_seconds: float = 0
+    """From `AWAY_AT` on, the system that the handler calls is away for this long."""
     share: int | None = None
     """Partitions of one process. `None`: the first process takes all, and the others are on standby."""
 
@@ -280,6 +285,14 @@ def is_batched(flow):
 def keeps_places(flow):
     """Whether a failed message is tried again in its place."""
     return isinstance(flow, Ordered | Stream)
+
+
+def runs_keys_at_once(flow):
+    return isinstance(flow, Ordered) and flow.concurrency is not None
+
+
+def retries_halts(flow):
+    return isinstance(flow, Ordered) and flow.on_failure is None
 
 
 def is_pulled(flow):

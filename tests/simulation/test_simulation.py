@@ -14,7 +14,7 @@ from acemq.core.consuming.outcomes import Case
 from acemq.core.consuming.poison import PoisonDetector
 from acemq.core.publishing.producer import Producer
 from acemq.core.transport import ROUTED
-from acemq.patterns.ordered import processor
+from acemq.patterns.ordered import failures, processor, scheduler
 from acemq.patterns.streams.saver import OffsetSaver
 from acemq.patterns.unit_of_work import run as once_run
 from tests.simulation import checker
@@ -22,7 +22,21 @@ from tests.simulation.choosing import Candidate, choose
 from tests.simulation.drawing import draw
 from tests.simulation.memory import run
 from tests.simulation.quotes import ROOT, missing_quotes
-from tests.simulation.scenario import Event, Ordered, Pipeline, Queue, Scenario, Send, Stream, is_once
+from tests.simulation.rules.facts import concurrency_of
+from tests.simulation.scenario import (
+    ALWAYS,
+    AWAY_AT,
+    Event,
+    Ordered,
+    Pipeline,
+    Queue,
+    Scenario,
+    Send,
+    Stream,
+    is_once,
+    retries_halts,
+    runs_keys_at_once,
+)
 from tests.simulation.search import AWS, MESSAGES
 
 
@@ -48,6 +62,38 @@ def test_offers_of_a_partition_do_not_hide_a_message_that_crashes_its_process():
     ledger = Ordered(name="ledger", partitions=4, share=1)
     scenario = Scenario(363049890483, "memory", processes=1, flows=(ledger,), sends=(crashing,), events=())
     assert MESSAGES.violations_of(scenario) == []
+
+
+@pytest.mark.parametrize("options", [{}, {"concurrency": 8, "prefetch": 32}], ids=str)
+@pytest.mark.parametrize(
+    ("broker", "seconds", "keys"),
+    [
+        ("rabbitmq4", 3, 8),
+        *(
+            pytest.param(each, seconds, 100, marks=pytest.mark.full)
+            for each in ("rabbitmq4", "leased")
+            for seconds in (3, 600)
+        ),
+    ],
+)
+def test_each_key_moves_within_a_minute_after_the_outage_of_its_handlers_system(broker, seconds, keys, options):
+    ledger = Ordered("ledger", partitions=4, on_failure=None, away_seconds=seconds, share=2, **options)
+    sends = tuple(Send("ledger", number, at=2 * number / keys, key=f"k{number % keys}") for number in range(2 * keys))
+    history = run(scenario := Scenario(0, broker, 2, (ledger,), sends))
+    assert checker.check(scenario, history) == []
+    assert (history.dead_letters, list(history.happened({"resume", "skip"}))) == ([], [])
+    assert AWAY_AT + seconds < history.runs[-1].ended <= AWAY_AT + seconds + 60
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("broker", ["rabbitmq4", "leased", "aws"])
+def test_among_many_keys_only_the_message_that_crashes_its_process_is_given_up(broker):
+    ledger = Ordered("ledger", partitions=4, on_failure="SKIP", concurrency=16, prefetch=10)
+    sends = [Send("ledger", number, at=2, key=f"k{number % 12}", work_seconds=0.2) for number in range(36)]
+    sends[6] = replace(sends[6], trouble="crash", times=ALWAYS, work_seconds=0.1)
+    history = run(scenario := Scenario(0, broker, 1, (ledger,), tuple(sends)))
+    assert checker.check(scenario, history) == []
+    assert [letter.label for letter in history.dead_letters] == ["ledger/6"]
 
 
 def test_a_run_that_crashes_its_process_does_not_multiply_at_the_steps_before():
@@ -210,6 +256,17 @@ def overlook_a_gap_in_the_partition(patch):
     patch.setattr(processor.PartitionProcessor, "_has_gap", property(lambda _: False, lambda *_: None), raising=False)
 
 
+def start_messages_of_busy_keys(patch):
+    def take_first(keys):
+        return keys._buffer.ready.popleft() if keys._buffer.ready and not keys._buffer.paused else None
+
+    patch.setattr(scheduler.KeyScheduler, "next_work", take_first)
+
+
+def retry_halts_late(patch):
+    patch.setattr(failures, "HALT_PAUSE_SECONDS", (9, 90))
+
+
 def save_one_offset_too_many(patch):
     note = OffsetSaver.note
     patch.setattr(OffsetSaver, "note", lambda saver, offset: note(saver, offset + 1))
@@ -227,11 +284,13 @@ FAULTS = [
     (2, forget_successes, lambda flow: flow.is_idempotent),
     (3, retry_at_the_end_of_the_partition, lambda flow: isinstance(flow, Ordered)),
     (3, overlook_a_gap_in_the_partition, lambda flow: isinstance(flow, Ordered)),
+    (3, start_messages_of_busy_keys, runs_keys_at_once),
+    (11, retry_halts_late, retries_halts),
     (4, skip_the_second_step, lambda flow: isinstance(flow, Pipeline)),
     (5, take_each_redelivery_for_a_crash, lambda flow: True),
     (9, commit_whatever_the_answer, is_once),
     (11, inherit_the_attempt, lambda flow: isinstance(flow, Pipeline)),
-    (13, take_each_redelivery_for_a_suspect, lambda flow: getattr(flow, "concurrency", 1) > 1),
+    (13, take_each_redelivery_for_a_suspect, lambda flow: concurrency_of(flow) > 1),
     (15, save_one_offset_too_many, lambda flow: isinstance(flow, Stream)),
     (16, acknowledge_refused_copies, lambda flow: True),
     (17, keep_records_that_were_not_published, lambda flow: flow.has_outbox),

@@ -13,6 +13,7 @@ import logging
 import time
 from collections.abc import Callable
 from datetime import timedelta
+from math import inf
 
 from acemq._util.aio import TaskSet
 from acemq._util.aio.memory import resident_bytes, size_text
@@ -21,6 +22,7 @@ from acemq.core.consuming.consumer import Consumer
 from acemq.core.consuming.shutdown import Stage
 from acemq.core.consuming.subscriber import ConsumerState
 from acemq.jobs import Worker
+from acemq.patterns.ordered.consumer import PartitionConsumer
 from acemq.patterns.streams.reader import StreamConsumer
 
 log = logging.getLogger("acemq")
@@ -59,12 +61,25 @@ class LimitWatch:
     def _consumers(self) -> list[Consumer]:
         return [each for each in self._runtime.consumers if isinstance(each, Consumer) and each.stage < Stage.ANSWERS]
 
+    def _between_attempts(self) -> set[str]:
+        partitions = [each.head for each in self._consumers if isinstance(each, PartitionConsumer)]
+        return {message_id for each in partitions for message_id in each.between_attempts}
+
     async def reached(self) -> str:
-        """Return which limit the process has reached, once it has."""
+        """Return which limit the process has reached, once it has.
+
+        Only this process knows the attempts of a partition. So `--max-jobs` waits for those that have begun, or a
+        message might never get to its last one.
+        """
+        attempting: set[str] | None = None
+        latest = inf
         while True:
             done = sum(each.jobs_taken for each in self._workers) + sum(each.settled for each in self._consumers)
             if self._max_jobs is not None and done >= self._max_jobs:
-                return f"has reached --max-jobs={self._max_jobs}"
+                attempting = self._between_attempts() if attempting is None else attempting & self._between_attempts()
+                latest = min(latest, time.monotonic() + HANDLER_SECONDS)
+                if not attempting or time.monotonic() >= latest:
+                    return f"has reached --max-jobs={self._max_jobs}"
             may_go = done or time.monotonic() > self._started_at + LEAST_IDLE_SECONDS
             if self._max_memory is not None and may_go and (memory := resident_bytes()) > self._max_memory:
                 return f"has reached --max-memory with {size_text(memory)}"

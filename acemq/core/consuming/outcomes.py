@@ -231,6 +231,8 @@ class Decision(msgspec.Struct, frozen=True, kw_only=True):
     """Policy that decided on the retry."""
     error_header: str | None = None
     """`x-acemq-error` of the copy. `None`: unchanged."""
+    attempt: int | None = None
+    """The attempt of a message that was tried in its place, and whose header has therefore not counted."""
 
     def without_error_text(self) -> Decision:
         """Return a copy with the class of the exception in place of its text."""

@@ -219,7 +219,10 @@ class Settler:
         If this is cancelled before the copy, or raises `Interrupted`, the delivery is not settled and keeps its
         attempt. While the delivery waits here, `extra_prefetch` fetches others, and `groups` keeps its turn.
         """
-        work = _Work(decision, delivery, envelope_of(delivery, self.env.clock), extra_prefetch, groups)
+        envelope = envelope_of(delivery, self.env.clock)
+        if decision.attempt is not None:
+            envelope = envelope.replace(attempt=decision.attempt)
+        work = _Work(decision, delivery, envelope, extra_prefetch, groups)
         self._active += 1
         try:
             return await self._apply(work)

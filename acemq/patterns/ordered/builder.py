@@ -45,6 +45,8 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
     delay: timedelta = timedelta(seconds=1)
     share: Sharing | None = None
     moves_keys: bool = False
+    has_failure_mode: bool = False
+    """Whether `on_failure` was called."""
 
     if not TYPE_CHECKING:
         __await__ = __aenter__ = __aexit__ = described(".declare()")
@@ -66,11 +68,13 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
     ) -> Ordered[T]:
         """Set what a failed message does to its partition, after how many attempts, and the delay between them.
 
-        `RETRY_IN_PLACE` has no last attempt.
+        `RETRY_IN_PLACE` has no last attempt. After this call, each halt waits for an operator. To change only the
+        attempts, pass `retry=` to `consume` instead.
         """
         if not isinstance(mode, PartitionFailure):  # pyright: ignore[reportUnnecessaryIsInstance]
             raise ConfigurationError(f"on_failure({mode!r}) must be a PartitionFailure, for example STOP")
-        described = replace(self, failure=mode, attempts=attempts, delay=check_duration("delay", delay, zero=True))
+        delay = check_duration("delay", delay, zero=True)
+        described = replace(self, failure=mode, attempts=attempts, delay=delay, has_failure_mode=True)
         described.policy()  # this call refuses bad attempts and delays
         return described
 

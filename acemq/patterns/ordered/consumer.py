@@ -14,7 +14,7 @@ from acemq.core.connection import Connection, runtime_of
 from acemq.core.consuming import Consumer, DrainResult, MessageProcessor, ShutdownOnce
 from acemq.core.transport import Sink, Subscription
 from acemq.errors import CapabilityError
-from acemq.patterns.ordered.head_queue import Ensure, PartitionSubscription
+from acemq.patterns.ordered.head_queue import PartitionSubscription
 from acemq.patterns.ordered.partition import Halt, PartitionContext, halt_text
 from acemq.patterns.ordered.processor import PartitionProcessor
 from acemq.patterns.ordered.served import ServedPartitions
@@ -29,9 +29,7 @@ class PartitionConsumer(Consumer):
     head: PartitionProcessor
     """Handles the messages, and knows at which one the partition is halted."""
 
-    def __init__(self, queue: str, *, partition: PartitionContext, ensure: Ensure, **made: Any) -> None:
-        """`ensure`: creates the head queue when it is needed."""
-
+    def __init__(self, queue: str, *, partition: PartitionContext, **made: Any) -> None:
         def make_processor(messages: MessageProcessor) -> PartitionProcessor:
             self.head = PartitionProcessor(messages, partition)
             return self.head
@@ -46,7 +44,9 @@ class PartitionConsumer(Consumer):
                 return await transport.subscribe(
                     queue, sink, prefetch=prefetch, exclusive=can.exclusive, options=options
                 )
-            subscription = PartitionSubscription(queue, sink, self._env, self.settler, ensure, self.head.excuse)
+            subscription = PartitionSubscription(
+                queue, sink, self._env, self.settler, partition.ensure, self.head.excuse
+            )
             return await subscription.open(prefetch, options)
 
         super().__init__(queue, processor=make_processor, subscribe=subscribe, **made)

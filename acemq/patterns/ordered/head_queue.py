@@ -171,7 +171,7 @@ class PartitionSubscription:
         returns_any = self._has_given_back or self.state.held > 0
         is_needed = returns_any and most > delivery_limit.MAX_DELIVERIES_WITHOUT_HANDLER
         if is_needed and (has_tried or self._follows_stop or most <= self._safe_deliveries):
-            await self._env.producer.publish_copy(_mark(self._name, _END_MARK, _STOP_MARK))
+            await self._env.producer.publish_copy(stop_mark(self._name))
 
     # The methods of `Subscription`
 
@@ -352,6 +352,10 @@ class PartitionSubscription:
     async def _close_head(self) -> None:
         self._leave_head(None)
         await self._closing.wait()
+
+
+def stop_mark(queue: str) -> Outgoing:
+    return _mark(queue, _END_MARK, _STOP_MARK)
 
 
 def _mark(queue: str, *headers: str) -> Outgoing:

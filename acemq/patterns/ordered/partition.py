@@ -1,8 +1,7 @@
-"""State of a partition: its counters, and the failed message for which it waits."""
+"""State of a partition: its settings, its counters, and its halt."""
 
 from __future__ import annotations
 
-import asyncio
 import shlex
 from collections.abc import Callable
 from datetime import datetime, timedelta
@@ -11,11 +10,11 @@ from typing import Any
 
 import msgspec
 
-from acemq.core.clock import Timer
 from acemq.core.connection import Control
-from acemq.core.consuming import Case, Decision
 from acemq.core.message import Message
+from acemq.patterns.ordered.head_queue import Ensure
 from acemq.patterns.ordered.keys import given_key_in
+from acemq.patterns.ordered.scheduler import HandlerPermits
 
 
 class PartitionFailure(Enum):
@@ -46,6 +45,8 @@ class Halt(msgspec.Struct, frozen=True):
     since: datetime
     is_undecodable: bool = False
     """Whether its body cannot be decoded. A skip then parks it."""
+    is_retried: bool = False
+    """Whether the partition tries it again by itself, at least once a minute. The halt ends when it succeeds."""
 
 
 class OrderedCounters(msgspec.Struct):
@@ -75,6 +76,11 @@ class PartitionContext(msgspec.Struct, frozen=True):
     """The commands of an operator that this process obeys."""
     interop: bool
     """A message that cannot be decoded is parked, as the wire contract says, although later ones then pass it."""
+    retries_halts: bool
+    """Whether a message that has used up its attempts is still tried again, while the partition is halted."""
+    permits: HandlerPermits | None
+    """Limits the keys that run at once. `None`: the partition handles one message at a time."""
+    ensure: Ensure
 
     def key_in(self, message: Message[Any]) -> str | None:
         """Return the key of a message, for an operator. `None`: neither its headers nor its payload tell it."""
@@ -85,28 +91,6 @@ class PartitionContext(msgspec.Struct, frozen=True):
             return self.key_of(message.payload)
         except Exception:  # the sender of the message got the error
             return None
-
-
-class BlockedHead:
-    """The first message of a partition, after it has failed. The partition waits for it."""
-
-    def __init__(self, message_id: str) -> None:
-        self.message_id = message_id
-        self.tries = 0
-        self.is_due = False
-        """Whether it may be tried again. True until it fails again, even if it is delivered several times."""
-        self.reason: str | None = None
-        """Why its last try has left it in its place, without a halt."""
-        self.timer: Timer | None = None
-        self.halt: Halt | None = None
-        self.decision: Decision | None = None
-        """Decision that `skip()` applies to the halted message."""
-        self.skipping: asyncio.Future[str] | None = None
-
-    @property
-    def may_crash(self) -> bool:
-        """Whether it has halted the partition by its number of deliveries."""
-        return self.halt is not None and self.decision is not None and self.decision.outcome.case is Case.DELIVERY_LIMIT
 
 
 def halt_text(partition: PartitionContext, halt: Halt) -> str:
@@ -123,6 +107,8 @@ def halt_text(partition: PartitionContext, halt: Halt) -> str:
         skip = f'restart the process with control="all" (for an App, ACEMQ_CONTROL=all), then {skip}'
     if halt.is_undecodable:
         ways = "To park it and continue"
+    elif halt.is_retried:
+        ways = f"It is tried again at least once a minute. To try it now: {resume}; to skip it and continue"
     else:
         ways = f"To try it again: {resume}; to skip it and continue"
     return f"partition {number} of {name!r} is halted by message {halt.message_id}{key}: {halt.error}. {ways}: {skip}"

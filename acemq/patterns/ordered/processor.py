@@ -1,17 +1,17 @@
-"""Handles the messages of one partition, one at a time. A failed one is tried again in its place.
+"""Handles the messages of one partition in their order. A failed one is tried again in its place.
 
-A failed message is neither settled nor republished. Its worker keeps it, so the messages behind it wait. A
-`BlockedHead` counts its tries, in memory. An example with two attempts and a handler that always raises:
+A failed message is neither settled nor republished. Its worker keeps it, so the messages behind it wait. With
+`concurrency=` there are several workers, and only the messages of its key wait. An example with two attempts and a
+handler that always raises:
 
-    1. `_try_once` runs the handler. The decision is a retry, so `_block_at` starts a timer for its delay.
-    2. `_wait_until_due` returns when the timer has called `_retry_now`.
-    3. `_try_once` fails again. The attempts are used up, so `_block_at` calls `_halt`, which starts no timer.
-    4. `_wait_until_due` now waits until an operator calls `skip`, or `try_again` through `OrderedQueue.resume`.
-    5. `_try_once` begins at the first attempt again, or `_skip` dead-letters the message.
-    6. When the message is settled, `_unblock` forgets the failure, and the next message starts.
+    1. `_try_once` runs the handler. The decision is a retry, so `_keep_in_place` has `Failures` start a timer.
+    2. `_wait_until_due` returns when that timer has fired.
+    3. `_try_once` fails again. The attempts are used up, so the partition halts.
+    4. `_wait_until_due` waits for the next try by the partition itself, or for `skip` or `try_again` of an operator.
+    5. `_try_once` runs again, or `_skip` dead-letters the message.
+    6. When the message is settled, `Failures` forgets it, and the next message starts.
 
-A lost connection or a long halt returns the message to its place in the broker. The `BlockedHead` stays, and knows the
-message by its id when it is delivered again. Another process knows nothing of the halt, and tries the message anew.
+A worker leaves its message only when that is settled, back in the buffer, or returned with all messages behind it.
 """
 
 from __future__ import annotations
@@ -19,27 +19,32 @@ from __future__ import annotations
 import asyncio
 import logging
 import time
-from collections.abc import Collection
+from collections.abc import AsyncGenerator, Collection
+from contextlib import asynccontextmanager
 from datetime import timedelta
 from typing import Any, Literal
 
+from msgspec.structs import replace
 from opentelemetry.trace import Span
 
-from acemq._util.aio import Deadline, is_cancelled, shielded
+from acemq._util.aio import Deadline, is_cancelled
 from acemq.core.ack import Ack
 from acemq.core.clock import ClockWait
 from acemq.core.consuming import CLOSING, Case, ConsumerState, Decision, MessageProcessor, Processor, decide, give_up
-from acemq.core.message import Message, envelope_of
-from acemq.core.telemetry import OWNER_CHANGED, PARTITION_HALTED, Diagnostic
+from acemq.core.message import Message
+from acemq.core.telemetry import OWNER_CHANGED, Diagnostic
 from acemq.core.transport import (
     Delivery,
     SubscriptionPhase,
     SubscriptionState,
 )
-from acemq.errors import ClosedError, DecodeError
+from acemq.errors import DecodeError
+from acemq.patterns.ordered.failures import FailedMessage, Failures
 from acemq.patterns.ordered.head_queue import PartitionSubscription
-from acemq.patterns.ordered.partition import BlockedHead, Halt, PartitionContext, PartitionFailure, halt_text
+from acemq.patterns.ordered.partition import Halt, PartitionContext, PartitionFailure
 from acemq.patterns.ordered.redelivery import Redelivery
+from acemq.patterns.ordered.scheduler import KeyScheduler
+from acemq.patterns.ordered.stop_marks import StopMarks
 
 log = logging.getLogger("acemq")
 
@@ -54,6 +59,7 @@ _KEEPS_PLACE: dict[Case, Literal["again", "halt"]] = {
     Case.IN_PROGRESS: "again",
     Case.RELEASED: "again",
     Case.EXHAUSTED: "halt",
+    Case.TOO_OLD: "halt",
     Case.FATAL: "halt",
     Case.BAD_ANSWER: "halt",
     Case.REFUSED: "halt",
@@ -62,10 +68,10 @@ _KEEPS_PLACE: dict[Case, Literal["again", "halt"]] = {
 
 
 class PartitionProcessor(Processor):
-    """Handles one partition, message by message, while it is the active consumer.
+    """Handles one partition while it is the active consumer.
 
-    Each message is settled, or waits here, before the next one starts. On RabbitMQ none is requeued, as that can put it
-    behind others. Closing the channel returns it to its place.
+    Each message is settled, or waits here, before the next one of its key starts. On RabbitMQ none is requeued, as that
+    can put it behind others. Closing the channel returns it to its place.
     """
 
     def __init__(self, messages: MessageProcessor, partition: PartitionContext) -> None:
@@ -86,69 +92,70 @@ class PartitionProcessor(Processor):
         self._clock = messages.env.clock
         self._queue = messages.subscriber.queue
         self._reported_ownership = False
-        self._blocked: BlockedHead | None = None
-        self._turn: asyncio.Future[bool] | None = None
-        """Wait of the current message: True when it is due, False when it is taken away."""
+        self._failures = Failures(messages, partition, self._wake)
+        self._scheduler = None if partition.permits is None else KeyScheduler(messages, partition.name)
         self._redelivery = Redelivery(messages, MIN_RETRY_DELAY)
-        self._hold_expired = False
+        has_standby = self._env.transport.capabilities.exclusive
+        self._stop_marks = None if has_standby else StopMarks(messages, partition.ensure)
+        self._busy_workers = 0
+        self._waits: dict[Delivery, asyncio.Future[bool]] = {}
+        """Workers that wait for a retry or a permit. The result `False` ends such a wait early."""
+        self._others_ended: asyncio.Future[None] | None = None
+        """Set while one worker returns all deliveries to the broker. No other may start a message then."""
         self._has_gap = False
         """Whether the broker has taken back some deliveries, and left others in the buffer that must not pass them."""
 
     @property
     def halt(self) -> Halt | None:
-        blocked = self._blocked
-        if blocked is None or not self.owns:
-            return None
-        # After a lost connection, a halt counts only when its message is back. Another process may have settled it.
-        is_here = self._turn is not None or self._redelivery.is_given_back
-        return blocked.halt if is_here else None
+        halted = self._failures.halted
+        return halted.halt if halted is not None and self.owns else None
 
     @property
     def has_failed(self) -> bool:
-        """Whether the first message has used attempts here, or has halted the partition."""
-        return self.owns and self._blocked is not None and (self._blocked.tries > 0 or self._blocked.halt is not None)
+        """Whether a message has used attempts here, or has halted the partition."""
+        return self.owns and any(each.has_failed for each in self._failures)
+
+    @property
+    def between_attempts(self) -> set[str]:
+        """Ids of the messages that have used some of their limited attempts. Another process would begin anew."""
+        if not self.owns or self._settler.policy.max_attempts is None:
+            return set()
+        return {each.message_id for each in self._failures if each.tries and each.halt is None and each.place != "lost"}
 
     @property
     def blocked_by(self) -> str | None:
-        """Why the partition waits for its first message. `None`: it does not, or it is halted."""
-        blocked = self._blocked
-        if blocked is None or blocked.reason is None or not self.owns or not self._messages.workers.running:
-            return None
-        if not blocked.tries and any(task.get_name() == self._runner.task_name for task in asyncio.all_tasks()):
-            return None  # the wait has ended, and the handler runs for the first time
-        where = f"partition {self.partition.number} of {self.partition.name!r}"
-        return f"{where} waits for message {blocked.message_id}: {blocked.reason}"
+        """Why the partition waits for a message that has not halted it. `None`: it does not."""
+        for failed in self._failures if self.owns else ():
+            if failed.reason is None or failed.place == "lost":
+                continue
+            if not failed.tries and failed.is_handled and self._has_running_handler():
+                continue  # the wait has ended, and the handler runs for the first time
+            where = f"partition {self.partition.number} of {self.partition.name!r}"
+            return f"{where} waits for message {failed.message_id}: {failed.reason}"
+        return None
+
+    def _has_running_handler(self) -> bool:
+        return any(task.get_name() == self._runner.task_name for task in asyncio.all_tasks())
 
     @property
     def held(self) -> int:
-        """Number of deliveries without a handler: 1 while the current message waits, otherwise 0."""
-        return int(self._turn is not None)
+        """Number of deliveries whose workers wait for a retry or a permit."""
+        return len(self._waits)
 
     def next_work(self) -> Delivery | None:
-        return self._messages.next_work()
+        if self._scheduler is None:
+            return self._messages.next_work()
+        return self._scheduler.next_work() if self._others_ended is None else None
 
     # Decisions of an operator
 
     def try_again(self) -> bool:
-        """Try the halted message again, from the first attempt. False: the partition is not halted."""
-        blocked = self._blocked
-        if blocked is None or blocked.halt is None or blocked.is_due:
-            return False
-        self.partition.counters.resumed += 1
-        blocked.tries = 0
-        blocked.halt = None
-        self._retry_now(blocked)
-        return True
+        """Try the halted messages again, from the first attempt. False: the partition is not halted."""
+        return self._failures.resume()
 
     async def skip(self) -> str | None:
-        """Dead-letter or park the halted message and return its id. `None`: the partition is not halted."""
-        blocked = self._blocked
-        if blocked is None or blocked.halt is None or blocked.is_due:
-            return None
-        blocked.halt = None
-        blocked.skipping = asyncio.get_running_loop().create_future()
-        self._retry_now(blocked)
-        return await shielded(blocked.skipping)
+        """Dead-letter or park the message of `halt` and return its id. `None`: the partition is not halted by it."""
+        return await self._failures.skip()
 
     # Events of the subscription
 
@@ -156,14 +163,14 @@ class PartitionProcessor(Processor):
         # Leases end one by one, so a later message may be on its way here before the loss of an earlier one is known.
         may_be_passed = self._env.leases is not None and self._subscriber.prefetch > 1
         self._has_gap = may_be_passed or bool(self._subscriber.buffer.ready)
-        if any(self._settlements.is_taken_back(delivery) for delivery in gone):
-            self._interrupt_wait()
+        self._failures.note_lost(gone)
+        self._end_waits(gone)
 
     def subscription_changed(self, state: SubscriptionState) -> None:
         phase = state.phase
         self.owns = phase in (SubscriptionPhase.ACTIVE, SubscriptionPhase.PAUSED)
-        if phase is SubscriptionPhase.WAITING and self._blocked is not None and self._blocked.skipping is not None:
-            self._unblock()  # the message may never come back to this process
+        if phase is SubscriptionPhase.WAITING:
+            self._failures.note_standby()
         if self.owns == self._reported_ownership or not (self.owns or phase is SubscriptionPhase.WAITING):
             return
         self._reported_ownership = self.owns
@@ -180,16 +187,20 @@ class PartitionProcessor(Processor):
         delivery = work
         if self._redelivery.is_given_back:
             self._redelivery.note_delivery()
+        self._busy_workers += 1
         try:
             if self._has_gap:
-                self._has_gap = False
-                await self._redelivery.redeliver(delivery)
-            elif self._blocked is None or await self._may_handle(self._blocked, delivery):
-                try_once = self._try_once if self._messages.poison.isolated is None else self._try_suspect
-                while await try_once(delivery, worker):
-                    assert self._blocked is not None
-                    if not await self._wait_until_due(self._blocked, delivery):
-                        break
+                await self._redeliver(delivery)
+                return
+            failed = self._failures.recognise(delivery) if self._failures.by_key else None
+            while failed is None or await self._wait_until_due(failed, delivery):
+                if self._scheduler is None and failed is None and self._messages.poison.isolated is None:
+                    stays = await self._try_once(delivery, worker, 1)
+                else:
+                    stays = await self._try_with_permit(delivery, worker, failed)
+                if not stays:
+                    return
+                failed = self._failures.of(delivery)
         except (KeyboardInterrupt, GeneratorExit):
             raise
         except BaseException as error:
@@ -197,34 +208,63 @@ class PartitionProcessor(Processor):
                 raise
             # After a bug in acemq, this message must be delivered again before the next one.
             log.exception("handling a delivery of %s failed inside the library", self._queue)
-            await self._redelivery.redeliver(delivery)
+            await self._redeliver(delivery)
         finally:
             self._settlements.forget(delivery)
+            self._busy_workers -= 1
+            if self._busy_workers == 1 and self._others_ended is not None and not self._others_ended.done():
+                self._others_ended.set_result(None)
 
-    async def _may_handle(self, blocked: BlockedHead, delivery: Delivery) -> bool:
-        """Whether a blocked partition may handle a delivery. If it is the failed message, return when that is due."""
-        if blocked.message_id != envelope_of(delivery, self._clock).id:
-            self._unblock()  # another process has settled the failed message
-            return True
-        return await self._wait_until_due(blocked, delivery)
+    async def _try_with_permit(
+        self, delivery: Delivery, worker: asyncio.Task[Any], failed: FailedMessage | None
+    ) -> bool:
+        """Try or skip a message as soon as `concurrency` allows it. Return whether its worker keeps it."""
+        permits = self.partition.permits
+        if permits is None or (failed is not None and failed.skipping is not None):
+            return await self._try_or_skip(delivery, worker, failed)
+        request = permits.request()
+        try:
+            has_permit = await self._wait(delivery, request)
+            if not self._may_start(delivery, failed):
+                return False
+            if not has_permit:
+                return True  # an operator has decided meanwhile
+            stays = await self._try_or_skip(delivery, worker, failed)
+        finally:
+            permits.release(request)
+        if not stays:
+            await asyncio.sleep(0)  # the acknowledgement leaves before the next message can crash the process
+        return stays
 
-    async def _try_suspect(self, delivery: Delivery, worker: asyncio.Task[Any]) -> bool:
-        """Try a message that may crash the process, so that a crash takes no message of another consumer with it."""
+    async def _try_or_skip(self, delivery: Delivery, worker: asyncio.Task[Any], failed: FailedMessage | None) -> bool:
+        if failed is None:
+            if self._stop_marks is not None and self._messages.poison.is_suspect(delivery):
+                await self._stop_marks.excuse_after_stop(delivery)
+                if not self._may_start(delivery, None):
+                    return False
+            return await self._try_safely(delivery, worker, 1)
+        self.excuse(delivery)  # it has failed here without a crash, or an operator has decided
+        failed.is_handled = True
+        try:
+            if failed.skipping is not None:
+                return await self._skip(failed, delivery)
+            return await self._try_safely(delivery, worker, failed.tries + 1)
+        finally:
+            failed.is_handled = False
+
+    async def _try_safely(self, delivery: Delivery, worker: asyncio.Task[Any], attempt: int) -> bool:
+        """Try a message. If it is a suspect, a crash takes no message of another consumer with it."""
+        if self._messages.poison.isolated is None:
+            return await self._try_once(delivery, worker, attempt)
         with self._subscriber.count_resets.trial_in_place(delivery):
-            return await self._try_once(delivery, worker)
+            return await self._try_once(delivery, worker, attempt)
 
-    async def _try_once(self, delivery: Delivery, worker: asyncio.Task[Any]) -> bool:
-        """Try a message once. Return whether it now blocks the partition, for a retry or by a halt."""
-        blocked = self._blocked
-        if blocked is not None:
-            self.excuse(delivery)  # it has failed here without a crash, or an operator has decided
-            if blocked.skipping is not None:
-                return await self._skip(blocked, delivery)
-
+    async def _try_once(self, delivery: Delivery, worker: asyncio.Task[Any], attempt: int) -> bool:
+        """Try a message once. Return whether it stays in its place, for a retry or by a halt."""
         message = self._admission.check(delivery)
         if isinstance(message, Decision):
             return await self._settle_or_halt_unhandled(message, delivery)
-        message.count_as(1 if blocked is None else blocked.tries + 1)
+        message.count_as(attempt)
         if self._admission.is_async and (failure := await self._messages.try_decoding(message)) is not None:
             return await self._fail_decoding(failure, message)
 
@@ -247,8 +287,8 @@ class PartitionProcessor(Processor):
         if not self._settlements.record_if_plain(result, message, span, began):
             return self._decide(result, message)
         await self._settlements.acknowledge(message.delivery)
-        if self._blocked is not None:
-            self._unblock()
+        if self._failures.by_key:
+            self._failures.note_settled(message.delivery, is_skipped=False)
         return None
 
     async def _settle_or_block(
@@ -261,13 +301,13 @@ class PartitionProcessor(Processor):
             await self._settle_and_unblock(decision, message, span, began, is_skipped=is_skipped)
             return False
         decision = self._settler.recorder.redact(decision)
-        blocked = self._block_at(message, decision)
-        self._messages.record_try(message, decision, span, began, attempt=blocked.tries, halts=effect == "halt")
+        failed = self._keep_in_place(message, decision)
+        self._messages.record_try(message, decision, span, began, attempt=failed.tries, halts=effect == "halt")
         return True
 
-    async def _skip(self, blocked: BlockedHead, delivery: Delivery) -> bool:
+    async def _skip(self, failed: FailedMessage, delivery: Delivery) -> bool:
         """Apply the decision that has halted the partition, for an operator. Return whether it is still blocked."""
-        decision = blocked.decision
+        decision = failed.decision
         assert decision is not None
         if decision.outcome.case in (Case.DELIVERY_LIMIT, Case.UNDECODABLE):
             # It is not decoded again: that has failed, or may be what crashes the process.
@@ -277,7 +317,7 @@ class PartitionProcessor(Processor):
             return await self._settle_or_halt_unhandled(message, delivery)
         if self._admission.is_async and isinstance(failure := await self._messages.try_decoding(message), DecodeError):
             return await self._fail_decoding(failure, message)
-        message.count_as(blocked.tries)
+        message.count_as(failed.tries)
         await self._settle_and_unblock(decision, message, is_skipped=True)
         return False
 
@@ -295,20 +335,23 @@ class PartitionProcessor(Processor):
         message: Message[Any] = Message(None, delivery, self._clock)
         case = decision.outcome.case
         partition = self.partition
-        is_skipped = self._blocked is not None and self._blocked.skipping is not None
+        failed = self._failures.of(delivery)
+        is_skipped = failed is not None and failed.skipping is not None
         needs_operator = case is Case.DELIVERY_LIMIT or (case is Case.UNDECODABLE and not partition.interop)
         if needs_operator and not is_skipped and partition.failure is not PartitionFailure.SKIP:
             # In another queue it would not stop the next process from handling the messages behind it.
-            self._blocked = self._blocked or BlockedHead(message.id)
-            self._halt(self._blocked, self._settler.recorder.redact(decision), partition.key_in(message))
+            decision = self._settler.recorder.redact(decision)
+            self._failures.halt(self._failures.keep(message), decision, partition.key_in(message))
             return True
         await self._settle_and_unblock(decision, message, is_skipped=is_skipped or case is Case.DELIVERY_LIMIT)
         return False
 
     def _decide(self, result: object, message: Message[Any]) -> Decision:
         # Attempts are counted here, as the message stays unchanged in its place.
-        tries = self._blocked.tries if self._blocked is not None else 0
-        return decide(result, tries + 1, self._settler.policy, None, self._runner.handler)
+        failed = self._failures.of(message.delivery) if self._failures.by_key else None
+        policy = self._settler.policy
+        age = None if policy.max_age is None else message.age
+        return decide(result, 1 if failed is None else failed.tries + 1, policy, age, self._runner.handler)
 
     async def _settle_and_unblock(
         self,
@@ -320,6 +363,8 @@ class PartitionProcessor(Processor):
         is_skipped: bool,
     ) -> None:
         """Return when the message is settled, so that no other starts before. If that fails, it is delivered again."""
+        if decision.outcome.copy != "none" and not self.partition.interop:
+            decision = replace(decision, attempt=message.attempt)
         move = self._settlements.start(
             decision, message, span or self._messages.open_span(message), began or time.perf_counter()
         )
@@ -327,36 +372,27 @@ class PartitionProcessor(Processor):
         if move.cancelled() and move.cancelling():
             return
         if move.cancelled() or move.exception() is not None:
-            await self._redelivery.redeliver(message.delivery)
+            await self._redeliver(message.delivery)
         elif move.result():
-            if is_skipped:
-                self._note_skip()
-            self._unblock()
+            self._failures.note_settled(message.delivery, is_skipped=is_skipped)
 
-    # Waiting for a failed message
-
-    def _block_at(self, message: Message[Any], decision: Decision) -> BlockedHead:
-        """Keep a message in its place: halt the partition, or set the time of the next try."""
-        if self._blocked is None:
-            self._blocked = BlockedHead(message.id)
-        blocked = self._blocked
-        if _KEEPS_PLACE[decision.outcome.case] == "halt":
-            blocked.tries += 1
-            self._halt(blocked, decision, self.partition.key_in(message))
-            return blocked
-        if decision.outcome.case is Case.RETRY:
-            blocked.tries += 1
-            self._retry_after(blocked, decision.delay)
+    def _keep_in_place(self, message: Message[Any], decision: Decision) -> FailedMessage:
+        """Halt the partition, or set the time of the next try."""
+        failed = self._failures.keep(message)
+        case = decision.outcome.case
+        if case not in (Case.IN_PROGRESS, Case.RELEASED):
+            failed.tries += 1
+        if failed.skipping is not None:
+            return failed  # an operator has decided during this try
+        if _KEEPS_PLACE[case] == "halt":
+            self._failures.halt(failed, decision, self.partition.key_in(message))
+            return failed
+        if case is Case.RETRY:
+            self._failures.retry_after(failed, self._settler.policy.jittered(decision.delay))
         else:
-            # The message was put off or released, which uses no attempt.
-            self._retry_after(blocked, decision.delay or MIN_RETRY_DELAY)
-        blocked.reason = self._reason_to_wait(message, decision, blocked.tries)
-        return blocked
-
-    def _retry_after(self, blocked: BlockedHead, delay: timedelta) -> None:
-        blocked.is_due = not delay
-        if delay:
-            blocked.timer = self._clock.call_later(delay.total_seconds(), lambda: self._retry_now(blocked))
+            self._failures.retry_after(failed, decision.delay or MIN_RETRY_DELAY)
+        failed.reason = self._reason_to_wait(message, decision, failed.tries)
+        return failed
 
     def _reason_to_wait(self, message: Message[Any], decision: Decision, tries: int) -> str:
         if decision.outcome.case is Case.RETRY:
@@ -369,129 +405,134 @@ class PartitionProcessor(Processor):
             return "its handler has put it off, or has lost its idempotency claim"
         return "another consumer has its idempotency claim; if that has crashed, the claim ends with its lease"
 
-    def _halt(self, blocked: BlockedHead, decision: Decision, key: str | None) -> None:
-        """Halt the partition, and report that. The decision is kept for a `skip`."""
-        blocked.decision = decision
-        blocked.reason = None
-        blocked.is_due = False
-        error = decision.reason or "no reason given"
-        is_undecodable = decision.outcome.case is Case.UNDECODABLE
-        if is_undecodable:
-            error = f"{decision.error_header}; a version that can decode it continues by itself"
-        if decision.outcome.case is Case.DELIVERY_LIMIT:
-            error += ", as after crashes; its handler was not called this time"
-        halt = blocked.halt = Halt(
-            self.partition.number, blocked.message_id, key, error, blocked.tries, self._clock.now(), is_undecodable
-        )
-        self.partition.counters.halted += 1
-        self._report(
-            Diagnostic(
-                PARTITION_HALTED,
-                "error",
-                halt_text(self.partition, halt),
-                self._queue,
-                message_id=halt.message_id,
-                attempt=halt.attempts,
-                failure=decision.error,
-            )
-        )
+    # Waiting
 
-    async def _wait_until_due(self, blocked: BlockedHead, delivery: Delivery) -> bool:
-        """Return when the failed message is due. False: it was taken away, and is delivered again."""
-        if blocked.is_due:
+    async def _wait_until_due(self, failed: FailedMessage, delivery: Delivery) -> bool:
+        """Return when a failed message is due. False: its worker has left it, and it comes again."""
+        if failed.is_due:
             await asyncio.sleep(0)  # without a pause, other tasks might never run
-        elif self._subscriber.state is not ConsumerState.DRAINING and not self._settlements.is_taken_back(delivery):
-            await self._wait_for_turn(blocked)
-            if self._hold_expired:
-                self._hold_expired = False
-                await self._redelivery.give_back()
-                if blocked.is_due:
-                    self._redelivery.resume_fetching()  # an operator has decided meanwhile
-                return False
-        if blocked.is_due and self._messages.poison.isolated is not None:
+        elif await self._outlasts_hold(failed, delivery):
+            await self._give_back(failed, delivery)
+            return False
+        if failed.is_due and self._messages.poison.isolated is not None:
             await self._subscriber.count_resets.wait_until_safe(lambda: self._subscriber.state is ConsumerState.RUNNING)
-        if self._subscriber.state is ConsumerState.DRAINING:
-            self._return_at_stop(blocked, delivery)
-            return False
-        if not blocked.is_due or self._settlements.is_taken_back(delivery):
-            return False
+        return self._may_start(delivery, failed)
+
+    async def _outlasts_hold(self, failed: FailedMessage, delivery: Delivery) -> bool:
+        """Wait until the message is due, or must be left. True: it has been kept for `hold` before that."""
+        turn: ClockWait[bool] = ClockWait()
+        if not (failed.has_failed and self._redelivery.can_give_back):
+            return await self._wait(delivery, turn)
+        # The broker limits the time for which a delivery may stay unacknowledged, and failures have no limit.
+        left = failed.here_since + self.partition.hold.total_seconds() - self._clock.monotonic()
+        limit = self._clock.call_later(max(left, 0), lambda: None if turn.done() else turn.set_result(True))
+        try:
+            return await self._wait(delivery, turn)
+        finally:
+            limit.cancel()
+
+    async def _wait(self, delivery: Delivery, wait: asyncio.Future[bool]) -> bool:
+        if not wait.done() and (self._is_leaving(delivery) or self._others_ended is not None):
+            wait.set_result(False)
+        self._waits[delivery] = wait
+        try:
+            return await wait
+        finally:
+            del self._waits[delivery]
+
+    def _end_waits(self, deliveries: Collection[Delivery]) -> None:
+        for delivery in deliveries:
+            wait = self._waits.get(delivery)
+            if wait is not None and not wait.done():
+                wait.set_result(False)
+
+    def _wake(self, due: FailedMessage) -> None:
+        self._end_waits((due.delivery,))
+        if self._redelivery.is_given_back and self._others_ended is None:
+            self._redelivery.resume_fetching()
+
+    def _may_start(self, delivery: Delivery, failed: FailedMessage | None) -> bool:
+        """Whether a worker may go on with its message after a wait. If not, it has left the message."""
         buffer = self._subscriber.buffer
-        if (buffer.paused or buffer.is_suspended) and blocked.skipping is None:
-            buffer.put_back((delivery,))
+        is_paused = (buffer.paused or buffer.is_suspended) and (failed is None or failed.skipping is None)
+        is_early = failed is not None and not failed.is_due
+        if is_paused or is_early or self._others_ended is not None or self._is_leaving(delivery):
+            self._leave(delivery, failed)
             return False
         return True
 
-    async def _wait_for_turn(self, blocked: BlockedHead) -> None:
-        """Return at `_retry_now`, at a stop, when the delivery is lost, or when a halt has lasted for `hold`."""
-        self._turn = ClockWait()
-        limit = None
-        if blocked.halt is not None and self._redelivery.can_give_back:
-            # The broker limits the time for which a delivery may stay unacknowledged, and a halt has no limit.
-            limit = self._clock.call_later(self.partition.hold.total_seconds(), self._expire_hold)
-        try:
-            await self._turn
-        finally:
-            self._turn = None
-            if limit is not None:
-                limit.cancel()
+    # Returning messages
 
-    def _return_at_stop(self, blocked: BlockedHead, delivery: Delivery) -> None:
-        if blocked.may_crash or self._settlements.is_taken_back(delivery):
+    def _is_leaving(self, delivery: Delivery) -> bool:
+        return self._subscriber.state is ConsumerState.DRAINING or self._settlements.is_taken_back(delivery)
+
+    def _leave(self, delivery: Delivery, failed: FailedMessage | None = None) -> None:
+        """Leave an unsettled message where no later one of its key can pass it."""
+        is_taken_back = self._settlements.is_taken_back(delivery)
+        if is_taken_back:
+            self._failures.note_lost((delivery,))
+        if self._subscriber.state is not ConsumerState.DRAINING:
+            if not is_taken_back:
+                self._subscriber.buffer.put_back((delivery,))
+        elif is_taken_back or (failed is not None and failed.may_crash):
             # The message keeps its count, so that the next process halts at it, too.
             self._settlements.count_as_given_back()
         else:
             self._settlements.give_back((delivery,))
 
-    def _expire_hold(self) -> None:
-        self._hold_expired = True
-        self._interrupt_wait()
+    async def _redeliver(self, delivery: Delivery) -> None:
+        """Have the broker deliver the partition again, from its first unsettled message."""
+        if self._others_ended is not None:
+            self._leave(delivery)
+            return
+        self._has_gap = False
+        async with self._as_only_worker():
+            await self._redelivery.redeliver(delivery)
 
-    def _interrupt_wait(self) -> None:
-        if self._turn is not None and not self._turn.done():
-            self._turn.set_result(False)
-
-    def _retry_now(self, blocked: BlockedHead) -> None:
-        blocked.is_due = True
-        if blocked.timer is not None:
-            blocked.timer.cancel()
-            blocked.timer = None
-        if self._turn is not None and not self._turn.done():
-            self._turn.set_result(True)
-        elif self._redelivery.is_given_back:
+    async def _give_back(self, failed: FailedMessage, delivery: Delivery) -> None:
+        """Let all messages wait in the broker until a failed one is due."""
+        if self._others_ended is not None:
+            self._leave(delivery, failed)
+            return
+        async with self._as_only_worker():
+            if self._is_leaving(delivery):
+                self._leave(delivery, failed)
+                return
+            self._failures.note_returned()
+            await self._redelivery.give_back()
+        if any(each.is_due for each in self._failures):
             self._redelivery.resume_fetching()
 
-    def _note_skip(self) -> None:
-        """Count a message that was skipped, and give its id to the caller of `skip`."""
-        self.partition.counters.skipped += 1
-        if self._blocked is not None and self._blocked.skipping is not None:
-            self._blocked.skipping.set_result(self._blocked.message_id)
-
-    def _unblock(self) -> None:
-        """End the wait for the failed message."""
-        blocked = self._blocked
-        self._blocked = None
-        if blocked is None:
-            return
-        if blocked.timer is not None:
-            blocked.timer.cancel()
-        if blocked.skipping is not None and not blocked.skipping.done():
-            message = f"message {blocked.message_id} of {self._queue}"
-            text = f"{message} was released before it was skipped; it is still in its place"
-            blocked.skipping.set_exception(ClosedError(text))
-            blocked.skipping.exception()  # this marks it as retrieved, in case no caller waits
+    @asynccontextmanager
+    async def _as_only_worker(self) -> AsyncGenerator[None]:
+        """Enter when the other workers have settled their messages, or have put them back into the buffer."""
+        self._others_ended = ClockWait()
+        try:
+            if self._busy_workers > 1:
+                self._end_waits(self._waits)
+                await self._others_ended
+            yield
+        finally:
+            self._others_ended = None
 
     # Stopping
 
     def drain(self) -> None:
-        self._interrupt_wait()
+        self._end_waits(self._waits)
 
     async def flush(self, deadline: Deadline) -> None:
         subscription = self._subscriber.subscription
-        blocked = self._blocked
-        if isinstance(subscription, PartitionSubscription) and not (blocked is not None and blocked.may_crash):
-            marking = subscription.mark_stop(has_tried=blocked is not None or self._settlements.settled > 0)
-            await Deadline(timedelta()).wait_for(marking, least=CLOSING)
+        if subscription is None or any(each.may_crash for each in self._failures):
+            return
+        has_tried = bool(self._failures.by_key) or self._settlements.settled > 0
+        if isinstance(subscription, PartitionSubscription):
+            await Deadline(timedelta()).wait_for(subscription.mark_stop(has_tried=has_tried), least=CLOSING)
+        elif self._stop_marks is not None and subscription.state.held:
+            await deadline.wait_for(self._stop_marks.mark_stop(has_tried=has_tried), least=CLOSING)
 
     def close(self) -> None:
         self.owns = False
-        self._unblock()
+        for failed in self._failures:
+            self._failures.forget(failed)
+        if self._scheduler is not None:
+            self._scheduler.close()

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Generic, TypeVar, Unpack, cast
 from msgspec.structs import replace
 
 from acemq._util.aio import Opening
-from acemq._util.checks import check_option_names
+from acemq._util.checks import check_count, check_option_names
 from acemq._util.inspection import implements
 from acemq.core.clock import Duration, check_duration
 from acemq.core.connection import Connection, runtime_of
@@ -31,6 +31,7 @@ from acemq.core.publishing import (
     Receipt,
     receipts_or_raise,
 )
+from acemq.core.retry import RetryPolicy, check_retry
 from acemq.core.telemetry import text_of
 from acemq.core.topology import check_key
 from acemq.core.transport import Claims
@@ -47,8 +48,10 @@ from acemq.errors import (
 )
 from acemq.patterns.ordered.consumer import OrderedConsumer, PartitionConsumer
 from acemq.patterns.ordered.count import CountCheck, waiting_in
+from acemq.patterns.ordered.head_queue import MAX_PREFETCH
 from acemq.patterns.ordered.keys import hash_of, key_headers, partition_of, queues_of
 from acemq.patterns.ordered.partition import Halt, OrderedCounters, PartitionContext
+from acemq.patterns.ordered.scheduler import HandlerPermits
 from acemq.patterns.relay_targets import ordered_target
 from acemq.stores import Idempotency, IdempotencyStore
 
@@ -60,9 +63,11 @@ T = TypeVar("T")
 MAX_UNCONFIRMED = 1_000
 """Messages of `send_many` that are read before the first one is confirmed."""
 HOLD = timedelta(minutes=10)
-"""Default time for which a halted message is kept."""
+"""Default time for which a failed message is kept."""
 CLAIM_LEASE = timedelta(seconds=30)
 """Default lease of idempotency claims. After a crash, all keys of a partition wait for its end."""
+MIN_PREFETCH_FOR_KEYS = 32
+"""Least default prefetch with `concurrency`. Other keys pass a slow one only until its messages fill the prefetch."""
 _OF_THE_BATCH = ("timeout", "transaction")
 
 
@@ -226,26 +231,35 @@ class OrderedQueue(Generic[T]):
         self,
         handler: HandlerFunction[T],
         *,
-        prefetch: int = 1,
+        concurrency: int | None = None,
+        retry: RetryPolicy | None = None,
+        prefetch: int | None = None,
         handler_timeout: Duration | None = None,
         idempotency: IdempotencyStore | Idempotency | None = None,
         hold: Duration = HOLD,
     ) -> Opening[OrderedConsumer]:
-        """Handle the messages of each partition one at a time, while no other process consumes it.
+        """Handle the messages of each partition in their order, while no other process consumes it.
+
+        By default a partition handles one message at a time. With `concurrency`, up to that many keys of the whole
+        queue run at once in this process. A message from a sender that writes no key runs alone in its partition.
+
+        `retry` sets the attempts before a partition halts. Default: three, one second apart. The halted partition then
+        tries again after pauses of 5 to 60 s, unless the error is fatal, or `on_failure` or `interop=True` is set.
 
         For other partitions this process is on standby. With `idempotency`, a message waits in its place while another
-        worker has its claim; the default lease of claims is 30 s. A halted message is kept for `hold`, then returned to
-        its place, and the partition stays halted. A connection can consume an ordered queue only once.
+        worker has its claim; the default lease of claims is 30 s. A failed message is kept for `hold`, and then waits
+        in its place in the broker. A connection can consume an ordered queue only once.
 
-        A `prefetch` above 1 saves time between messages, but a crash counts as a delivery of each fetched one. RabbitMQ
-        puts a returned message behind those returned earlier, so a consumer that fetches fewer than the last one and
-        then stops changes the order. Above 16, a stop can lose its last acknowledgements if the broker's disk is slow.
+        `prefetch` applies to each partition. Default: 1, or twice `concurrency` and at least 32. A crash counts as a
+        delivery of each fetched message. RabbitMQ puts a returned message behind those returned earlier, so a consumer
+        that fetches fewer than the last one and then stops changes the order. Above 16, a stop can lose its last
+        acknowledgements if the broker's disk is slow.
 
         SQS has no standby: it gives a partition's next messages to any process, once the earlier ones are settled. A
         halted message is kept there for 12 h; `hold` has no effect.
         """
         handler = adapt_handler(handler, self._described.payload)
-        check_prefetch(prefetch)
+        prefetch = self._prefetch_for(concurrency, prefetch)
         hold = check_duration("hold", hold)
         transport = self._runtime.transport
         can = transport.capabilities
@@ -257,15 +271,10 @@ class OrderedQueue(Generic[T]):
             raise CapabilityError(can.transport, "exclusive consumers", "sharing()", advice)
         if self._described.share is not None and not implements(transport, Claims):
             raise CapabilityError(can.transport, "a check for consumers of a queue", "sharing()")
-        if can.hold_limit is not None and self._described.delay > can.hold_limit * 0.9:
-            longest = f"holding a delivery for longer than {can.hold_limit}"
-            raise CapabilityError(
-                can.transport, longest, f"delay={self._described.delay}", "Wait for less between tries"
-            )
         options: ConsumeOptions = {
-            "concurrency": 1,
+            "concurrency": min(concurrency or 1, prefetch),
             "prefetch": prefetch,
-            "retry": self._described.policy(),
+            "retry": self._policy_for(retry),
             "exclusive": can.exclusive,
         }
         if handler_timeout is not None:
@@ -273,12 +282,22 @@ class OrderedQueue(Generic[T]):
         if idempotency is not None:
             options["idempotency"] = with_default_lease(Idempotency.of(idempotency), CLAIM_LEASE)
 
+        first = PartitionContext(
+            name=self.name,
+            number=0,
+            failure=self._described.failure,
+            hold=hold,
+            key_of=self._key_of,
+            counters=self._counters,
+            control=self._runtime.control,
+            interop=self._runtime.interop,
+            retries_halts=not (self._described.has_failure_mode or self._runtime.interop),
+            permits=None if concurrency is None else HandlerPermits(concurrency),
+            ensure=self._runtime.topology.ensure,
+        )
+
         def opening(number: int) -> Opening[PartitionConsumer]:
-            failure = self._described.failure
-            control = self._runtime.control
-            interop = self._runtime.interop
-            part = PartitionContext(self.name, number, failure, hold, self._key_of, self._counters, control, interop)
-            make = partial(PartitionConsumer, partition=part, ensure=self._runtime.topology.ensure)
+            make = partial(PartitionConsumer, partition=replace(first, number=number))
             return self._runtime.create_consumer(
                 make, self.queues[number], self._described.payload, handler, options, in_place=True
             )
@@ -303,6 +322,34 @@ class OrderedQueue(Generic[T]):
 
         opening(0).drop()  # this call refuses bad options before any I/O
         return Opening(f"consumer of ordered queue {self.name!r}", open_consumer, lambda consumer: consumer.close())
+
+    def _prefetch_for(self, concurrency: int | None, prefetch: int | None) -> int:
+        if concurrency is None:
+            return 1 if prefetch is None else check_prefetch(prefetch)
+        check_count("concurrency", concurrency, most=MAX_PREFETCH // 2)
+        if prefetch is None:
+            return max(2 * concurrency, MIN_PREFETCH_FOR_KEYS)
+        if check_prefetch(prefetch) * len(self.queues) < concurrency:
+            raise ConfigurationError(
+                f"prefetch={prefetch} in each of {len(self.queues)} partitions keeps {concurrency} handlers from being "
+                "busy; raise it, or leave it out"
+            )
+        return prefetch
+
+    def _policy_for(self, retry: RetryPolicy | None) -> RetryPolicy:
+        """Return the policy for attempts in place, which uses no retry queue."""
+        if retry is not None and self._described.has_failure_mode:
+            raise ConfigurationError(
+                f"retry= and on_failure() both set the attempts of {self.name!r}; leave out one of them"
+            )
+        policy = self._described.policy() if retry is None else check_retry(retry)
+        can = self._runtime.transport.capabilities
+        longest = max(policy.schedule(), default=timedelta())
+        if can.hold_limit is not None and longest > can.hold_limit * 0.9:
+            option = f"delay={longest}" if retry is None else f"retry= with a wait of {longest}"
+            holding = f"holding a delivery for longer than {can.hold_limit}"
+            raise CapabilityError(can.transport, holding, option, "Wait for less between tries")
+        return replace(policy, broker_from=timedelta(), extra_rungs=())
 
     def _partitions(self) -> Mapping[int, PartitionConsumer]:
         return self._consumer.partitions if self._consumer is not None else {}

@@ -26,6 +26,7 @@ class Redelivery:
         self._env = messages.env
         self._subscriber = messages.subscriber
         self._settlements = messages.settlements
+        self._poison = messages.poison
         self._settler = messages.settler
         self._pause_seconds = pause.total_seconds()
 
@@ -38,7 +39,11 @@ class Redelivery:
         """Return the messages, and fetch nothing until `resume_fetching`. This process keeps the partition."""
         subscription = self._subscriber.subscription
         assert implements(subscription, GivesBack)
-        self._subscriber.buffer.ready.clear()
+        ready = self._subscriber.buffer.ready
+        # The first ones matter most, and only the latest excuses are remembered.
+        for unstarted in reversed(list(ready)):
+            self._poison.excuse(unstarted)
+        ready.clear()
         self.is_given_back = True
         await subscription.give_back()
 

@@ -142,11 +142,11 @@ class DeliveryChannel(ABC):
 class ConsumerChannel(DeliveryChannel):
     """Channel of a subscription. It consumes from the queue."""
 
-    delays_acks = True
-
     def __init__(self, connection: AmqpConnection, subscription: Subscription) -> None:
         queue = subscription.queue
         super().__init__(connection, queue, counts_deliveries=subscription.topology.counts_deliveries(queue))
+        # Where the order matters, a crash must not bring back a message whose successor has started.
+        self.delays_acks = not subscription.is_exclusive
         self.is_registered = False
         self.was_cancelled = False
         """The broker has cancelled the consumer, because the queue was deleted or its leader has moved."""

@@ -14,7 +14,7 @@ from sqlalchemy.exc import DBAPIError
 from acemq import Ack, FatalError, Message
 from tests.simulation.history import Run
 from tests.simulation.memory.loops import EPOCH
-from tests.simulation.scenario import ASKED_SECONDS, HANG_SECONDS, TIMEOUT_SECONDS
+from tests.simulation.scenario import ASKED_SECONDS, AWAY_AT, HANG_SECONDS, TIMEOUT_SECONDS, retries_halts
 
 ANNOUNCEMENTS = "announcements"
 """The queue to which handlers with `once` send a message. It has no consumer."""
@@ -133,6 +133,9 @@ class Handlers:
         send = world.scenario.send_of(run.label)
         is_troubled = run.stage == send.stage and len(world.history.runs_of(run.label, send.stage)) <= send.times
         trouble = send.trouble if is_troubled and not world.is_repaired else None
+        flow = world.scenario.flow_of(run.label)
+        if retries_halts(flow) and AWAY_AT <= run.began < AWAY_AT + flow.away_seconds:
+            trouble = "fail"
         try:
             if write:
                 await write(trouble)

@@ -72,16 +72,23 @@ async def _resume_run(world, pipeline, message):
 
 
 async def skip(world, service, *, only_hopeless=False):
-    """Skip the halted messages. `only_hopeless`: resume those that can still succeed."""
+    """Skip the halted messages. `only_hopeless`: resume those that can still succeed, and need an operator."""
     for label, try_again, pass_it in _halts(world, service):
         send = world.scenario.send_of(label)
         is_hopeless = not world.is_repaired and (send.times == ALWAYS or send.trouble == "undecodable")
+        if only_hopeless and not is_hopeless and _is_retried(service, send):
+            continue
         world.note("skip" if is_hopeless or not only_hopeless else "resume", service.name, label=label)
         with suppress(AcemqError):
             if is_hopeless or not only_hopeless:
                 await pass_it()
             else:
                 try_again()
+
+
+def _is_retried(service, send):
+    halts = service.ordered[send.flow].halted_partitions.values() if send.flow in service.ordered else ()
+    return any(halt.is_retried and halt.message_id == send.options["message_id"] for halt in halts)
 
 
 async def replay(world, service, event):

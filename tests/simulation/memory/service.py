@@ -127,15 +127,16 @@ class Service:
                 await asyncio.sleep(1)
 
     async def _open_ordered(self, flow):
-        described = (
-            self.mq.ordered(flow.name, str)
-            .partitions(flow.partitions)
-            .on_failure(
-                PartitionFailure[flow.on_failure], attempts=flow.attempts, delay=timedelta(seconds=flow.retry_seconds)
-            )
-        )
+        described = self.mq.ordered(flow.name, str).partitions(flow.partitions)
+        retry = None
+        if flow.on_failure:
+            mode = PartitionFailure[flow.on_failure]
+            described = described.on_failure(mode, attempts=flow.attempts, delay=flow.retry_seconds)
+        elif (flow.attempts, flow.retry_seconds) != (3, 1):
+            retry = RetryPolicy.fixed(flow.attempts, flow.retry_seconds)
         queue = self.ordered[flow.name] = await (described.sharing(flow.share) if flow.share else described).declare()
         options = {"prefetch": flow.prefetch, "hold": HOLD, **self._handler_options(flow)}
+        options |= {"concurrency": flow.concurrency, "retry": retry}
         self._ordered_consumers.append(await queue.consume(self._handlers.message, **options))
 
     async def _open_pipeline(self, flow):

@@ -15,6 +15,7 @@ from tests.simulation.scenario import (
     Stream,
     is_once,
     keeps_places,
+    retries_halts,
 )
 
 DEATHS = {"kill", "crash"}
@@ -80,9 +81,17 @@ def halts(flow, verdict):
     return keeps_places(flow) and flow.on_failure != "SKIP" and verdict in ("exhausted", "fatal", "undecodable")
 
 
+def is_tried_again(flow, verdict):
+    """Whether a failure is followed by the next attempt, without an operator."""
+    return verdict == "retry" or (verdict == "exhausted" and retries_halts(flow))
+
+
 def wait_after(flow, run):
     """Return the shortest and the longest time from the end of a run to the next one of its message."""
-    if run.result in ("retry_later", "in_progress"):
+    if retries_halts(flow) and run.attempt >= flow.attempts and _VERDICTS.get(run.result) == "retry":
+        # messages.md: "with pauses that grow from 5 s to a minute"
+        seconds = min(5 * 2 ** (run.attempt - flow.attempts), 60)
+    elif run.result in ("retry_later", "in_progress"):
         seconds = ASKED_SECONDS
     elif run.result == "release":
         # messages.md: "and 1 s after `Ack.release()`"
@@ -118,7 +127,7 @@ def is_guarded(scenario, label):
 
 
 def concurrency_of(flow):
-    return flow.concurrency if isinstance(flow, Queue | Pipeline) else 1
+    return (flow.concurrency or 1) if isinstance(flow, Queue | Pipeline | Ordered) else 1
 
 
 def is_dead_letter_queue(queue):

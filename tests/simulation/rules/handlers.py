@@ -23,8 +23,11 @@ def limits_of_consumers_hold(scenario, history):
     """
     for (process, queue), runs in _runs_by_consumer(history).items():
         flow = scenario.flow_of(runs[0].label)
+        rivals = runs
+        if times.runs_keys_at_once(flow):
+            rivals = [run for run in history.runs if run.process == process and scenario.flow_of(run.label) is flow]
         for run in runs:
-            if len(_running(runs, run.began)) > facts.concurrency_of(flow):
+            if len(_running(rivals, run.began)) > facts.concurrency_of(flow):
                 yield f"{run.label} exceeds the concurrency of {queue} at {run.began:.3f}"
             if run.batch is not None and sum(each.batch == run.batch for each in runs) > times.BATCH_SIZE:
                 yield f"{run.label} is in too large a batch at {run.began:.3f}"

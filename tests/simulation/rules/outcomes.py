@@ -7,7 +7,7 @@ from collections import Counter
 from tests.simulation.rules import facts
 from tests.simulation.rules.delivery import is_past_brokers_limit
 from tests.simulation.rules.facts import DEAD_LETTER_QUEUES, DEATHS, SLACK_SECONDS
-from tests.simulation.scenario import Ordered, Stream, is_once, keeps_places
+from tests.simulation.scenario import Ordered, Stream, is_once, keeps_places, retries_halts, runs_keys_at_once
 
 MAX_DELIVERIES = 15
 DELIVERIES_ALONE = 3
@@ -123,6 +123,7 @@ def attempts_are_counted_and_on_time(scenario, history):
     """
     for (label, _), runs in facts.groups(history.runs, lambda run: (run.label, run.stage)).items():
         flow, verdicts = scenario.flow_of(label), [facts.verdict_of(scenario, history, run) for run in runs]
+        verdicts = ["retry" if facts.is_tried_again(flow, verdict) else verdict for verdict in verdicts]
         for index, run in enumerate(runs):
             failures = (each for each, verdict in zip(runs[:index], verdicts, strict=False) if verdict == "retry")
             dues = [
@@ -154,13 +155,18 @@ def _wrong_sequel(scenario, history, before, verdict, run):
             if history.copies_of(label, each.began, each.ended, each.process)
         ]
         expected = expected | {before.attempt, 1} if any(is_kept) and len(is_kept) > 1 else {1}
-        if is_kept == [True] and not history.befell(label, {"send_back", "rewind"}, *span):
+        # messages.md: "Attempts are not stored"
+        if is_kept == [True] and not keeps_places(flow) and not history.befell(label, {"send_back", "rewind"}, *span):
             expected = {before.attempt + (verdict == "retry")} if run.stage == before.stage else {1}
         is_waiting = False
     elif keeps_places(flow) and (run.process != before.process or _was_elsewhere(history, before, run)):
         expected, is_waiting = {1} | (expected if run.process == before.process else set()), False
     elif history.befell(label, {"resume", "skip"}, *span):
-        expected, is_waiting = {1}, False
+        # A try by the partition itself may be waiting for its claim when the operator decides.
+        is_under_way = retries_halts(flow) and flow.is_idempotent
+        expected, is_waiting = {1} | (expected if is_under_way else set()), False
+    elif _may_be_resumed(flow, history, before, run):
+        expected, is_waiting = expected | {1, 2}, False
     elif facts.halts(flow, verdict):
         yield f"{what}, although it has halted its queue and no operator has decided"
     elif verdict in DEAD_LETTER_QUEUES and not is_interrupted:
@@ -177,6 +183,12 @@ def _wrong_sequel(scenario, history, before, verdict, run):
             yield f"{what}, which was due at {due:.3f}"
 
 
+def _may_be_resumed(flow, history, before, run):
+    """Whether a resume has met a running try, which becomes the first, or was meant for another key."""
+    is_possible = retries_halts(flow) or runs_keys_at_once(flow)
+    return is_possible and history.happened({"resume"}, before.began - SLACK_SECONDS, run.began, run.process)
+
+
 def _was_elsewhere(history, before, run):
     """Whether the process has given the partition up between two runs."""
     delivery = history.delivery_of(before)
@@ -184,6 +196,10 @@ def _was_elsewhere(history, before, run):
 
 
 def _is_overdue(flow, history, before, run, due):
+    if runs_keys_at_once(flow) and any(
+        each.began < run.began <= each.ended + 1 for each in history.runs if each is not before
+    ):
+        return False  # it has waited for a free handler
     if keeps_places(flow):
         return run.began > due and not is_once(flow)
     queue = history.delivery_of(run).queue
@@ -200,7 +216,7 @@ def dead_letters_are_deserved(scenario, history):
     messages.md: "messages that a handler parked, or whose body could not be decoded"
     messages.md: "`message.failure` says what happened"
     messages.md: "So the consumer finds out which one is at fault"
-    messages.md: "a failed message halts its partition until an operator decides."
+    messages.md: "After its last attempt, a failed message halts its partition."
     """
     for letter in history.dead_letters:
         label, flow = letter.label, scenario.flow_of(letter.label)
@@ -252,8 +268,9 @@ def _never_ends(scenario, history, letter):
         # messages.md: "A crash counts for the first message of each partition"
         # messages.md: "After a crash, earlier lost connections count as crashes, too."
         has_met_crash = any(history.happened(DEATHS, each.began, each.ended, each.process) for each in deliveries)
-        # messages.md: "On SQS each restart counts as a delivery"
-        if has_met_crash or scenario.broker == "aws" or _has_met_hasty_stop(history, letter.label):
+        # messages.md: "On SQS, so do lost leases."
+        has_lost_lease = scenario.broker == "aws" and any(each.is_lost for each in deliveries)
+        if has_met_crash or has_lost_lease or _has_met_hasty_stop(history, letter.label):
             return True
     return sum(_is_at_fault(history, each) for each in deliveries) >= DELIVERIES_ALONE
 

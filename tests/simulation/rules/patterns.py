@@ -8,7 +8,7 @@ from math import inf
 from tests.simulation.rules import facts
 from tests.simulation.rules.delivery import is_past_brokers_limit
 from tests.simulation.rules.facts import SLACK_SECONDS
-from tests.simulation.scenario import SAVE_EVERY, Stream
+from tests.simulation.scenario import SAVE_EVERY, Stream, runs_keys_at_once
 
 SAVE_SECONDS = 5
 
@@ -28,15 +28,18 @@ def order_is_kept(scenario, history):
         if (copies := history.copies_of(label)) and copies[0].queue != partition:
             yield f"{label} belongs to {partition}, and is in {copies[0].queue}"
 
+    def turn_of(label):
+        return partitions[label], runs_keys_at_once(scenario.flow_of(label)) and scenario.send_of(label).key
+
     def sequence_of(label):
-        return partitions[label], scenario.flow_of(label).has_outbox and scenario.send_of(label).key
+        return turn_of(label), scenario.flow_of(label).has_outbox and scenario.send_of(label).key
 
     for earlier, later in facts.pairs(ordered, sequence_of):
         runs = history.runs_of(later)
         if runs and not _has_left(scenario, history, earlier, runs[0].began):
             yield f"{later} passed {earlier} at {runs[0].began:.3f}"
     runs = [run for run in history.runs if run.label in partitions]
-    for first, second in facts.pairs(runs, lambda run: partitions[run.label]):
+    for first, second in facts.pairs(runs, lambda run: turn_of(run.label)):
         delivery = history.delivery_of(first)
         # messages.md: "Handlers can overlap after a lost connection."
         if second.began < first.ended and not (

@@ -1,0 +1,242 @@
+"""The failed messages of one partition: their attempts, their halts, and when each is tried again.
+
+Without `concurrency=` there is at most one. With it, each key can have one, and the partition is halted while any of
+them is. This state is in memory. It outlasts a lost connection, and knows a message by its id when that is delivered
+again. Another process knows nothing of it, and tries the message anew.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Collection, Iterator
+from datetime import timedelta
+from typing import Any, Literal
+
+from acemq._util.aio import Pauses, shielded
+from acemq.core import headers as h
+from acemq.core.clock import Timer
+from acemq.core.consuming import Case, Decision, MessageProcessor
+from acemq.core.message import Message, envelope_of
+from acemq.core.telemetry import PARTITION_HALTED, Diagnostic
+from acemq.core.transport import Delivery
+from acemq.errors import ClosedError
+from acemq.patterns.ordered.keys import key_hash_in
+from acemq.patterns.ordered.partition import Halt, PartitionContext, halt_text
+
+HALT_PAUSE_SECONDS = (5.0, 60.0)
+"""Shortest and longest pause before a halted message is tried again by itself."""
+
+
+class FailedMessage:
+    """A message that keeps its place after a try. Later messages of its key wait for it."""
+
+    def __init__(self, message_id: str, delivery: Delivery, now: float) -> None:
+        self.message_id = message_id
+        self.delivery = delivery
+        self.place: Literal["here", "returned", "lost"] = "here"
+        """A returned message comes back to this process. Another process may have settled a lost one."""
+        self.here_since = now
+        self.tries = 0
+        self.is_due = False
+        """Whether it may be tried again. True until it fails again, even if it is delivered several times."""
+        self.is_handled = False
+        """Whether it is being tried again at this moment."""
+        self.reason: str | None = None
+        """Why its last try has left it in its place, without a halt."""
+        self.timer: Timer | None = None
+        self.halt: Halt | None = None
+        self.halt_pauses = Pauses(*HALT_PAUSE_SECONDS)
+        self.decision: Decision | None = None
+        """Decision that `skip()` applies to the halted message."""
+        self.skipping: asyncio.Future[str | None] | None = None
+
+    @property
+    def may_crash(self) -> bool:
+        """Whether it has halted the partition by its number of deliveries."""
+        return self.halt is not None and self.decision is not None and self.decision.outcome.case is Case.DELIVERY_LIMIT
+
+    @property
+    def has_failed(self) -> bool:
+        """False if it was only put off."""
+        return self.tries > 0 or self.halt is not None
+
+    def cancel_timer(self) -> None:
+        if self.timer is not None:
+            self.timer.cancel()
+            self.timer = None
+
+
+class Failures:
+    """The failed messages of one partition, in the order of their first failures."""
+
+    def __init__(
+        self, messages: MessageProcessor, partition: PartitionContext, on_due: Callable[[FailedMessage], None]
+    ) -> None:
+        self.by_key: dict[str | None, FailedMessage] = {}
+        """The key is `None` for a message that holds up the whole partition."""
+        self._partition = partition
+        self._on_due = on_due
+        self._clock = messages.env.clock
+        self._report = messages.env.report
+        self._subscriber = messages.subscriber
+
+    def __iter__(self) -> Iterator[FailedMessage]:
+        return iter(tuple(self.by_key.values()))
+
+    def _key_of(self, delivery: Delivery) -> str | None:
+        return None if self._partition.permits is None else key_hash_in(delivery.headers, self._partition.name)
+
+    def of(self, delivery: Delivery) -> FailedMessage | None:
+        return self.by_key.get(self._key_of(delivery))
+
+    @property
+    def halted(self) -> FailedMessage | None:
+        """The message to show to an operator: the first that needs one, or else the first that is halted."""
+        halts = {each: each.halt for each in self if each.halt is not None and each.place != "lost"}
+        return min(halts, key=lambda each: halts[each].is_retried, default=None)
+
+    # Where the messages are
+
+    def recognise(self, delivery: Delivery) -> FailedMessage | None:
+        """Return the earlier failure of a delivery that starts. Forget messages that another process has settled."""
+        failed = self.of(delivery)
+        if failed is not None and failed.message_id != envelope_of(delivery, self._clock).id:
+            self.forget(failed)
+            failed = None
+        if failed is not None:
+            if failed.delivery is not delivery:
+                failed.delivery = delivery
+                failed.here_since = self._clock.monotonic()
+            failed.place = "here"
+        elif not delivery.redelivered and h.EARLIER_DELIVERIES not in delivery.headers:
+            # Messages that return come before new ones.
+            for each in self:
+                if each.place != "here" and not each.is_handled:
+                    self.forget(each)
+        return failed
+
+    def note_returned(self) -> None:
+        for each in self:
+            if each.place == "here":
+                each.place = "returned"
+
+    def note_lost(self, gone: Collection[Delivery]) -> None:
+        for each in self:
+            if each.place == "here" and each.delivery in gone:
+                each.place = "lost"
+
+    def note_standby(self) -> None:
+        for each in self:
+            each.place = "lost"
+            if each.skipping is not None:
+                self.forget(each)  # the message may never come back to this process
+
+    def note_settled(self, delivery: Delivery, *, is_skipped: bool) -> None:
+        if is_skipped:
+            self._partition.counters.skipped += 1
+        if (failed := self.of(delivery)) is not None:
+            if failed.skipping is not None:
+                failed.skipping.set_result(failed.message_id if is_skipped else None)
+            self.forget(failed)
+
+    def forget(self, failed: FailedMessage) -> None:
+        del self.by_key[self._key_of(failed.delivery)]
+        failed.cancel_timer()
+        if failed.skipping is not None and not failed.skipping.done():
+            message = f"message {failed.message_id} of {self._subscriber.queue}"
+            text = f"{message} was released before it was skipped; it is still in its place"
+            failed.skipping.set_exception(ClosedError(text))
+            failed.skipping.exception()  # this marks it as retrieved, in case no caller waits
+
+    # After a try
+
+    def keep(self, message: Message[Any]) -> FailedMessage:
+        """Return the record of a message that stays in its place, which is new after its first try."""
+        first = FailedMessage(message.id, message.delivery, self._clock.monotonic())
+        return self.by_key.setdefault(self._key_of(message.delivery), first)
+
+    def retry_after(self, failed: FailedMessage, delay: timedelta) -> None:
+        def end_pause() -> None:
+            if failed.halt is not None and self._subscriber.buffer.paused:
+                self.retry_after(failed, delay)  # its worker keeps it, so that an operator can still skip it
+            else:
+                self._retry_now(failed)
+
+        failed.is_due = not delay
+        if delay:
+            failed.timer = self._clock.call_later(delay.total_seconds(), end_pause)
+
+    def _retry_now(self, failed: FailedMessage) -> None:
+        failed.is_due = True
+        failed.cancel_timer()
+        self._on_due(failed)
+
+    def halt(self, failed: FailedMessage, decision: Decision, key: str | None) -> None:
+        """Halt the partition, or leave it halted. The decision is kept for a `skip`."""
+        partition = self._partition
+        case = decision.outcome.case
+        is_retried = partition.retries_halts and case in (Case.EXHAUSTED, Case.TOO_OLD)
+        is_known = is_retried and self.halted is not None
+        failed.decision = decision
+        failed.reason = None
+        failed.is_due = False
+        failed.halt = halt = Halt(
+            partition.number,
+            failed.message_id,
+            key,
+            _error_of(decision),
+            failed.tries,
+            since=self._clock.now() if failed.halt is None else failed.halt.since,
+            is_undecodable=case is Case.UNDECODABLE,
+            is_retried=is_retried,
+        )
+        if is_retried:
+            self.retry_after(failed, timedelta(seconds=failed.halt_pauses.next()))
+        if is_known:
+            return  # one outage is reported once, and not for each key and each try
+        partition.counters.halted += 1
+        self._report(
+            Diagnostic(
+                PARTITION_HALTED,
+                "error",
+                halt_text(partition, halt),
+                self._subscriber.queue,
+                message_id=halt.message_id,
+                attempt=halt.attempts,
+                failure=decision.error,
+            )
+        )
+
+    # Decisions of an operator
+
+    def resume(self) -> bool:
+        """Try all halted messages again, from the first attempt. False: there is none."""
+        halted = [each for each in self if each.halt is not None]
+        for each in halted:
+            each.tries = 0
+            each.halt = None
+            each.halt_pauses.reset()
+            self._retry_now(each)
+        self._partition.counters.resumed += bool(halted)
+        return bool(halted)
+
+    async def skip(self) -> str | None:
+        """Have the message in `halted` skipped, and return its id. `None`: there is none, or a running try ends it."""
+        failed = self.halted
+        if failed is None:
+            return None
+        failed.halt = None
+        failed.skipping = asyncio.get_running_loop().create_future()
+        self._retry_now(failed)
+        return await shielded(failed.skipping)
+
+
+def _error_of(decision: Decision) -> str:
+    reason = decision.reason or "no reason given"
+    match decision.outcome.case:
+        case Case.UNDECODABLE:
+            return f"{decision.error_header}; a version that can decode it continues by itself"
+        case Case.DELIVERY_LIMIT:
+            return f"{reason}, as after crashes; its handler was not called this time"
+        case _:
+            return reason

@@ -1,0 +1,180 @@
+"""`concurrency=`: many keys of an ordered queue at once, each in its order."""
+
+import asyncio
+
+import pytest
+
+import acemq
+from acemq import ConfigurationError, FatalError
+from acemq.core.clock import sleep
+from acemq.testing import MessageHarness
+from acemq.transports.memory import Profile
+
+
+class Book:
+    """Handles payloads such as `a1`, whose letter is the key. Each takes a second, unless `seconds` has it."""
+
+    def __init__(self, clock):
+        self.clock, self.seconds, self.errors = clock, {}, {}
+        self.running, self.done, self.beside = [], [], {}
+
+    async def apply(self, entry: str):
+        self.beside[entry] = list(self.running)
+        self.running.append(entry)
+        try:
+            await sleep(self.clock, self.seconds.get(entry, 1))
+        finally:
+            self.running.remove(entry)
+        if entry in self.errors:
+            raise self.errors[entry]
+        self.done.append(entry)
+
+    def check(self, sent):
+        assert sorted(self.done, key=key_of) == sorted(sent, key=key_of)
+        assert not [entry for entry, others in self.beside.items() if key_of(entry) in map(key_of, others)]
+
+
+def key_of(entry):
+    return entry[0]
+
+
+def entries(keys, count):
+    return [f"{key}{number}" for number in range(count) for key in keys]
+
+
+@pytest.fixture
+async def h(request):
+    async with MessageHarness(profile=getattr(request, "param", Profile.RABBITMQ)) as h:
+        yield h
+
+
+@pytest.fixture
+def book(h):
+    return Book(h.clock)
+
+
+def described(mq, partitions=1, name="ledger"):
+    return mq.ordered(name, str).partitions(partitions).keyed_by(key_of)
+
+
+@pytest.fixture
+async def ledger(h):
+    return await described(h.mq).declare()
+
+
+@pytest.mark.parametrize("h", [Profile.FULL, Profile.AWS], indirect=True)
+@pytest.mark.parametrize(("partitions", "concurrency"), [(1, 6), (4, 6), (4, 1)])
+async def test_the_concurrency_is_reached_and_kept_over_all_partitions(h, book, partitions, concurrency):
+    ledger = await described(h.mq, partitions).declare()
+    await ledger.send_many(sent := entries("abcdefgh", 3))
+    await ledger.consume(book.apply, concurrency=concurrency)
+    await h.run_until_idle(30)
+    book.check(sent)
+    assert max(map(len, book.beside.values())) + 1 == concurrency
+
+
+async def test_a_slow_key_holds_up_no_other_until_the_prefetch_is_full(h, ledger, book):
+    book.seconds["a0"] = 20
+    await ledger.send_many(sent := entries("ab", 6))
+    await ledger.consume(book.apply, concurrency=2, prefetch=5)
+    await h.advance(19)
+    assert book.done == entries("b", 4)
+    await h.run_until_idle()
+    book.check(sent)
+
+
+async def test_a_message_without_its_key_runs_alone_in_its_place(h, ledger, book):
+    await ledger.send_many(["a0", "b0", "a1"])
+    await h.mq.send("ledger.0", "a2")
+    await ledger.send_many(["c0", "a3"])
+    await ledger.consume(book.apply, concurrency=8)
+    await h.run_until_idle()
+    assert book.done == ["a0", "b0", "a1", "a2", "c0", "a3"]
+    assert (book.beside["a2"], book.beside["c0"], book.beside["a3"]) == ([], [], ["c0"])
+
+
+@pytest.mark.parametrize("header", ["other:7", ["ledger:7"]])
+async def test_a_key_that_was_not_written_for_this_queue_is_ignored(h, ledger, book, header):
+    await ledger.send("a0")
+    await h.mq.send("ledger.0", "a1", envelope=acemq.Envelope.of("entry", carried={"x-acemq-key-hash": header}))
+    await ledger.send("a2")
+    await ledger.consume(book.apply, concurrency=8)
+    await h.run_until_idle()
+    book.check(entries("a", 3))
+
+
+async def test_a_given_key_wins_and_one_from_the_payload_is_in_no_header(h, ledger, book):
+    book.errors["b0"] = FatalError("closed")
+    await ledger.send("b0", key="ä")
+    await ledger.send("ä0")
+    assert ["ä" in str(each.headers) for each in h.broker.snapshot()] == [True, False]
+    await ledger.consume(book.apply, concurrency=8)
+    await h.run_until_idle()
+    assert (book.done, ledger.halted_partitions[0].key) == ([], "ä")
+
+
+async def test_halted_keys_are_skipped_one_by_one_and_resumed_together(h, ledger, book):
+    book.errors = {"a0": OSError("away"), "b0": FatalError("closed"), "c0": FatalError("closed")}
+    await ledger.send_many(sent := entries("abcd", 2))
+    await ledger.consume(book.apply, concurrency=4)
+    await h.run_until_idle()
+    assert (book.done, ledger.halted_partitions[0].key) == (["d0", "d1"], "b")
+    await ledger.skip(0)
+    assert ledger.halted_partitions[0].key == "c"
+    book.errors.clear()
+    ledger.resume(0)
+    await h.advance(2)
+    book.check([each for each in sent if each != "b0"])
+
+
+async def test_messages_return_after_the_hold_only_when_no_handler_runs(h, ledger, book):
+    book.errors = dict.fromkeys(("a0", "b0"), OSError("away"))
+    book.seconds["c0"] = 30
+    await ledger.send_many(sent := entries("abc", 2))
+    await ledger.consume(book.apply, concurrency=4, hold=10)
+    await h.advance(45)
+    assert min(each.deliveries for each in h.broker.snapshot()) > 1
+    book.errors.clear()
+    await h.advance(62)
+    book.check(sent)
+    assert ledger.counters.halted == 1
+
+
+async def test_a_partition_is_given_up_without_waiting_for_the_handlers_of_others(h, book):
+    ledger = await described(h.mq, 2).declare()
+    book.seconds["a0"] = 20
+    consumer = await ledger.consume(book.apply, concurrency=2)
+    await ledger.send("a0")
+    await h.advance(0)
+    await ledger.send_many(["b0", "d0", "b1"])
+    await h.advance(0)
+    closing = asyncio.ensure_future(consumer.partitions[ledger.partition_of("b")].close())
+    await h.advance(1)
+    assert (closing.result().handled, closing.result().given_back, book.running) == (1, 2, ["a0"])
+    await h.advance(19)
+
+
+async def test_a_pause_also_stops_messages_that_wait_for_a_free_handler(h, book):
+    ledger = await described(h.mq, 2).declare()
+    await ledger.send_many(sent := entries("abcd", 2))
+    consumer = await ledger.consume(book.apply, concurrency=2)
+    await h.advance(0)
+    consumer.pause()
+    await h.advance(5)
+    assert len(book.done) == 2
+    consumer.resume()
+    await h.run_until_idle()
+    book.check(sent)
+
+
+@pytest.mark.parametrize(
+    ("options", "text"),
+    [
+        *(({"concurrency": each}, "must be a whole number, 1 or more") for each in (0, -1, 2.5, True, "8")),
+        ({"concurrency": 9, "prefetch": 2}, "keeps 9 handlers from being busy"),
+        ({"retry": 3}, "must be a RetryPolicy"),
+    ],
+)
+def test_bad_options_are_refused_at_the_declaration(options, text):
+    with pytest.raises(ConfigurationError, match=text):
+        acemq.App("memory://").ordered("ledger", str).consume(**options)(Book(None).apply)
