@@ -25,7 +25,7 @@ from acemq.core.headers import Headers
 from acemq.core.message import Message
 from acemq.core.publishing.missing_queues import GENERAL_ADVICE
 from acemq.core.topology import dead_letter_queue_of, parked_queue_of
-from acemq.core.topology.names import head_queue_of, ordered_queue_of
+from acemq.core.topology.names import head_queue_of, lane_queues_of, ordered_queue_of
 from acemq.core.transport import ApplyMode, Delivery, Transport
 from acemq.core.transport_registry import transport_for
 from acemq.errors import ClosedError, ConfigurationError, EncodeError, TopologyError
@@ -194,7 +194,8 @@ class MessageHarness:
         """Move the clock, by `bound` at most, until all messages are settled, and no job or record is due within it.
 
         Jobs and delayed outbox records that are due later stay in their stores. Dead-lettered and parked messages do
-        not count, nor do those of a halted partition. Raises `AssertionError` with the open messages.
+        not count, nor do those of a halted partition, or of a queue that the `App` only sends to. Raises
+        `AssertionError` with the open messages.
         """
         timeline = self._timeline()
         began = self.clock.now()
@@ -287,15 +288,30 @@ class MessageHarness:
             for each in deliveries
         ]
 
+    def _outgoing_queues(self) -> set[str]:
+        """Return the queues that the `App` declares, and has no handler for."""
+        if self._program is None:
+            return set()
+        sources = {each.source for each in self._program.handlers}
+        return {
+            name
+            for queue in self._program.topology.queues
+            if sources.isdisjoint((queue.name, ordered_queue_of(queue.name)))
+            for name in (lane_queues_of(queue.name) if queue.priorities == "lanes" else (queue.name,))
+        }
+
     def _open(self) -> list[str]:
         consumed = {queue for consumer in self._runtime.consumers for queue in consumer.queues}
         partitions = [each for each in self._runtime.consumers if isinstance(each, PartitionConsumer)]
         halted = {each.queue for each in partitions if each.halt is not None and each.blocked_by is None}
         halted |= set(map(head_queue_of, halted))
+        outgoing = self._outgoing_queues()
         counts = Counter(
             (each.queue, each.state)
             for each in self.broker.snapshot()
-            if each.queue in consumed or not each.queue.endswith(_FAILURE_SUFFIXES) or each.state == "held"
+            if each.queue in consumed
+            or each.state == "held"
+            or not (each.queue.endswith(_FAILURE_SUFFIXES) or (each.queue in outgoing and each.state == "ready"))
         )
         open = [f"{count} {state} in {queue!r}" for (queue, state), count in counts.items() if queue not in halted]
         readers = [each for each in self._runtime.consumers if isinstance(each, StreamConsumer)]

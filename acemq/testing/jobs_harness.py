@@ -21,6 +21,7 @@ from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.values import JobFilter, JobRecord, JobView, Place
+from acemq.testing.stand_in_store import StandInStore
 from acemq.testing.stepped_worker import HarnessStore, SteppedWorker
 from acemq.testing.timeline import Timeline, awaited_signal
 
@@ -33,10 +34,11 @@ class JobsHarness:
     """Runs your jobs and schedules in a test, without a server and without waiting for their due times.
 
     Within `async with JobsHarness(jobs) as h:`, `jobs` has an empty memory store. Jobs of all queues run, but only
-    during `advance`, `run` and `run_until_idle`. Afterwards `jobs` has its own store again.
+    during `advance`, `run` and `run_until_idle`. Afterwards `jobs` has its own store again. `enqueue_in`,
+    `finish_in` and `signal_in` take effect when your SQLAlchemy transaction commits.
 
-    `clock` replaces `at`, to share the clock of a `MessageHarness`. `store` replaces the memory store, for `enqueue_in`
-    and `finish_in`; give it the same `clock`. The clock stands while a handler waits for anything but the clock,
+    `clock` replaces `at`, to share the clock of a `MessageHarness`. `store` replaces the memory store, for transactions
+    on a driver's own connection; give it the same `clock`. The clock stands while a handler waits for anything else,
     for `patience` of real time at most. Then it moves on, so that the handler's `timeout` can end it.
 
     A `Jobs` can be in one harness at a time, and the harness replaces no other store. Enter it before your program
@@ -60,7 +62,8 @@ class JobsHarness:
         self._jobs = jobs
         self._patience = check_span("patience", patience)
         self._runtime = runtime_of(jobs)
-        self._store = HarnessStore(clock=self.clock) if store is None else store
+        transactional = self._runtime.own_store.capabilities.transactional
+        self._store = StandInStore(self.clock, transactional=transactional) if store is None else store
         self._worker: SteppedWorker | None = None
         self._exit = AsyncExitStack()
 

@@ -1,4 +1,4 @@
-"""The memory store that replaces a job store of the program in a `MessageHarness`."""
+"""The memory store that replaces a job store of the program in a harness."""
 
 from __future__ import annotations
 
@@ -120,5 +120,5 @@ def _staged_in(connection: Connection, committer: Committer) -> StagedWrites:
     from acemq.testing.staged_writes import StagedWrites
 
     if committer is None:  # a driver reports no commit
-        raise CapabilityError("the job store of a MessageHarness", "transactions of a driver", "this call", _ADVICE)
+        raise CapabilityError("the job store of a harness", "transactions of a driver", "this call", _ADVICE)
     return StagedWrites.of(connection)

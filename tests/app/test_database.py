@@ -5,9 +5,22 @@ from alembic.autogenerate import compare_metadata
 from alembic.migration import MigrationContext
 from sqlalchemy import MetaData, create_engine
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+from sqlalchemy.orm import DeclarativeBase, Mapped, MappedAsDataclass, mapped_column
 
-from acemq import App, ConfigurationError, DbIdempotencyStore, DbOutboxStore, Topology, TopologyError, UnitOfWork
+from acemq import (
+    App,
+    ConfigurationError,
+    DbIdempotencyStore,
+    DbOutboxStore,
+    Depends,
+    RetryPolicy,
+    Topology,
+    TopologyError,
+    UnitOfWork,
+)
 from acemq.app import program_of
+from acemq.testing import JobsHarness, MessageHarness
+from acemq.transports.memory import Profile
 from tests.stores.places import DATABASES, url_for
 from tests.waiting import until
 
@@ -122,3 +135,67 @@ async def test_bad_input_says_what_to_do(engine):
             call()
     with pytest.raises(ConfigurationError, match="must be an async_sessionmaker"):
         app.once(session=lambda: None)
+
+
+@pytest.mark.parametrize("harness", [MessageHarness, lambda app: JobsHarness(app.jobs())], ids=["messages", "jobs"])
+async def test_both_harnesses_honour_the_transaction_of_the_caller(engine, harness):
+    app, seen = App(database=engine), []
+
+    @app.jobs().task("deliver")
+    async def deliver(end: str) -> None:
+        seen.append(end)
+
+    async with harness(app) as h:
+        for end in ("rollback", "commit"):
+            async with async_sessionmaker(engine)() as session:
+                await deliver.enqueue_in(session, end)
+                assert h.enqueued(deliver) == []
+                await getattr(session, end)()
+        await h.run_until_idle()
+    assert seen == ["commit"]
+
+
+async def test_a_harness_is_idle_with_messages_for_other_services_but_not_with_a_retry():
+    app, retry = App(), RetryPolicy.fixed(2, 60)
+    app.declare(Topology().queue("orders", retry=retry).queue("invoices", priorities="lanes", ttl=3600))
+    ledger = app.ordered("ledger", int).keyed_by(str)
+
+    @app.consume("orders", int, retry=retry)
+    async def bill(message):
+        assert message.attempt == 2
+        await app.mq.send("invoices", 1)
+        await ledger.send(1)
+
+    async with MessageHarness(app, profile=Profile.RABBITMQ) as h:
+        await h.mq.send("orders", 1)
+        await h.run_until_idle(100)
+        assert (await h.mq.depth("invoices")).ready == 1
+
+
+async def test_a_step_hands_on_the_row_that_its_session_has_committed(engine):
+    class Base(MappedAsDataclass, DeclarativeBase): ...
+
+    class Invoice(Base):
+        __tablename__ = "invoices"
+        cents: Mapped[int]
+        id: Mapped[int] = mapped_column(primary_key=True, init=False)
+
+    async def get_session():
+        async with async_sessionmaker(engine).begin() as session:
+            yield session
+
+    async def write(cents: int, session=Depends(get_session)):
+        session.add(invoice := Invoice(cents))
+        return invoice
+
+    async def post(invoice: dict) -> None:
+        posted.append(invoice)
+
+    app, posted = App(database=engine), []
+    billing = app.pipeline("billing", int).step("write", write).step("post", post)
+    async with engine.begin() as connection:
+        await connection.run_sync(Base.metadata.create_all)
+    async with MessageHarness(app) as h:
+        await billing.send(500)
+        await h.run_until_idle()
+    assert posted == [{"cents": 500, "id": 1}]

@@ -414,3 +414,49 @@ async def test_a_batch_whose_commit_fails_acknowledges_no_message_that_it_had_ac
         await h.mq.send_many("orders", ["o-1", "conflict"])
         await h.run_until_idle()
         assert sorted(each.payload for each in await h.dead_letters("orders", str)) == ["conflict", "o-1"]
+
+
+@pytest.mark.parametrize("kind", ["handler", "step", "task"])
+async def test_a_plain_dependency_of_fastapi_has_a_thread_and_passes_on_its_context(kind) -> None:
+    tenant, threads = ContextVar("tenant"), []
+
+    def get_tenant() -> str:
+        threads.append(threading.current_thread())
+        return "ada"
+
+    def blocking(name: str = fastapi.Depends(get_tenant)) -> Iterator[list[str]]:
+        token = tenant.set(name)
+        threads.append(threading.current_thread())
+        yield from get_plain_session()
+        threads.append(threading.current_thread())
+        tenant.reset(token)
+
+    async def handle(order: str, session: list[str] = fastapi.Depends(blocking)) -> None:
+        events.append(tenant.get())
+        work(order, session)
+
+    assert await run(handle, "o-1", kind) is None
+    assert threads[1] is threads[2]
+    assert threading.current_thread() not in threads
+    assert (await run(handle, "raises", kind)).endswith("'raises'")
+    assert events == ["begin", "ada", "work", "commit", "begin", "ada", "work", "rollback KeyError"]
+    assert "the commit is refused" in await run(handle, "conflict", kind)
+
+
+async def test_a_time_limit_cancels_an_async_handler_behind_a_plain_decorator(mq: AceMQ, queue: str) -> None:
+    async def handle(order: str, session: Session) -> None:
+        await asyncio.Event().wait()
+
+    decorated = functools.wraps(handle)(lambda *args, **kwargs: handle(*args, **kwargs))
+    async with mq.consume(queue, str, decorated, retry=ONCE, handler_timeout=0.1) as consumer:
+        await mq.send(queue, "o-1")
+        await until(lambda: consumer.counters.dead_lettered == 1)
+    assert events[-1].startswith("rollback")
+
+
+@pytest.mark.parametrize("kind", ["handler", "step"])
+async def test_an_optional_parameter_gets_the_message(kind) -> None:
+    async def handle(order: str, message: Message[str] | None = None) -> None:
+        events.append(message.payload)
+
+    assert (await run(handle, kind=kind), events) == (None, ["o-1"])

@@ -94,7 +94,12 @@ def adapt(
         def inject_in_thread(given: Any) -> Any:
             running = CURRENT_CALL.get()
             loop = None if running is None else running.loop
-            return injection.run_in_thread(function, (first(given),), [with_dependencies(given)], succeeded, loop)
+
+            def call(*args: object, **dependencies: object) -> object:
+                result = function(*args, **dependencies)
+                return running.cancellable(given, result) if running and inspect.isawaitable(result) else result
+
+            return injection.run_in_thread(call, (first(given),), [with_dependencies(given)], succeeded, loop)
 
         adapted = inject if on_loop else inject_in_thread
     adapted.__name__ = callable_name(function)

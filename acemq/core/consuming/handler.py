@@ -34,6 +34,8 @@ class HandlerCall:
         """Threads that still ran at the time limit of a stop, by their message or batch."""
         self.late: WeakKeyDictionary[object, timedelta] = WeakKeyDictionary()
         """Messages and batches whose handlers have reached their time limit, with that limit."""
+        self._awaited: dict[object, asyncio.Timeout] = {}
+        """Ends the coroutines that threads wait for, by their message or batch."""
         self.is_async = is_async(handler)
         self.loop: asyncio.AbstractEventLoop | None = None
         """Event loop of the consumer, once that has started."""
@@ -58,6 +60,17 @@ class HandlerCall:
             raise HandlerTimeoutError(limit)
         if given in self.abandoned:
             raise ClosedError(f"handler {self.name!r} has ended after its stop; the broker delivers its message again")
+
+    async def cancellable(self, given: object, work: Awaitable[object]) -> object:
+        """Await what a plain function has returned, while its thread waits. Cancelling the call cancels that work."""
+        is_cancelled = given in self.late or given in self.abandoned
+        async with asyncio.timeout(0 if is_cancelled else None) as end:
+            if not is_cancelled:
+                self._awaited[given] = end
+            try:
+                return await work
+            finally:
+                self._awaited.pop(given, None)
 
     def abandon_threads(self) -> None:
         """From now on, let a cancelled call end without waiting for its thread, which cannot be cancelled."""
@@ -84,6 +97,8 @@ class HandlerCall:
                 try:
                     await shielded(thread, expected=BaseException)
                 except asyncio.CancelledError as error:
+                    if (end := self._awaited.pop(given, None)) is not None:
+                        end.reschedule(0)
                     if self._abandons_threads:
                         self.abandoned[given] = thread
                         raise

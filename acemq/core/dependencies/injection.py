@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 import logging
+import sys
 from collections.abc import AsyncGenerator, Callable, Container, Generator, Iterable, Sequence
 from contextlib import closing
 from types import CoroutineType
@@ -69,7 +70,8 @@ class Injection:
         error: BaseException | None = None
         refusal: BaseException | None = None
         try:
-            for each in plan.calls:
+            for planned in plan.calls:
+                each = planned.in_thread() if planned.may_block and task is None else planned
                 try:
                     value = each.call(**_named(each.arguments, values)) if each.arguments else each.call()
                     if each.is_async_generator:
@@ -97,6 +99,8 @@ class Injection:
             if entered and not succeeded(values[0], result):
                 shown = f"Ack.{result.verdict}()" if isinstance(result, Ack) else f"a {type(result).__name__}"
                 error = refusal = AcemqError(f"the run has returned {shown}, so its work must not be committed")
+            elif entered and result is not None and not isinstance(result, Ack):
+                _keep_rows_loaded(values)
         except BaseException as failure:
             error = failure
         try:
@@ -137,6 +141,17 @@ class Injection:
 def is_success(result: object) -> bool:
     """Whether a function that may return data has done its work."""
     return result.verdict is Verdict.ACCEPT if isinstance(result, Ack) else not isinstance(result, BaseException)
+
+
+def _keep_rows_loaded(values: list[Any]) -> None:
+    """The result may be a row of a SQLAlchemy session, whose commit would empty it before it is encoded."""
+    orm = sys.modules.get("sqlalchemy.orm")
+    for_asyncio = sys.modules.get("sqlalchemy.ext.asyncio")
+    for value in values:
+        if for_asyncio is not None and isinstance(value, for_asyncio.AsyncSession):
+            value.sync_session.expire_on_commit = False
+        elif orm is not None and isinstance(value, orm.Session):
+            value.expire_on_commit = False
 
 
 def _named(arguments: Arguments, values: list[Any]) -> dict[str, Any]:

@@ -17,6 +17,8 @@ from acemq.errors import HandlerTypeError
 class Dependency:
     dependency: Any
     use_cache: bool
+    may_block: bool = False
+    """Whether it was marked for FastAPI, which calls a plain dependency in a thread."""
 
 
 def Depends(dependency: Callable[..., Any] | None = None, *, use_cache: bool = True) -> Any:
@@ -25,6 +27,7 @@ def Depends(dependency: Callable[..., Any] | None = None, *, use_cache: bool = T
     `dependency` is a function or a generator with one `yield`, `async` or not. Default: the annotated class. It is
     called once in each run; with `use_cache=False`, again for this parameter. The code after its `yield` runs before
     the run counts as a success, and gets the error of a failed run. FastAPI's `Depends` works in its place.
+    A plain dependency of an `async` function runs on the event loop; with FastAPI's `Depends`, it runs in a thread.
 
     A dependency can ask for the current `Message`, `Batch`, `UnitOfWork` or `JobContext` by annotation. Generators end
     in the reverse order of their start, and a failed run stays failed even if they swallow its error. Set-up and
@@ -44,7 +47,8 @@ def dependency_of(parameter: inspect.Parameter, annotations: Annotations) -> Dep
                     f"parameter {parameter.name!r}: a dependency is called anew in each run, so scope='lifespan' and "
                     "max_concurrency= would have no effect; use a Depends without them"
                 )
-            return Dependency(origin_of(kind) if marker.dependency is None else marker.dependency, marker.use_cache)
+            function = origin_of(kind) if marker.dependency is None else marker.dependency
+            return Dependency(function, marker.use_cache, may_block=not isinstance(marker, Dependency))
     return None
 
 

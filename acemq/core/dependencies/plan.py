@@ -12,6 +12,7 @@ from acemq._util.annotations import Annotations, Unresolved, arguments_of, layer
 from acemq._util.inspection import signature_of, type_name
 from acemq.core.dependencies.marker import Dependency, bound_names, dependency_of, is_of_fastapi
 from acemq.core.dependencies.overrides import replacement_of
+from acemq.core.dependencies.threads import call_in_thread, generate_in_thread
 from acemq.core.message import callable_name
 from acemq.errors import HandlerTypeError
 
@@ -31,6 +32,12 @@ class DependencyCall(NamedTuple):
     is_async_generator: bool
     kinds: list[Any]
     """The classes of its value, by its own annotation and those of the parameters that ask for it."""
+    may_block: bool
+
+    def in_thread(self) -> DependencyCall:
+        """Return the call for a run on the event loop."""
+        call = partial(generate_in_thread if self.is_generator else call_in_thread, self.call)
+        return self._replace(call=call, is_async_generator=self.is_generator)
 
 
 class Plan(NamedTuple):
@@ -121,7 +128,7 @@ class Planner:
             parameters = tuple(signature_of(call).parameters.values())
         except ValueError:
             parameters = ()  # Some builtins have no signature.
-        self._calls.append(_call_of(call, self._arguments_of(parameters, (*path, call))))
+        self._calls.append(_call_of(call, self._arguments_of(parameters, (*path, call)), may_block=asked.may_block))
         position = len(self._supplied) + len(self._calls) - 1
         self._shared.append((asked.dependency, position))
         return position
@@ -150,7 +157,7 @@ def _check_dependency(call: Any, parameter: inspect.Parameter, path: tuple[Any, 
         raise HandlerTypeError(f"the dependencies of {callable_name(path[0])!r} form a cycle: {cycle}; remove one")
 
 
-def _call_of(call: Any, arguments: Arguments) -> DependencyCall:
+def _call_of(call: Any, arguments: Arguments, *, may_block: bool) -> DependencyCall:
     layers = tuple(layers_of(call))
     name = callable_name(call)
     is_async = any(map(inspect.isasyncgenfunction, layers))
@@ -158,7 +165,8 @@ def _call_of(call: Any, arguments: Arguments) -> DependencyCall:
     kinds = _kinds_of_value(call, is_generator=is_generator)
     if is_generator and any(getattr(each, "__code__", None) in _CONTEXT_MANAGERS for each in layers):
         call = partial(_generator_in, call)
-    return DependencyCall(name, call, arguments, is_generator, is_async, kinds)
+    is_plain = not is_async and not any(map(inspect.iscoroutinefunction, layers))
+    return DependencyCall(name, call, arguments, is_generator, is_async, kinds, may_block and is_plain)
 
 
 def _kinds_of_value(call: Any, *, is_generator: bool) -> list[Any]:
