@@ -14,15 +14,15 @@ THIS_VERSION = Path(__file__).parents[2]
 
 
 @contextmanager
-def program(version, url):
+def program(version, url, source=PROGRAM):
     """Runs until the block is left; gives what asks it to handle messages."""
-    command = [sys.executable, "-c", PROGRAM, url]
+    command = [sys.executable, "-c", source, url]
     with subprocess.Popen(
         command, cwd=version, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
     ) as running:
 
-        def handled(how, queues, ids):
-            running.stdin.write(f"{how} {queues} {ids}\n")
+        def handled(*words):
+            running.stdin.write(" ".join(words) + "\n")
             running.stdin.flush()
             return running.stdout.readline().strip() or running.stderr.read()
 
@@ -60,3 +60,22 @@ def test_a_step_runs_once_in_whichever_version_comes_first(each_release, request
             assert old("step", "billing", "a,b") == "billing.check b"
         assert new("step", "billing", "a,b") == "nothing"
         assert new("step", "billing,shipping", "c") == "billing.check c,shipping.check c"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", DATABASES)
+def test_an_app_with_a_database_shares_claims_records_and_jobs_with_stores_made_by_hand(
+    releases, request, tmp_path, kind
+):
+    url, source = url_for(kind, request, tmp_path), Path(__file__).with_name("banking.py").read_text()
+    with program(releases["97a44fb"], url, source) as old:
+        assert old("debit a") == "a"
+        assert old("read search 1") == "search-1"
+        with program(THIS_VERSION, url, source) as new:
+            assert new("finish") == "job-a record-a"
+            assert new("debit a b") == "b"
+            assert old("debit a b") == "nothing"
+            assert old("finish") == "job-b record-b"
+            assert new("read search,billing 1 2 2") == "billing-2 search-2"
+            assert old("read search 1 2 3") == "search-3"
+            assert new("read search 2 3") == "nothing"

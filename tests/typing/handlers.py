@@ -80,6 +80,7 @@ async def accepted(mq: AceMQ, blocking: BlockingMQ, order: Order, unit: UnitOfWo
     assert_type(await remind(order, session=session), Ack | None)
     assert_type(await screen(order, session), Priced | Ack)
     await load([order], session)
+    assert_type(await app.once()(remind)(order, session), Ack | None)
     await send_receipt.enqueue("b-1")
     await send_receipt("b-1", session)
     mq.consume("o", RushOrder, remind)
@@ -97,7 +98,7 @@ async def refused(mq: AceMQ, blocking: BlockingMQ, session: AsyncSession) -> Non
     app.consume("o", Order)(screen)  # type: ignore[call-overload]  # pyright: ignore[reportArgumentType, reportCallIssue]
     app.ordered("o", Priced).consume()(book)  # type: ignore[call-overload]  # pyright: ignore[reportArgumentType, reportCallIssue]
     app.consume_batches("o", Priced)(load)  # type: ignore[call-overload]  # pyright: ignore[reportArgumentType, reportCallIssue]
-    app.once(session=sessions, inbox=inbox)(remind)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    app.once()(screen)  # type: ignore[type-var]  # pyright: ignore[reportArgumentType]
     mq.consume("o", Priced, remind)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     blocking.consume("o", Order, remind)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     mq.pipeline("p", Order).step("count", count)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType, reportCallIssue]

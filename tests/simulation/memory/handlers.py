@@ -88,12 +88,12 @@ class Handlers:
         else:
             await (message.accept if run.result == "ok" else getattr(message, run.result))()
 
-    async def unit_of_work(self, message, unit):
+    async def unit_of_work(self, message, unit, session):
         index = len(self._world.history.runs)
 
         async def write(trouble):
             row = {"run": index, "cause": -1 if trouble == "refused_commit" else None}
-            await unit.session.execute(text("INSERT INTO effects VALUES (:run, :cause)"), row)
+            await session.execute(text("INSERT INTO effects VALUES (:run, :cause)"), row)
             await unit.send(ANNOUNCEMENTS, f"run/{index}")
             if trouble == "own_commit":
                 with suppress(FatalError):

@@ -7,15 +7,17 @@ from contextlib import suppress
 from datetime import timedelta
 
 from sqlalchemy.exc import DBAPIError
-from sqlalchemy.ext.asyncio import async_sessionmaker
+from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
 
 import acemq
 from acemq import (
     AcemqError,
     DbIdempotencyStore,
     DbOutboxStore,
+    Depends,
     From,
     Idempotency,
+    Message,
     PartitionFailure,
     PublishRefusedError,
     RetryPolicy,
@@ -105,13 +107,22 @@ class Service:
                 self._consumers.append(await mq.consume_batches(flow.name, str, handlers.batch, **options))
             case "once":
                 inbox = DbIdempotencyStore(self._engine)
-                once = mq.once(handlers.unit_of_work, session=self._sessions, inbox=inbox, outbox=self._outbox)
+
+                async def with_dependency(message, unit, session: AsyncSession = Depends(self._get_session)):
+                    return await handlers.unit_of_work(message, unit, session)
+
+                once = mq.once(with_dependency, session=self._sessions, inbox=inbox, outbox=self._outbox)
                 self._consumers.append(await mq.consume(flow.name, str, once, **options))
             case "receive":
                 self._receivers.append(stream := await mq.receive(flow.name, str, prefetch=flow.prefetch))
                 self._readers.append(asyncio.create_task(self._receive(stream)))
             case "pull":
                 self._readers.append(asyncio.create_task(self._pull(flow)))
+
+    async def _get_session(self, message: Message):
+        """Commits by itself at odd attempts, and otherwise leaves that to `once`."""
+        async with self._sessions.begin() if message.attempt % 2 else self._sessions() as session:
+            yield session
 
     async def _receive(self, stream):
         async for message in stream:
