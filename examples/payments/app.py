@@ -4,12 +4,11 @@ from typing import Annotated
 
 from fastapi import Depends, FastAPI
 from pydantic import BaseModel
-from sqlalchemy import func, select, update
+from sqlalchemy import String, func, select, update
 from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
 import acemq
-from acemq.jobs import Jobs
 
 
 class Payment(BaseModel):
@@ -23,25 +22,20 @@ class Base(DeclarativeBase): ...
 
 class Booking(Base):
     __tablename__ = "bookings"
-    id: Mapped[str] = mapped_column(primary_key=True)
-    account: Mapped[str] = mapped_column(index=True)
+    id: Mapped[str] = mapped_column(String(64), primary_key=True)
+    account: Mapped[str] = mapped_column(String(64), index=True)
     cents: Mapped[int]
     balance: Mapped[int | None]  # None until it is booked
-    risk: Mapped[str | None]
-    notice: Mapped[str | None]
+    risk: Mapped[str | None] = mapped_column(String(16))
+    notice: Mapped[str | None] = mapped_column(String(16))
 
 
-url = os.environ.get("DATABASE_URL", "sqlite+aiosqlite:///payments.db?timeout=30")
-engine = acemq.with_savepoints(create_async_engine(url))
+engine = create_async_engine(os.environ.get("DATABASE_URL", "sqlite+aiosqlite:///payments.db?timeout=30"))
 sessions = async_sessionmaker(engine)
-records = acemq.DbOutboxStore(engine)
-inbox = acemq.DbIdempotencyStore(engine)
-job_store = acemq.DbJobStore(engine)
 
-app = acemq.App(os.environ.get("ACEMQ_URL", "sqlite:///broker.db"), name="payments")
+app = acemq.App(os.environ.get("ACEMQ_URL", "sqlite:///broker.db"), name="payments", database=engine)
 app.declare(acemq.Topology().queue("reminders"))
-app.work(jobs := Jobs(job_store), "default")
-outbox = app.outbox(records)
+outbox, jobs = app.outbox(), app.jobs()
 ledger = app.ordered("ledger", Payment).partitions(8).keyed_by(lambda payment: payment.account).sharing()
 web = FastAPI(lifespan=app.lifespan)
 
@@ -63,14 +57,14 @@ async def pay(payment: Payment, session: Session) -> None:
 
 
 @ledger.consume()  # one payment of an account at a time, so its balance needs no lock
-@app.once(session=sessions, inbox=inbox)
-async def book(payment: Payment, unit: acemq.UnitOfWork) -> acemq.Ack | None:
+@app.once()
+async def book(payment: Payment, session: Session) -> acemq.Ack | None:
     booked = select(func.sum(Booking.cents)).where(Booking.account == payment.account, Booking.balance.is_not(None))
-    balance = (await unit.session.scalar(booked) or 0) + payment.cents
+    balance = (await session.scalar(booked) or 0) + payment.cents
     if balance < 0:
         return acemq.Ack.reject("the account has too little money")
-    (await unit.session.get_one(Booking, payment.id)).balance = balance
-    await notify.enqueue_in(unit.session, payment.id, "booked")
+    (await session.get_one(Booking, payment.id)).balance = balance
+    await notify.enqueue_in(session, payment.id, "booked")
     return None
 
 
@@ -96,11 +90,8 @@ async def notify(payment_id: str, notice: str, session: AsyncSession = Depends(g
     await session.execute(update(Booking).filter_by(id=payment_id).values(notice=notice))  # stands for an e-mail
 
 
-@app.running
-async def database(mq: acemq.AceMQ) -> AsyncIterator[None]:
+@app.on_start
+async def create_tables(mq: acemq.AceMQ) -> None:
     async with engine.begin() as connection:
         await connection.run_sync(Base.metadata.create_all)
-    for store in (records, inbox, job_store):
-        await store.create()
-    yield
-    await engine.dispose()
+    await app.create_tables()

@@ -24,7 +24,7 @@ services:
 
   tables:
     <<: *shop
-    command: [python, database.py]
+    command: [python, tables.py]
     depends_on:
       postgresql: {condition: service_healthy}
 

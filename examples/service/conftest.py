@@ -12,7 +12,8 @@ os.environ["DATABASE_URL"] = f"sqlite+aiosqlite:///{folder.name}/shop.db"
 
 @pytest.fixture(autouse=True)
 async def tables() -> AsyncIterator[None]:
-    from database import create_tables, engine  # reads the URL above
+    from database import engine  # reads the URL above
+    from tables import create_tables
 
     await create_tables()
     yield

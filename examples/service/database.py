@@ -1,19 +1,26 @@
-"""The database of the shop. `python database.py` creates its tables."""
+"""The database of the shop, and the session that routes and handlers share."""
 
-import asyncio
 import os
+from collections.abc import AsyncIterator
 from datetime import datetime
+from typing import Annotated
 
+from fastapi import Depends
 from sqlalchemy import DateTime
-from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
-from acemq import DbOutboxStore, with_savepoints
-
 URL = os.environ.get("DATABASE_URL", "sqlite+aiosqlite:///shop.db")
-engine = with_savepoints(create_async_engine(URL))
+engine = create_async_engine(URL)
 sessions = async_sessionmaker(engine)
-outbox = DbOutboxStore(engine)
+
+
+async def get_session() -> AsyncIterator[AsyncSession]:
+    async with sessions.begin() as session:
+        yield session
+
+
+Session = Annotated[AsyncSession, Depends(get_session, scope="function")]  # commits before the response
 
 
 class Base(DeclarativeBase):
@@ -25,14 +32,3 @@ class Order(Base):
     id: Mapped[str] = mapped_column(primary_key=True)
     item: Mapped[str]
     shipped_at: Mapped[datetime | None] = mapped_column(DateTime(timezone=True))
-
-
-async def create_tables() -> None:
-    async with engine.begin() as connection:
-        await connection.run_sync(Base.metadata.create_all)
-    await outbox.create()
-    await engine.dispose()
-
-
-if __name__ == "__main__":
-    asyncio.run(create_tables())

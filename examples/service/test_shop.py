@@ -2,11 +2,11 @@
 
 from httpx import ASGITransport, AsyncClient
 
-from acemq.testing import MessageHarness, message
+from acemq.testing import MessageHarness
 
-from messages import OrderPlaced
+from messages import ORDERS, OrderPlaced
 from web import web
-from worker import app, ship
+from worker import app
 
 
 def client() -> AsyncClient:
@@ -22,9 +22,11 @@ async def test_a_placed_order_is_shipped() -> None:
 
 
 async def test_a_second_delivery_changes_nothing() -> None:
-    async with client() as shop:
+    async with MessageHarness(app) as h, client() as shop:
         order = (await shop.post("/orders", json={"item": "rug"})).json()["id"]
-        await ship(message(OrderPlaced(order)))
+        await h.run_until_idle()
         first = (await shop.get(f"/orders/{order}")).json()
-        await ship(message(OrderPlaced(order)))
+        (handling,) = h.handled(OrderPlaced)
+        await h.mq.send(ORDERS, OrderPlaced(order), message_id=handling.message.id)
+        await h.run_until_idle()
         assert (await shop.get(f"/orders/{order}")).json() == first

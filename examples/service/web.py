@@ -1,4 +1,4 @@
-"""The web service, which places orders. It needs the database, and no broker."""
+"""The web service, which places orders. It needs the database, and neither the broker nor the handlers."""
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -7,10 +7,8 @@ from uuid import uuid4
 
 from fastapi import Body, FastAPI, HTTPException
 
-from acemq import OutboxRecord
-
-from database import Order, engine, outbox, sessions
-from messages import ORDERS, OrderPlaced
+from database import Order, Session, engine
+from messages import ORDERS, OrderPlaced, outbox
 
 
 @asynccontextmanager
@@ -23,19 +21,16 @@ web = FastAPI(lifespan=lifespan)
 
 
 @web.post("/orders", status_code=201)
-async def place(item: str = Body(embed=True)) -> dict[str, str]:
+async def place(session: Session, item: str = Body(embed=True)) -> dict[str, str]:
     order = str(uuid4())
-    placed = OutboxRecord.of("", ORDERS, OrderPlaced(order))
-    async with sessions.begin() as session:  # commits both, or neither
-        session.add(Order(id=order, item=item))
-        await outbox.add(placed, session)
+    session.add(Order(id=order, item=item))
+    await outbox.bind(session).send(ORDERS, OrderPlaced(order))  # committed together with the order
     return {"id": order}
 
 
 @web.get("/orders/{order}")
-async def show(order: str) -> dict[str, Any]:
-    async with sessions() as session:
-        found = await session.get(Order, order)
+async def show(order: str, session: Session) -> dict[str, Any]:
+    found = await session.get(Order, order)
     if found is None:
         raise HTTPException(404, "no such order")
     return {"id": order, "item": found.item, "shipped_at": found.shipped_at}

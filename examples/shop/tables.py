@@ -9,7 +9,7 @@ from sqlalchemy import event
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
-from acemq import DbIdempotencyStore, DbOutboxStore, with_savepoints
+from acemq import App, DbOutboxStore
 
 LEASE = timedelta(seconds=2)
 """Short, because processes are killed often here. Others can fetch their messages and records after this time."""
@@ -34,12 +34,13 @@ class Invoice(Base):
 
 
 class Shop:
-    """The database of the shop, with its outbox and inbox."""
+    """The database of the shop, with its `App`. The outbox has a store of its own, for the short lease."""
 
-    def __init__(self, url: str) -> None:
+    def __init__(self, url: str, broker: str = "memory://") -> None:
         self.engine = _engine(url)
         self.outbox = DbOutboxStore(self.engine, lease=LEASE)
-        self.inbox = DbIdempotencyStore(self.engine)
+        self.app = App(broker, name="shop", database=self.engine)
+        self.app.outbox(self.outbox, relay=False)
 
     def session(self) -> AsyncSession:
         return AsyncSession(self.engine)
@@ -47,16 +48,14 @@ class Shop:
     async def create(self) -> None:
         """Create all tables. Those of an earlier run are dropped first."""
         async with self.engine.begin() as connection:
-            for store in (self.outbox, self.inbox):
-                store.table(Base.metadata)
+            self.app.tables(Base.metadata)
             await connection.run_sync(Base.metadata.drop_all)
             await connection.run_sync(Base.metadata.create_all)
-        await self.outbox.create()
-        await self.inbox.create()
+        await self.app.create_tables()
 
 
 def _engine(url: str) -> AsyncEngine:
-    engine = with_savepoints(create_async_engine(url))
+    engine = create_async_engine(url)
     if engine.dialect.name == "sqlite":
 
         @event.listens_for(engine.sync_engine, "connect")

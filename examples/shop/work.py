@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import os
 import random
 import signal
@@ -10,9 +9,7 @@ from datetime import timedelta
 from typing import Any
 
 import msgspec
-from sqlalchemy.ext.asyncio import async_sessionmaker
 
-import acemq
 from acemq import AceMQ, Message, Topology, UnitOfWork
 from acemq.connection import runtime_of
 from examples.shop.tables import Invoice, Shop
@@ -43,18 +40,17 @@ def perhaps_die(odds: float) -> None:
 
 
 async def work(role: str, broker: str, database: str, odds: float) -> None:
-    shop = Shop(database)
-    async with acemq.connect(broker, name=f"shop-{role}") as mq:
-        if role == "relay":
+    shop = Shop(database, broker)
+    app = shop.app
+    if role == "relay":
+        app.relay(shop.outbox, interval=timedelta(milliseconds=100), batch=20)
+
+        @app.on_start
+        async def prepare_deaths(mq: AceMQ) -> None:
             _die_between_steps(mq, shop, odds)
-            async with mq.outbox(shop.outbox).relay(interval=timedelta(milliseconds=100), batch=20):
-                await asyncio.Event().wait()
-        else:
-            handler = mq.once(
-                billing(odds), session=async_sessionmaker(shop.engine), inbox=shop.inbox, outbox=shop.outbox
-            )
-            async with mq.consume(ORDERS, OrderPlaced, handler, concurrency=2):
-                await asyncio.Event().wait()
+    else:
+        app.consume(ORDERS, OrderPlaced, concurrency=2)(app.once()(billing(odds)))
+    await app.run()
 
 
 def billing(odds: float) -> Any:

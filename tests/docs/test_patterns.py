@@ -5,7 +5,8 @@ from datetime import timedelta
 from unittest.mock import AsyncMock
 
 import pytest
-from alembic.autogenerate import compare_metadata
+import sqlalchemy as sa
+from alembic.autogenerate import compare_metadata, produce_migrations, render_python_code
 from alembic.migration import MigrationContext
 from alembic.operations import Operations
 from sqlalchemy import select
@@ -43,7 +44,7 @@ async def rows(db, column):
 @pytest.mark.full
 async def test_the_outbox_sends_committed_payments_in_order(load, db):
     payments, booked = load("payments"), []
-    await payments.store.create()
+    await payments.app.create_tables()
 
     @payments.ledger.consume()
     async def book(entry: payments.Entry):
@@ -57,19 +58,19 @@ async def test_the_outbox_sends_committed_payments_in_order(load, db):
 
 
 @pytest.mark.full
-async def test_the_revision_creates_the_table_that_autogenerate_expects(load, db):
-    store = load("payments").store
-    store.table(db.Base.metadata)
+async def test_alembic_generates_the_tables_of_the_app(load, db):
+    load("payments").app.jobs()
+    metadata = load("alembic_env").target_metadata
 
     def migrate(connection):
         context = MigrationContext.configure(connection)
-        with Operations.context(context):
-            load("outbox_revision").upgrade()
-        return compare_metadata(context, db.Base.metadata)
+        revision = render_python_code(produce_migrations(context, metadata).upgrade_ops, migration_context=context)
+        exec(f"if True:\n{revision}", {"op": Operations(context), "sa": sa, "mysql": sa.dialects.mysql})
+        return compare_metadata(context, metadata)
 
     async with db.engine.begin() as connection:
         assert await connection.run_sync(migrate) == []
-    await store.check()
+    await load("payments").pay("ada", 100)
 
 
 @pytest.mark.full
@@ -129,8 +130,7 @@ async def test_each_of_many_keys_gets_its_attempts(load, clients, monkeypatch):
 @pytest.mark.full
 async def test_once_bills_a_duplicate_once(load, db):
     module = load("once_billing")
-    await module.inbox.create()
-    await module.outbox.store.create()
+    await module.app.create_tables()
     async with MessageHarness(module.app) as h:
         for _ in range(2):
             await h.mq.send("orders", module.Order("o-1", 350), message_id="o-1")
@@ -141,14 +141,14 @@ async def test_once_bills_a_duplicate_once(load, db):
 
 @pytest.mark.full
 async def test_once_works_for_an_ordered_queue_and_a_stream(load, db):
-    inbox, app, seen = load("once_billing").inbox, App(), []
-    await inbox.create()
+    app, seen = App(database=db.engine), []
+    await app.create_tables()
     app.declare(Topology().stream("audit"))
     ledger, audit = app.ordered("ledger", str).keyed_by(str), app.stream("audit", str)
 
     @audit.read()
     @ledger.consume()
-    @app.once(session=db.sessions, inbox=inbox)
+    @app.once()
     async def handle(payload: str, unit: UnitOfWork) -> None:
         seen.append(payload)
 

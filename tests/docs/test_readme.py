@@ -68,7 +68,7 @@ async def test_a_statement_is_sent_on_request_and_each_month(h, bank, done):
 
 async def run_the_bank(url, snippet, monkeypatch):
     """Use each of its parts on a real broker."""
-    app = acemq.App(url, name="bank")
+    app = acemq.App(url, name="bank", database=snippet("readme/models.py").engine)
     monkeypatch.setattr(acemq, "App", lambda *_, **__: app)
     bank, models = snippet("readme/bank.py"), snippet("readme/models.py")
     await create_tables(models)

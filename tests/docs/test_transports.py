@@ -1,10 +1,7 @@
 """The code on the pages of the transports."""
 
 import pytest
-from alembic.autogenerate import compare_metadata
-from alembic.migration import MigrationContext
-from alembic.operations import Operations
-from sqlalchemy import create_engine, select
+from sqlalchemy import select
 from sqlalchemy.exc import IntegrityError
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
@@ -73,16 +70,3 @@ async def test_a_message_is_committed_with_its_order_or_not_at_all(snippet, monk
             assert list(await session.scalars(select(shop.Order.id))) == ["o-1"]
     finally:
         await engine.dispose()
-
-
-@pytest.mark.full
-def test_the_revision_leaves_nothing_to_autogenerate(snippet):
-    migration = snippet("transports/migration.py")
-    engine = create_engine("sqlite:///shop.db")
-    with engine.begin() as connection:
-        context = MigrationContext.configure(connection)
-        assert compare_metadata(context, migration.target_metadata)
-        with Operations.context(context):
-            migration.upgrade()
-        assert compare_metadata(context, migration.target_metadata) == []
-    engine.dispose()

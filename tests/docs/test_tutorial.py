@@ -34,7 +34,10 @@ class Reader:
 
     def follow(self, page):
         for file, language, text in BLOCK.findall((TUTORIAL / page).read_text()):
-            if language == "python":
+            if text.startswith("import database"):  # the only block that replaces a line
+                shop = self.folder / file
+                shop.write_text(shop.read_text().replace('app = App(name="shop")\n', text))
+            elif language == "python":
                 with (self.folder / file).open("a") as saved:
                     saved.write(f"{text}\n\n")
             for line in text.splitlines():

@@ -1,4 +1,4 @@
-"""The service with all four patterns: by its own tests, and as processes on SQLite and on RabbitMQ with PostgreSQL."""
+"""The service with all four patterns: by its tests, and as processes on SQLite and on RabbitMQ with each server."""
 
 from __future__ import annotations
 
@@ -73,10 +73,10 @@ async def until_booked(place, balances):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("kind", ["sqlite", "postgresql"])
+@pytest.mark.parametrize("kind", ["sqlite", "postgresql", "mariadb"])
 async def test_the_service_books_payments_and_its_script_replays_the_refused_one(kind, start, request, tmp_path):
     database, environment = f"sqlite+aiosqlite:///{tmp_path}/payments.db", {}
-    if kind == "postgresql":
+    if kind != "sqlite":
         database = url_for(kind, request, tmp_path)
         environment = {"DATABASE_URL": database, "ACEMQ_URL": request.getfixturevalue("rabbit_host")}
     server, pay = await serve(start, "examples.payments.app:web", **environment)

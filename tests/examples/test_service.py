@@ -216,7 +216,6 @@ async def test_no_session_is_shared_or_left_open_by_failed_handlers(shop: Shop) 
     assert (await worker.ends_on())[0] == 0, worker.output
     failed = re.findall(r"acemq\.message\.retried: attempt .*", worker.output)
     assert sum("the first attempt fails" in each for each in failed) == 24
-    # More than six: handlers also wait for a connection within their time limit.
     assert sum("timed out after 5 s" in each for each in failed) == len(failed) - 24 >= 6, failed
     assert await shop.shipped() == dict.fromkeys(orders, 1)
     assert await shop.left() == {"orders": 0, "orders.dlq": 0}
@@ -229,3 +228,10 @@ def test_a_copy_of_the_example_passes_its_own_tests(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "pytest", "--quiet"]
     done = subprocess.run(command, cwd=copy, capture_output=True, text=True, timeout=100, check=False)
     assert re.search(r"^2 passed", done.stdout, re.MULTILINE), done.stdout + done.stderr
+
+
+@pytest.mark.full
+def test_the_web_process_does_not_import_the_handlers() -> None:
+    subprocess.run(
+        [sys.executable, "-c", "import sys, web; assert 'worker' not in sys.modules"], cwd=SERVICE, check=True
+    )

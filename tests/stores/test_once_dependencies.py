@@ -8,6 +8,7 @@ from contextlib import suppress
 from typing import Annotated
 
 import pytest
+from opentelemetry.sdk.metrics.export import InMemoryMetricReader
 from sqlalchemy import Insert, Update, column, event, insert, table, text
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession, async_sessionmaker, create_async_engine
@@ -30,6 +31,8 @@ from acemq import (
 )
 from acemq.core.consuming import adapt_handler
 from acemq.testing import MessageHarness, message, override_dependencies
+from tests.core.telemetry.test_fast_metrics import points
+from tests.core.telemetry.test_fast_metrics import provide as provide
 from tests.stores.places import engine_for
 
 on_sqlite = pytest.mark.parametrize("place", ["sqlite"], indirect=True)
@@ -323,3 +326,39 @@ async def test_each_reader_of_a_stream_has_its_own_claims(bank):
         with pytest.raises(ConfigurationError, match="are named 'acemq/index'"):
             await h.mq.stream("audit", int).read(index)
     assert sorted(seen) == ["acemq/index", "billing", "search"]
+
+
+@on_postgresql
+async def test_a_dependency_chooses_the_schema_by_the_message(bank):
+    await DbIdempotencyStore(bank.place.engine, schema="tenant_7").create()
+    await bank.place.execute("CREATE TABLE tenant_7.debit (n INTEGER)")
+
+    async def of_tenant(message: Message, session=Depends(bank.begins)) -> AsyncSession:
+        await session.execute(text(f"SET LOCAL search_path = tenant_{message.payload}"))
+        return session
+
+    async def book(tenant: int, unit, session=Depends(of_tenant)):
+        await session.execute(DEBIT)
+        await unit.send("receipts", tenant)
+        await bank.notify.enqueue_in(session)
+
+    async with bank.app.lifespan():
+        await bank.deliver(book)
+        await bank.deliver(book)
+    assert (await bank.found(), await bank.place.execute("SELECT n FROM tenant_7.debit")) == ((0, 1, 1, 1), [(1,)])
+
+
+@on_sqlite
+async def test_the_metric_counts_its_claims(bank, provide):
+    provide(reader := InMemoryMetricReader())
+
+    @bank.app.consume("debits", int, concurrency=1)
+    @bank.app.once()
+    async def book(cents: int, unit): ...
+
+    async with MessageHarness(bank.app) as h:
+        for id in "aab":
+            await h.mq.send("debits", 1, message_id=id)
+        await h.run_until_idle()
+        counted = {each.attributes["answer"]: each.value for each in points(reader)["acemq.idempotency.total"]}
+    assert (counted["claimed"], counted["duplicate"]) == (2, 1)

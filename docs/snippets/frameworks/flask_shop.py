@@ -4,7 +4,7 @@ from flask import Flask
 from sqlalchemy import create_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column, sessionmaker
 
-from acemq import App, DbOutboxStore, Topology, with_savepoints
+from acemq import App, Topology
 
 
 class Base(DeclarativeBase):
@@ -17,12 +17,12 @@ class Order(Base):
 
 
 # [view]
-engine = with_savepoints(create_engine(os.environ["DATABASE_URL"]))
+engine = create_engine(os.environ["DATABASE_URL"])
 sessions = sessionmaker(engine)
 
-app, web = App(name="shop"), Flask(__name__)
+app, web = App(name="shop", database=engine), Flask(__name__)
 app.declare(Topology().queue("orders"))
-outbox = app.outbox(DbOutboxStore(engine))
+outbox = app.outbox()
 
 
 @web.post("/orders/<order>")

@@ -2,7 +2,7 @@ from fastapi import FastAPI
 from orders_db import Order, Tracking, engine, sessions
 from pydantic import BaseModel
 
-from acemq import App, DbOutboxStore
+from acemq import App
 
 
 class Change(BaseModel):
@@ -10,8 +10,8 @@ class Change(BaseModel):
     status: str
 
 
-app, web = App(name="shop"), FastAPI()
-outbox = app.outbox(DbOutboxStore(engine))
+app, web = App(name="shop", database=engine), FastAPI()
+outbox = app.outbox()
 changes = app.ordered("changes", Change).keyed_by(lambda change: change.order)
 
 

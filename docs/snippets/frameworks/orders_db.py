@@ -3,10 +3,8 @@ import os
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
-from acemq import with_savepoints
-
 # [models]
-engine = with_savepoints(create_async_engine(os.environ["DATABASE_URL"]))
+engine = create_async_engine(os.environ["DATABASE_URL"])
 sessions = async_sessionmaker(engine)
 
 

@@ -7,7 +7,6 @@ from unittest.mock import patch
 import pytest
 from httpx import ASGITransport, AsyncClient
 
-from acemq import DbOutboxStore
 from acemq.testing import MessageHarness
 
 folder = TemporaryDirectory()
@@ -23,7 +22,7 @@ with patch.dict(os.environ, DATABASE_URL=DATABASE):
 async def tables() -> AsyncIterator[None]:
     async with engine.begin() as connection:
         await connection.run_sync(Base.metadata.create_all)
-    await DbOutboxStore(engine).create()
+    await app.create_tables()
     yield
     await engine.dispose()
 

@@ -1,16 +1,15 @@
-from shop_db import Invoice, engine, sessions
+from shop_db import Invoice, Session, engine
 from shop_types import Order
 
-from acemq import App, DbIdempotencyStore, DbOutboxStore, Topology, UnitOfWork
+from acemq import App, Topology
 
-app = App(name="billing")
+app = App(name="billing", database=engine)
 app.declare(Topology().queue("orders").queue("invoices"))
-inbox = DbIdempotencyStore(engine)
-outbox = app.outbox(DbOutboxStore(engine))
+outbox = app.outbox()
 
 
 @app.consume("orders", Order)
-@app.once(session=sessions, inbox=inbox, outbox=outbox)
-async def bill(order: Order, unit: UnitOfWork) -> None:
-    unit.session.add(Invoice(order=order.id, cents=order.cents))
-    await unit.send("invoices", order)
+@app.once()
+async def bill(order: Order, session: Session) -> None:
+    session.add(Invoice(order=order.id, cents=order.cents))
+    await outbox.bind(session).send("invoices", order)

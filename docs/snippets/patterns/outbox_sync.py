@@ -4,14 +4,14 @@ from shop_db import Payment
 from sqlalchemy import create_engine
 from sqlalchemy.orm import sessionmaker
 
-from acemq import App, DbOutboxStore, with_savepoints
+from acemq import App
 
-engine = with_savepoints(create_engine(os.environ["DATABASE_URL"]))
+engine = create_engine(os.environ["DATABASE_URL"])
 sessions = sessionmaker(engine)
-app = App(name="payments")
 
 # [view]
-outbox = app.outbox(DbOutboxStore(engine))
+app = App(name="payments", database=engine)
+outbox = app.outbox()
 
 
 def pay(account: str, cents: int) -> None:

@@ -2,7 +2,7 @@ from dataclasses import dataclass
 
 from shop_db import Payment, engine, sessions
 
-from acemq import App, DbOutboxStore
+from acemq import App
 
 
 @dataclass
@@ -11,9 +11,8 @@ class Entry:
     cents: int
 
 
-app = App(name="payments")
-store = DbOutboxStore(engine)
-outbox = app.outbox(store)
+app = App(name="payments", database=engine)
+outbox = app.outbox()
 ledger = app.ordered("ledger", Entry).keyed_by(lambda entry: entry.account)
 
 

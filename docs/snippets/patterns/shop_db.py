@@ -1,12 +1,26 @@
 import os
+from collections.abc import AsyncIterator
+from typing import Annotated
 
-from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+from sqlalchemy.ext.asyncio import (
+    AsyncSession,
+    async_sessionmaker,
+    create_async_engine,
+)
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
-from acemq import with_savepoints
+from acemq import Depends
 
-engine = with_savepoints(create_async_engine(os.environ["DATABASE_URL"]))
+engine = create_async_engine(os.environ["DATABASE_URL"])
 sessions = async_sessionmaker(engine)
+
+
+async def get_session() -> AsyncIterator[AsyncSession]:
+    async with sessions.begin() as session:
+        yield session
+
+
+Session = Annotated[AsyncSession, Depends(get_session)]
 
 
 class Base(DeclarativeBase):

@@ -13,9 +13,8 @@ from models import (
 from dataclasses import dataclass
 
 import acemq
-from acemq.jobs import Jobs
 
-app = acemq.App("amqp://localhost", name="bank")
+app = acemq.App("amqp://localhost", name="bank", database=engine)
 app.declare(acemq.Topology().queue("receipts"))
 
 
@@ -40,7 +39,7 @@ async def book(payment: Payment) -> None:
 
 
 # [outbox]
-outbox = app.outbox(acemq.DbOutboxStore(engine))
+outbox = app.outbox()
 
 
 async def pay(payment: Payment) -> None:
@@ -63,8 +62,7 @@ async def resend_receipts() -> None:
 
 
 # [job]
-jobs = Jobs(acemq.DbJobStore(engine))
-app.work(jobs, "default")
+jobs = app.jobs()
 
 
 @jobs.task("statement.send")

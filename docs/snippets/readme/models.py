@@ -5,9 +5,7 @@ from dataclasses import dataclass
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
-from acemq import with_savepoints
-
-engine = with_savepoints(create_async_engine("sqlite+aiosqlite:///bank.db"))
+engine = create_async_engine("sqlite+aiosqlite:///bank.db")
 sessions = async_sessionmaker(engine)
 
 

@@ -1,17 +1,26 @@
 import os
+from collections.abc import AsyncIterator
+from typing import Annotated
 
-from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+from fastapi import Depends
+from sqlalchemy.ext.asyncio import (
+    AsyncSession,
+    async_sessionmaker,
+    create_async_engine,
+)
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
-import acemq
-
 URL = os.environ.get("DATABASE_URL", "sqlite+aiosqlite:///shop.db?timeout=30")
-engine = acemq.with_savepoints(create_async_engine(URL))
+engine = create_async_engine(URL)
 sessions = async_sessionmaker(engine)
 
-outbox_store = acemq.DbOutboxStore(engine)
-inbox = acemq.DbIdempotencyStore(engine)
-job_store = acemq.DbJobStore(engine)
+
+async def get_session() -> AsyncIterator[AsyncSession]:
+    async with sessions.begin() as session:  # commits, or rolls back
+        yield session
+
+
+Session = Annotated[AsyncSession, Depends(get_session, scope="function")]
 
 
 class Base(DeclarativeBase):
@@ -29,10 +38,3 @@ class Account(Base):
     __tablename__ = "accounts"
     id: Mapped[str] = mapped_column(primary_key=True)
     cents: Mapped[int]
-
-
-async def create_tables() -> None:
-    async with engine.begin() as connection:
-        await connection.run_sync(Base.metadata.create_all)
-    for store in (outbox_store, inbox, job_store):
-        await store.create()

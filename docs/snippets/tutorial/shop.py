@@ -1,9 +1,12 @@
-# [handler]
 from dataclasses import dataclass
 
 from acemq import App, Topology
 
-app = App(name="shop")
+# [database]
+import database
+
+app = App(name="shop", database=database.engine)
+# [handler]
 app.declare(Topology().queue("confirmations"))
 
 
@@ -35,24 +38,20 @@ def ship(order: Order) -> None:
 
 
 # [outbox]
-from collections.abc import AsyncIterator
-
 from acemq import AceMQ
 
-import database
-
-outbox = app.outbox(database.outbox_store)
+outbox = app.outbox()
 
 
-@app.running
-async def open_database(mq: AceMQ) -> AsyncIterator[None]:
-    await database.create_tables()
-    yield
-    await database.engine.dispose()
+@app.on_start
+async def create_tables(mq: AceMQ) -> None:
+    async with database.engine.begin() as connection:
+        await connection.run_sync(database.Base.metadata.create_all)
+    await app.create_tables()
 
 
 # [ordered]
-from acemq import Ack, UnitOfWork
+from acemq import Ack
 
 
 @dataclass
@@ -67,13 +66,13 @@ ledger.sharing()
 
 # [once]
 @ledger.consume()
-@app.once(session=database.sessions, inbox=database.inbox)
-async def book(entry: Entry, unit: UnitOfWork) -> Ack | None:
-    account = await unit.session.get(database.Account, entry.customer)
+@app.once()
+async def book(entry: Entry, session: database.Session) -> Ack | None:
+    account = await session.get(database.Account, entry.customer)
     cents = (account.cents if account else 0) + entry.cents
     if cents < 0:
         return Ack.reject("not enough credit")
-    await unit.session.merge(database.Account(id=entry.customer, cents=cents))
+    await session.merge(database.Account(id=entry.customer, cents=cents))
     print(f"{entry.customer} has {cents} cents")
     return None
 
@@ -108,10 +107,7 @@ invoices = (
 )
 
 # [jobs]
-from acemq.jobs import Jobs
-
-jobs = Jobs(database.job_store)
-app.work(jobs, "default")
+jobs = app.jobs()
 
 
 @jobs.task("review.request")

@@ -4,24 +4,22 @@ from dataclasses import asdict
 from fastapi import FastAPI
 
 import shop
-from database import StoredOrder, sessions
+from database import Session, StoredOrder
 
 web = FastAPI()
 
 
 @web.post("/orders", status_code=201)
-async def place(order: shop.Order) -> None:
-    async with sessions.begin() as session:  # commits all three, or none
-        session.add(StoredOrder(**asdict(order)))
-        await shop.outbox.bind(session).send("confirmations", order)
-        await shop.outbox.bind(session).send("shipments", order)
+async def place(order: shop.Order, session: Session) -> None:
+    session.add(StoredOrder(**asdict(order)))
+    await shop.outbox.bind(session).send("confirmations", order)
+    await shop.outbox.bind(session).send("shipments", order)
 
 
 # [ordered]
 @web.post("/entries", status_code=202)
-async def enter(entry: shop.Entry) -> None:
-    async with sessions.begin() as session:
-        await shop.outbox.bind(session).send(shop.ledger, entry)
+async def enter(entry: shop.Entry, session: Session) -> None:
+    await shop.outbox.bind(session).send(shop.ledger, entry)
 
 
 # [jobs]
@@ -29,7 +27,6 @@ from datetime import timedelta
 
 
 @web.post("/orders/{order_id}/delivered", status_code=202)
-async def delivered(order_id: str) -> None:
+async def delivered(order_id: str, session: Session) -> None:
     in_a_week = shop.ask_for_review.options(delay=timedelta(days=7))
-    async with sessions.begin() as session:
-        await in_a_week.enqueue_in(session, order_id)
+    await in_a_week.enqueue_in(session, order_id)
