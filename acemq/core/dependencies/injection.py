@@ -14,7 +14,7 @@ from typing import Any, TypeAlias
 from acemq.core.ack import Ack, Verdict
 from acemq.core.dependencies.loop_task import LoopTask
 from acemq.core.dependencies.overrides import OVERRIDES
-from acemq.core.dependencies.plan import Arguments, DependencyCall, Plan, Planner
+from acemq.core.dependencies.plan import Arguments, DependencyCall, DependencyPlan, Planner
 from acemq.core.reasons import note_dependency
 from acemq.errors import AcemqError
 
@@ -40,7 +40,7 @@ class Injection:
         self._supplied = supplied
         self.declared_plan = Planner(function, self._parameters, supplied, overridden=False).plan
 
-    def current_plan(self) -> Plan:
+    def current_plan(self) -> DependencyPlan:
         """Return the plan of the next run, with the dependencies that a test has replaced."""
         if not OVERRIDES:
             return self.declared_plan
@@ -57,11 +57,11 @@ class Injection:
         values: list[Any],
         succeeded: Succeeded,
         task: LoopTask | None = None,
-        plan: Plan | None = None,
+        plan: DependencyPlan | None = None,
     ) -> Any:
         """Return the result of `call(*first, **dependencies)`, after the clean-up. `values`: the supplied ones.
 
-        With `task`, the coroutine never suspends: it blocks its thread instead. `plan`: one part of `Plan.split`.
+        With `task`, the coroutine never suspends: it blocks its thread instead. `plan`: one part of a split plan.
         """
         if plan is None:
             plan = self.current_plan() if OVERRIDES else self.declared_plan

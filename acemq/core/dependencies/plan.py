@@ -40,7 +40,7 @@ class DependencyCall(NamedTuple):
         return self._replace(call=call, is_async_generator=self.is_generator)
 
 
-class Plan(NamedTuple):
+class DependencyPlan(NamedTuple):
     """The calls that give some parameters of a function their values."""
 
     start: int
@@ -64,7 +64,7 @@ class Plan(NamedTuple):
                 found.add(at)
         return frozenset(found)
 
-    def split(self, wanted: frozenset[int]) -> tuple[Plan, Plan]:
+    def split(self, wanted: frozenset[int]) -> tuple[DependencyPlan, DependencyPlan]:
         """Return a plan whose arguments are these values, and one for the rest. Both run with one list of values."""
         calls = dict(enumerate(self.calls, self.start))
         early = [at for at in calls if not wanted.isdisjoint(self.depending_on(at))]
@@ -75,8 +75,8 @@ class Plan(NamedTuple):
             return tuple((name, positions[at]) for name, at in arguments)
 
         ordered = [calls[at]._replace(arguments=moved(calls[at].arguments)) for at in order]
-        first = Plan(self.start, ordered[: len(early)], moved((calls[at].name, at) for at in sorted(wanted)))
-        return first, Plan(self.start + len(early), ordered[len(early) :], moved(self.arguments))
+        first = DependencyPlan(self.start, ordered[: len(early)], moved((calls[at].name, at) for at in sorted(wanted)))
+        return first, DependencyPlan(self.start + len(early), ordered[len(early) :], moved(self.arguments))
 
 
 class Planner:
@@ -91,7 +91,7 @@ class Planner:
         self._shared: list[tuple[Any, int]] = []
         """Dependencies and the positions of their values. No dict, as a callable object may have no hash."""
         arguments = self._arguments_of(parameters, (function,))
-        self.plan = Plan(len(supplied), self._calls, arguments)
+        self.plan = DependencyPlan(len(supplied), self._calls, arguments)
 
     def _arguments_of(self, parameters: Iterable[inspect.Parameter], path: tuple[Any, ...]) -> Arguments:
         """`path`: the function with these parameters, after those that depend on it."""

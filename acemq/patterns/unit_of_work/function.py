@@ -9,7 +9,7 @@ from typing import Any, NamedTuple, Union, cast
 from acemq._util.annotations import Annotations, Unresolved, names_class
 from acemq._util.inspection import signature_of
 from acemq.core.consuming import split_parameters, takes_payload
-from acemq.core.dependencies import Injection, Plan, dependencies_among
+from acemq.core.dependencies import DependencyPlan, Injection, dependencies_among
 from acemq.core.message import Message, callable_name
 from acemq.errors import HandlerTypeError
 from acemq.patterns.unit_of_work.unit import UnitOfWork
@@ -22,12 +22,17 @@ MESSAGE, UNIT = range(len(_SUPPLIED))
 class Stages(NamedTuple):
     """The dependencies of a run, divided at its claim."""
 
-    before: Plan
+    before: DependencyPlan
     """The dependencies that give sessions, and those that they need. Its arguments are the sessions."""
-    after: Plan
+    after: DependencyPlan
     by_message: frozenset[int]
     """Positions of the values of `before` that depend on the message."""
     takes_unit: bool
+
+    @property
+    def has_fixed_session(self) -> bool:
+        """Whether the session does not depend on the message, so that its database is known in advance."""
+        return self.by_message == {MESSAGE}
 
 
 class OnceFunction:
@@ -86,7 +91,7 @@ class OnceFunction:
         kinds = self._annotations.members(signature.parameters[second].annotation)
         return not any(names_class(kind, other) for kind in kinds for other in (Message, self._session_class))
 
-    def _divide(self, plan: Plan) -> Stages:
+    def _divide(self, plan: DependencyPlan) -> Stages:
         of_unit = plan.depending_on(UNIT)
         before, after = plan.split(plan.giving(self._session_class) - of_unit)
         takes_unit = self._is_unit_second or any(position in of_unit for _, position in plan.arguments)

@@ -21,7 +21,7 @@ from acemq.core.reasons import flatten_errors
 from acemq.core.telemetry import text_of
 from acemq.errors import ConfigurationError, FatalError, HandlerTypeError
 from acemq.patterns.unit_of_work.database import OnceDatabase
-from acemq.patterns.unit_of_work.function import MESSAGE, OnceFunction
+from acemq.patterns.unit_of_work.function import OnceFunction
 from acemq.patterns.unit_of_work.outages import is_connection_lost
 from acemq.patterns.unit_of_work.run import OnceRun
 from acemq.stores import check_claim_key
@@ -85,7 +85,7 @@ class Once(Generic[T]):
         Only a call of the dependency shows its database. That is left out if it needs a message, and is rolled back.
         """
         stages = self._function.stages()
-        if self._database.is_session_given or stages.by_message != {MESSAGE}:
+        if self._database.is_session_given or not stages.has_fixed_session:
             return
         values: list[Any] = [None, None]
         refusals = list[ConfigurationError]()

@@ -48,6 +48,11 @@ class OnceRun:
             self._exit.enter_context(self._others)
             self._begin_wait()
             self._exit.callback(self._end_wait)
+            if self._stages.has_fixed_session:
+                try:
+                    await _purge(self._database.inbox)
+                except Exception as error:
+                    return await self._put_off(error)
             try:
                 answer: Ack | None = await self._function.injection.run(
                     self._claim_and_work, (), self._values, self._may_commit, plan=self._stages.before
@@ -61,8 +66,9 @@ class OnceRun:
                     # After a failed commit, SQLite keeps the transaction open. The next attempt would find its claim.
                     await self._roll_back(self._to_commit)
                 raise
-        if self._to_commit is not None:
-            await self._purge()
+        if self._to_commit is not None and not self._stages.has_fixed_session:
+            with suppress(Exception):  # the work is committed, and the next purge catches up
+                await _purge(self._inbox)
         return answer
 
     def _begin_wait(self) -> None:
@@ -168,8 +174,11 @@ class OnceRun:
         await self._session.rollback()
         transaction.note_rollback()
 
-    async def _purge(self) -> None:
-        """Delete expired claims from time to time. That needs a connection, so the session has returned its own."""
-        with HandlerTimeLimit.paused(), suppress(Exception):  # the work is committed, and the next purge catches up
-            async with asyncio.timeout(MAX_STORE_CALL_SECONDS):
-                await self._inbox.purge_periodically()
+
+async def _purge(inbox: DbIdempotencyStore) -> None:
+    """Delete expired claims from time to time. On SQLite, that would wait for the open transaction of a session."""
+    if not hasattr(inbox, "purge_periodically"):  # a program may have an inbox of its own
+        return
+    with HandlerTimeLimit.paused():
+        async with asyncio.timeout(MAX_STORE_CALL_SECONDS):
+            await inbox.purge_periodically()
