@@ -281,6 +281,10 @@ DIAGNOSTICS = {
         "A partition of an ordered queue waits at a message that failed. [Resume or skip "
         "it](../patterns/ordered.md#continue-a-halted-partition).",
     ),
+    telemetry.KEY_MISPLACED: (
+        "warning",
+        "A message is in the wrong partition for its key. Give all senders the same number of partitions.",
+    ),
     telemetry.READER_STOPPED: (
         "error",
         "A stream's reader waits at an entry. [Resume or skip it](../patterns/streams.md#continue-a-stopped-reader).",

@@ -20,9 +20,11 @@ from acemq.cli.options import By, Yes, duration
 from acemq.cli.output import Output
 from acemq.errors import ConfigurationError, ConnectionFailedError
 from acemq.jobs import Jobs
+from acemq.jobs.lag import LATE_AFTER
 from acemq.mq import AceMQ
 from acemq.ops import control
 from acemq.ops.control import ANSWER_WAIT, NO_ANSWER_TEXT, ControlResult, Processes
+from acemq.ops.partition_load import busiest_key, handler_time, remedy
 from acemq.patterns.control.messages import HaltStatus, plain
 from acemq.patterns.ordered.partition import resume_command, skip_command
 
@@ -111,7 +113,7 @@ def _no_consumer(queue: str) -> str:
 
 @command(ordered, "ls", example="acemq ordered ls", without=["topology"])
 def list_partitions(broker: BrokerAccess, wait: Wait = ANSWER_WAIT) -> None:
-    """List the partitions with their processes. A halted one shows its message."""
+    """List the partitions with their processes. A halted one shows its message, and a late one its busiest key."""
     output = broker.output
     found = broker.run(partial(control.read_processes, wait=wait))
     partitions = found.partitions
@@ -125,8 +127,25 @@ def list_partitions(broker: BrokerAccess, wait: Wait = ANSWER_WAIT) -> None:
     for halt in found.halts:
         output.line()
         _show_halt(halt, output)
+    for partition in partitions:
+        _show_if_late(partition, output)
     if found.halts or not found.answers:
         raise typer.Exit(ExitCode.ATTENTION)
+
+
+def _show_if_late(partition: control.PartitionStatus, output: Output) -> None:
+    load = partition.load
+    lag = timedelta(seconds=partition.lag or 0)
+    if load is None or partition.state != "running" or lag <= LATE_AFTER:
+        return
+    facts: list[tuple[str, object]] = [
+        ("lag", lag),
+        ("busiest key", busiest_key(load)),
+        ("handler time", handler_time(load)),
+        ("to catch up", remedy(load)),
+    ]
+    output.line()
+    output.table(("LATE", f"{partition.name}, partition {partition.partition}"), facts)
 
 
 def _show_halt(halt: HaltStatus, output: Output) -> None:

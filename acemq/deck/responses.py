@@ -14,6 +14,7 @@ from starlette.responses import HTMLResponse, Response
 from acemq.deck import formats
 from acemq.deck.addresses import address, packed, root_of
 from acemq.jobs.deaths import error_line
+from acemq.ops.partition_load import busiest_key, handler_time
 from acemq.ops.wording import counted
 
 HEADERS = {
@@ -42,10 +43,12 @@ _templates = jinja2.Environment(
 )
 cast("dict[str, object]", _templates.filters).update(
     as_json=formats.as_json,
+    busiest_key=busiest_key,
     counted=counted,
     cut=formats.cut,
     cut_error=formats.cut_error,
     error_line=error_line,
+    handler_time=handler_time,
     number=formats.number,
     packed=packed,
     prose=formats.prose,

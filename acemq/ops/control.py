@@ -29,6 +29,7 @@ from acemq.jobs.values import Acted, Actor
 from acemq.ops.audit import audit_act
 from acemq.patterns.control import messages
 from acemq.patterns.control.messages import Act, ActAnswer, HaltStatus, Outcome, Process, ProcessStatus, Request, plain
+from acemq.patterns.ordered.samples import PartitionLoad
 from acemq.stores import check_offset
 
 if TYPE_CHECKING:
@@ -62,6 +63,9 @@ class PartitionStatus(msgspec.Struct, frozen=True, kw_only=True):
     """`halted`, the state of its consumer, or `unknown` if none of the processes that have answered is active."""
     process: Process | None = None
     halt: HaltStatus | None = None
+    lag: float | None = None
+    """Seconds for which its oldest message has waited."""
+    load: PartitionLoad | None = None
 
 
 class Processes(msgspec.Struct, frozen=True):
@@ -94,22 +98,30 @@ class Processes(msgspec.Struct, frozen=True):
 
 
 def _partitions_of(answer: ProcessStatus) -> list[PartitionStatus]:
-    states = {each.queue: each.state for each in answer.consumers}
+    consumers = {each.queue: each for each in answer.consumers}
     halts = {(each.name, each.partition): each for each in answer.halts}
     found: list[PartitionStatus] = []
     for ordered in answer.ordered:
         for number, queue in enumerate(ordered.queues):
             process = answer.process if number in ordered.owned else None
             halt = halts.get((ordered.name, number))
+            active = consumers.get(queue) if process else None
             if halt:
                 state = "halted"
-            elif process:
-                state = states.get(queue, "unknown")
+            elif active:
+                state = active.state
             else:
                 state = "unknown"
             found.append(
                 PartitionStatus(
-                    name=ordered.name, partition=number, queue=queue, state=state, process=process, halt=halt
+                    name=ordered.name,
+                    partition=number,
+                    queue=queue,
+                    state=state,
+                    process=process,
+                    halt=halt,
+                    lag=active.lag if active else None,
+                    load=active.load if active else None,
                 )
             )
     return found

@@ -79,6 +79,45 @@ async def test_a_new_consumer_sees_how_old_the_backlog_of_an_outage_is(mq):
 
 
 @pytest.mark.virtual_time
+@pytest.mark.parametrize(
+    ("keys", "options", "expected"),
+    [
+        ("bbba", {}, "'b' (75% of the time), and a handler takes 500 ms; make the handler quicker"),
+        ("b", {"concurrency": 4}, "'b' (100% of the time), and a handler takes 500 ms; make the handler quicker"),
+        ("abbcd", {}, "'b' (40% of the time), and a handler takes 500 ms; run more keys at once"),
+    ],
+)
+async def test_a_late_partition_is_listed_with_its_busiest_key(mq, keys, options, expected):
+    ledger = await mq.ordered("ledger", int).partitions(1).declare()
+    for number in range(300):
+        await ledger.send(number, key=keys[number % len(keys)] if number > 20 or options else "earlier")
+    consumer = await ledger.consume(lasting(0.5), **options)
+    await live(mq, 70)
+    await asyncio.sleep(0.4999)  # the current run counts with its time so far
+    (entry,) = await entries(mq)
+    await consumer.close()
+    assert (entry.what, entry.subject, entry.next_step.command) == ("late", "ledger", "ordered ls")
+    assert f"The busiest key is {expected}" in entry.detail
+
+
+@pytest.mark.virtual_time
+async def test_partitions_that_all_processes_have_left_are_listed_with_the_failure_of_the_store(mq):
+    class Away(acemq.MemoryIdempotencyStore):
+        async def claim(self, *_, **__):
+            raise ConnectionError("no route")
+
+        release = claim
+
+    ledger = await mq.ordered("ledger", int).partitions(1).declare()
+    await ledger.consume(lasting(0), idempotency=Away())
+    await ledger.send(1, key="a")
+    await live(mq, 20)
+    found = {each.what: each.detail for each in await entries(mq, "ledger.0")}
+    assert "unserved" not in found
+    assert found["failing"] == "ledger waits, as no process reaches its idempotency store: ConnectionError: no route"
+
+
+@pytest.mark.virtual_time
 async def test_a_slow_fetch_does_not_end_a_backlog(mq):
     await send(mq, 500)
     consumer = await mq.consume("orders", int, lasting(1), prefetch=2, concurrency=1)

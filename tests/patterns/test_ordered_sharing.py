@@ -9,7 +9,7 @@ import pytest
 import acemq
 from acemq import BatchPublishError, MemoryIdempotencyStore, PartitionCountError, Topology
 from acemq.core.connection import runtime_of
-from acemq.core.telemetry import OWNER_CHANGED
+from acemq.core.telemetry import KEY_MISPLACED, OWNER_CHANGED
 from acemq.core.transport import AccessDenied
 from acemq.patterns.ordered.members import EXCHANGE, Members
 from acemq.testing import MessageHarness
@@ -218,3 +218,17 @@ async def test_processes_of_a_new_build_start_together_after_the_old_ones_have_s
 
     await described(await connect()).declare()
     await asyncio.gather(start(0), start(1))
+
+
+@pytest.mark.parametrize(("sender", "status"), [("current", "degraded"), ("released", "up")])
+async def test_a_consumer_reports_messages_that_were_sent_for_another_number(connect, diagnostics, sender, status):
+    ledger = await described(mq := await connect(), 8).declare()
+    await ledger.consume(ignore)
+    await ledger.send_many("abcdefgh")
+    unchecked = await described(await connect(), 4).repartitioning().declare()
+    for _ in range(2):
+        await (unchecked.send("a") if sender == "current" else mq.send("ledger.0", "a"))
+    await until(lambda: ledger.counters.handled == 10)
+    (said,) = [each.message for each in diagnostics if each.name == KEY_MISPLACED]
+    assert said.startswith("key 'a' belongs to partition 4 of 8")
+    assert (await mq.health()).status == status

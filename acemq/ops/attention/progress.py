@@ -15,6 +15,7 @@ from acemq.core.topology import Topology
 from acemq.jobs.lag import LATE_AFTER
 from acemq.ops.attention.entries import Entry, Findings, NextStep
 from acemq.ops.broker_survey import BrokerQueue, BrokerSurvey
+from acemq.ops.partition_load import busiest_key, handler_time, remedy
 from acemq.ops.queue_activity import activity_of, consumers_by_queue, is_older
 from acemq.ops.sources import Sources
 from acemq.ops.wording import counted, quoted
@@ -67,11 +68,13 @@ def progress_findings(survey: BrokerSurvey, expected: Expected) -> Findings:
             ready = sum(counts[each].ready or 0 for each in (name, *consumers[0].lanes) if each in counts)
             entries += _as_reported(name, ordered.get(name, name), consumers, ready)
     unread = dict(_without_reader(survey, expected))
-    entries += unread.values()
+    without_store = dict(_without_store(survey))
+    entries += [*unread.values(), *without_store.values()]
     for name, queue in counts.items():
         consumers = by_queue.get(name, [])
         is_reported = any(each.lag is not None or each.state in _LISTED_ELSEWHERE for each in consumers)
-        if name in unread or (is_reported and not any(map(is_older, consumers))):
+        is_explained = name in unread or ordered.get(name) in without_store
+        if is_explained or (is_reported and not any(map(is_older, consumers))):
             continue
         is_consumed = bool(queue.consumers or queue.held) or any(each.state != "standby" for each in consumers)
         if entry := _as_counted(queue, ordered.get(name, name), expected, is_consumed=is_consumed):
@@ -93,6 +96,16 @@ def _without_reader(survey: BrokerSurvey, expected: Expected) -> Iterator[tuple[
             yield stream, Entry("broker", "unserved", stream, detail, NextStep("run", (stream,)))
 
 
+def _without_store(survey: BrokerSurvey) -> Iterator[tuple[str, Entry]]:
+    """The service runs, so the usual advice for a queue without a consumer would be wrong."""
+    reports = [each for answer in survey.processes.answers for each in answer.ordered]
+    served = {each.name for each in reports if each.store_failure is None}
+    for each in reports:
+        if each.store_failure is not None and each.name not in served:
+            detail = f"{each.name} waits, as no process reaches its idempotency store: {quoted(each.store_failure)}"
+            yield each.name, Entry("broker", "failing", each.name, detail, _CONSUMERS)
+
+
 def _as_reported(name: str, subject: str, consumers: Sequence[ConsumerStatus], ready: int) -> Iterator[Entry]:
     working = [each for each in consumers if each.state not in _LISTED_ELSEWHERE]
     activity = activity_of(working)
@@ -104,13 +117,20 @@ def _as_reported(name: str, subject: str, consumers: Sequence[ConsumerStatus], r
     if activity.lag is None or activity.lag <= LATE_AFTER:
         return
     slowest = max(working, key=attrgetter("longest_run"))
-    if slowest.longest_run > LATE_AFTER.total_seconds():
+    is_hanging = slowest.longest_run > LATE_AFTER.total_seconds()
+    if is_hanging:
         where = f"{quoted(slowest.handler)} of {quoted(slowest.name)}"
         detail = f"{name}: the handler {where} does not end; restart its process, or give it a handler_timeout"
     else:
         waiting = ready + sum(each.held for each in working)  # a stream has no count of ready entries
         detail = f"{name} has at least {counted(waiting, 'waiting message')}, and {activity.running:,} running"
-    yield Entry("broker", "late", subject, detail, _CONSUMERS, activity.lag)
+    step = _CONSUMERS
+    if load := next((each.load for each in working if each.load is not None), None):
+        detail += f". The busiest key is {busiest_key(load)}, and a handler takes {handler_time(load)}"
+        if not (is_hanging or failing):
+            detail += f"; {remedy(load)}"
+        step = NextStep("ordered ls")
+    yield Entry("broker", "late", subject, detail, step, activity.lag)
 
 
 def _as_counted(queue: BrokerQueue, subject: str, expected: Expected, *, is_consumed: bool) -> Entry | None:

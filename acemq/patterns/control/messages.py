@@ -18,6 +18,7 @@ from acemq.core.envelope import new_id
 from acemq.core.telemetry import one_line
 from acemq.core.topology import Topology
 from acemq.core.transport import Capabilities, Outgoing
+from acemq.patterns.ordered.samples import PartitionLoad
 from acemq.patterns.streams.state import ReaderStop
 
 T = TypeVar("T")
@@ -110,6 +111,8 @@ class ConsumerStatus(msgspec.Struct, frozen=True, kw_only=True):
     """Seconds for which its oldest handler without a time limit has run. `lag` includes them."""
     last_runs: Mapping[str, LastRun] = {}
     """See `RunHistory.last`."""
+    load: PartitionLoad | None = None
+    """Only the active consumer of a partition reports it."""
 
     @property
     def dead_lettered(self) -> int:
@@ -136,6 +139,8 @@ class OrderedStatus(msgspec.Struct, frozen=True, kw_only=True):
     """Names of the partitions' queues, by number."""
     owned: tuple[int, ...]
     """Partitions of which this process is the active consumer."""
+    store_failure: str | None = None
+    """See `OrderedConsumer.store_failure`."""
 
 
 class ProcessStatus(msgspec.Struct, frozen=True, kw_only=True):

@@ -11,8 +11,9 @@ from acemq.core.connection import Health, HealthPart
 from acemq.core.consuming import AnyConsumer, Consumer, ConsumerRegistry, ConsumerState, InternalConsumer
 from acemq.core.transport import SubscriptionPhase
 from acemq.patterns.control.messages import ConsumerStatus, HaltStatus, OrderedStatus, Process, ProcessStatus, plain
-from acemq.patterns.ordered.consumer import PartitionConsumer
+from acemq.patterns.ordered.consumer import OrderedConsumer, PartitionConsumer
 from acemq.patterns.ordered.partition import Halt
+from acemq.patterns.ordered.samples import PartitionLoad
 from acemq.patterns.streams.reader import StreamConsumer
 
 MAX_ERROR_CHARS = 240
@@ -25,8 +26,9 @@ def status_of(process: Process, consumers: ConsumerRegistry, health: Health | No
         health=None if health is None else tuple(map(_health_part, health.parts)),
         consumers=tuple(map(_consumer_status, of_program(consumers))),
         ordered=tuple(
-            OrderedStatus(name=name, queues=ordered.queues, owned=tuple(sorted(active_partitions(consumers, name))))
-            for name, ordered in consumers.ordered_queues.items()
+            _ordered_status(each, consumers)
+            for each in consumers.ordered_queues.values()
+            if isinstance(each, OrderedConsumer)
         ),
         halts=tuple(
             _halt_status(each.head.partition.name, each.halt)
@@ -85,6 +87,26 @@ def _consumer_status(consumer: AnyConsumer) -> ConsumerStatus:
             to: replace(run, error=plain(without_secrets(run.error))[:MAX_ERROR_CHARS])
             for to, run in history.last.items()
         },
+        load=_load_of(consumer),
+    )
+
+
+def _load_of(consumer: AnyConsumer) -> PartitionLoad | None:
+    if not (isinstance(consumer, PartitionConsumer) and consumer.owns):
+        return None
+    load = consumer.head.samples.load
+    if load is None or load.busiest_key is None:
+        return load
+    return replace(load, busiest_key=plain(load.busiest_key)[:MAX_ERROR_CHARS])
+
+
+def _ordered_status(ordered: OrderedConsumer, consumers: ConsumerRegistry) -> OrderedStatus:
+    failure = ordered.store_failure
+    return OrderedStatus(
+        name=ordered.name,
+        queues=ordered.queues,
+        owned=tuple(sorted(active_partitions(consumers, ordered.name))),
+        store_failure=None if failure is None else plain(without_secrets(failure)),
     )
 
 

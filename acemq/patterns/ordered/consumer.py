@@ -73,6 +73,14 @@ class PartitionConsumer(Consumer):
     def in_flight(self) -> int:
         return super().in_flight - self.head.held
 
+    @property
+    def degraded_by(self) -> str | None:
+        return self.head.samples.problem
+
+    def sample(self) -> list[str]:
+        self.head.samples.begin_second()
+        return super().sample()
+
 
 class OrderedConsumer(Closable):
     """Consumes the partitions that this process serves. Made by `OrderedQueue.consume`; the end of its block drains
@@ -102,6 +110,11 @@ class OrderedConsumer(Closable):
     def partitions(self) -> Mapping[int, PartitionConsumer]:
         """The consumers of this process by partition, active and on standby."""
         return self._own
+
+    @property
+    def store_failure(self) -> str | None:
+        """The failure of the idempotency store for which this process has left its partitions to the others."""
+        return self._served.store_failure
 
     async def start(self) -> None:
         if not self._runtime.scope_rules.may_consume(self.name):

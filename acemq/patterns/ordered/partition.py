@@ -67,6 +67,8 @@ class PartitionContext(msgspec.Struct, frozen=True):
 
     name: str
     number: int
+    count: int | None
+    """Number of partitions that all senders must have. `None`: `repartitioning` allows any."""
     failure: PartitionFailure
     hold: timedelta
     """Time after which a halted message returns to its place in the broker. The partition stays halted."""

@@ -43,6 +43,7 @@ from acemq.patterns.ordered.failures import FailedMessage, Failures
 from acemq.patterns.ordered.head_queue import PartitionSubscription
 from acemq.patterns.ordered.partition import Halt, PartitionContext, PartitionFailure
 from acemq.patterns.ordered.redelivery import Redelivery
+from acemq.patterns.ordered.samples import RunSamples
 from acemq.patterns.ordered.scheduler import KeyScheduler
 from acemq.patterns.ordered.stop_marks import StopMarks
 
@@ -80,6 +81,7 @@ class PartitionProcessor(Processor):
         """Whether this is the active consumer of the partition."""
         self.excuse = messages.poison.excuse
         """Notes that no crash has caused the high count of a delivery."""
+        self.samples = RunSamples(messages.env, partition)
         self._messages = messages
         self._admission = messages.admission
         self._runner = messages.runner
@@ -269,7 +271,12 @@ class PartitionProcessor(Processor):
             return await self._fail_decoding(failure, message)
 
         span, began = self._messages.start_observing(message)
-        decision = await self._run_handler(message, span, began, worker)
+        sampled = self.samples.begin(message) if self.samples.wanted else None
+        try:
+            decision = await self._run_handler(message, span, began, worker)
+        finally:
+            if sampled is not None:
+                self.samples.end(sampled)
         if decision is None:
             return False
         return await self._settle_or_block(decision, message, span, began)

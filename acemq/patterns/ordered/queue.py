@@ -285,6 +285,7 @@ class OrderedQueue(Generic[T]):
         first = PartitionContext(
             name=self.name,
             number=0,
+            count=None if self._described.moves_keys else self._described.count,
             failure=self._described.failure,
             hold=hold,
             key_of=self._key_of,

@@ -29,8 +29,8 @@ class ServedPartitions:
         self.leaving: dict[int, asyncio.Task[None]] = {}
         """Partitions that are released when their handlers have ended."""
         self.is_paused = False
-        self.is_cut_off = False
-        """Whether the process cannot reach its idempotency store."""
+        self.store_failure: str | None = None
+        """Why the process cannot reach its idempotency store. `None`: it can."""
         self._runtime = runtime
         self._opening = opening
         self._reported: dict[int, str] = {}
@@ -38,7 +38,7 @@ class ServedPartitions:
 
     @property
     def may_take(self) -> bool:
-        return not (self.is_paused or self.is_cut_off)
+        return not self.is_paused and self.store_failure is None
 
     @property
     def missing(self) -> list[int]:

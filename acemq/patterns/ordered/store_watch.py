@@ -91,7 +91,7 @@ class StoreWatch:
 
         self._runtime.report(Diagnostic(IDEMPOTENCY_FAILED, "error", text, served.name))
         self._runtime.checks.add(name, health)
-        served.is_cut_off = True
+        served.store_failure = failure
         try:
             self._release_all()
             self._on_change()
@@ -101,7 +101,7 @@ class StoreWatch:
         finally:
             self._runtime.checks.drop(name)
         log.info("the idempotency store answers again, so this process takes part in %r again", served.name)
-        served.is_cut_off = False
+        served.store_failure = None
         self._on_change()
 
     def _release_all(self) -> None:

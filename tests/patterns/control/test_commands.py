@@ -14,13 +14,14 @@ from acemq.jobs.stores.registry import job_store_at
 from acemq.patterns.control.listener import Listener
 from acemq.patterns.control.messages import ActAnswer
 from tests.cli.conftest import run as run
-from tests.patterns.control.ledger import PARTITION, Ledger
+from tests.patterns.control.ledger import PARTITION, Entry, Ledger
 from tests.waiting import until
 
 GOLDEN = Path(__file__).parent / "golden"
 HALTED = ("ledger", str(PARTITION))
 _VARYING = (
     (r"\d{4}-\d\d-\d\d[ T][\d:]{8}(Z|[+-]\d{4})", "TIME"),
+    (r'"handler_seconds": [\d.e-]+', '"handler_seconds": 0'),
     (r'"took": [\d.]+', '"took": 0'),
     (r'"id": "[0-9a-f]{16}"', '"id": "ID"'),
     (rf'("pid": |@host:){os.getpid()}\b', r"\g<1>1"),
@@ -175,3 +176,13 @@ async def test_queues_shows_the_partitions_for_the_name_of_an_ordered_queue(ledg
     ended = await run("queues", "ledger")
     assert ended.code == 0
     assert [line.split()[0] for line in ended.out.splitlines()] == ["QUEUE", "ledger.0", "ledger.1"]
+
+
+@pytest.mark.full
+async def test_a_late_partition_is_shown_with_its_busiest_key(ledger, ask, monkeypatch):
+    monkeypatch.setattr("acemq.core.consuming.lag.LagMeter.seconds", 90.0)
+    await ledger.queue.send(Entry("a", 1))
+    await until(lambda: ledger.booked)
+    late = (await ask("ordered", "ls")).out.partition("LATE")[2]
+    assert re.search(r"ledger, partition 0\nlag .*\nbusiest key +'a' \(100% of the time\)\nhandler time +\d", late)
+    assert "make the handler quicker or the key finer" in late
