@@ -1,6 +1,7 @@
 """Processes count each other, leave their partitions without a database, and never use two numbers of partitions."""
 
 import asyncio
+import itertools
 from contextlib import AsyncExitStack
 from datetime import timedelta
 
@@ -67,6 +68,41 @@ async def test_a_paused_process_keeps_its_partitions_and_the_others_divide_the_r
     others = [second, *[await sharing(await connect()) for _ in range(2)]]
     await asyncio.sleep(10)
     assert (shares(first), sorted(shares(*others))) == ([2], [0, 1, 1])
+
+
+@pytest.mark.parametrize("options", [{}, {"concurrency": 8}], ids=str)
+@pytest.mark.parametrize(("error", "expected"), [(ConnectionError, [2, 2]), (acemq.FatalError, [4, 0])])
+async def test_a_halted_partition_moves_unless_it_waits_for_an_operator(connect, options, error, expected):
+    async def handle(message):
+        if is_away:
+            raise error("the gateway is away")
+        handled[message.payload[0]] += message.payload[1]
+
+    is_away, handled = True, dict.fromkeys("abcdefgh", "")
+    ledger, _ = first = await sharing(await connect(), handle, **options)
+    for number, key in itertools.product("123", handled):
+        await ledger.send(key + number, key=key)
+    await until(lambda: len(ledger.halted_partitions) == 4)
+    second = await sharing(await connect(), handle, **options)
+    await asyncio.sleep(10)
+    assert shares(first, second) == expected
+    is_away = False
+    ledger.resume()
+    await until(lambda: set(handled.values()) == {"123"})
+
+
+async def test_the_partitions_of_a_process_that_stops_are_taken_side_by_side(connect, monkeypatch):
+    async def subscribe_slowly(*arguments, **options):
+        await asyncio.sleep(3)
+        return await subscribe(*arguments, **options)
+
+    first, second = await sharing(mq := await connect()), await sharing(await connect())
+    await until(lambda: shares(first, second) == [2, 2])
+    subscribe = runtime_of(mq).transport.subscribe
+    monkeypatch.setattr(runtime_of(mq).transport, "subscribe", subscribe_slowly)
+    await second[1].close()
+    await asyncio.sleep(4)
+    assert shares(first) == [4]
 
 
 async def test_a_process_with_at_most_keeps_its_share_beside_one_that_counts(connect):

@@ -311,7 +311,7 @@ def _ordered(random, name):
         name,
         partitions=random.choice((1, 2, 4)),
         on_failure=random.choice(("STOP", "STOP", "RETRY_IN_PLACE", "SKIP")),
-        share=random.choice((None, None, 1, 2)),
+        share=random.choice((None, None, 1, "even")),
         has_outbox=random.random() < 0.1,
         **_flow_options(random),
     )

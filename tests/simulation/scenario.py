@@ -129,7 +129,7 @@ class Ordered(Flow):
     concurrency: int | None = None
     away_seconds: float = 0
     """From `AWAY_AT` on, the system that the handler calls is away for this long."""
-    share: int | None = None
+    share: int | Literal["even"] | None = None
     """Partitions of one process. `None`: the first process takes all, and the others are on standby."""
 
 

@@ -104,6 +104,11 @@ def broken_bounds(event, broker, seed=0, *, is_silent=False, **options):
             scheduler.dispose()
 
 
+async def outages(day):
+    await day.gateway_away(3)
+    await day.gateway_away(600)
+
+
 EVENTS = (BadDay.scaling, BadDay.database_cut, BadDay.other_number)
 
 
@@ -113,12 +118,13 @@ def test_an_event_keeps_its_bounds(event):
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("seed", range(1, 4))
+@pytest.mark.parametrize("options", [{}, {"concurrency": 16}], ids=str)
 @pytest.mark.parametrize("broker", ["leased", "rabbitmq3", "rabbitmq4"])
-@pytest.mark.parametrize("event", EVENTS)
-def test_an_event_keeps_its_bounds_on_each_broker(event, broker, seed):
-    assert broken_bounds(event, broker, seed) == []
+@pytest.mark.parametrize("event", [*EVENTS, outages])
+def test_an_event_keeps_its_bounds_on_each_broker(event, broker, options):
+    assert broken_bounds(event, broker, seed=1, **options) == []
 
 
-def test_a_database_that_goes_silent_is_left_in_time():
-    assert broken_bounds(BadDay.database_cut, "leased", is_silent=True) == []
+@pytest.mark.parametrize("options", [{}, {"concurrency": 16}], ids=str)
+def test_a_database_that_goes_silent_is_left_in_time(options):
+    assert broken_bounds(BadDay.database_cut, "leased", is_silent=True, **options) == []

@@ -82,7 +82,7 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
         """Divide the partitions evenly among the processes. Without sharing, the first one serves all partitions.
 
         A partition moves between two messages, and only when a process comes or goes. A process keeps a partition that
-        is halted or retries a message, and takes none while paused.
+        waits for an operator, and takes none while paused.
 
         With `at_most`, the processes do not count each other. Each serves that many partitions, and more only if they
         are free for `take_over_after`. It releases a surplus one for 3 s, every 5 s at first and later once a minute.

@@ -61,6 +61,11 @@ class PartitionConsumer(Consumer):
         return self.head.halt
 
     @property
+    def needs_operator(self) -> bool:
+        """Whether it is halted at a message that it does not try again by itself."""
+        return self.halt is not None and not self.halt.is_retried
+
+    @property
     def halted(self) -> str | None:
         halt = self.halt
         return None if halt is None else halt_text(self.head.partition, halt)

@@ -48,6 +48,7 @@ class ServedPartitions:
     async def take(self, partition: int) -> None:
         """Open a consumer. It is on standby while another process has the partition."""
         consumer = self.consumers[partition] = await self._opening(partition)
+        self._reported.pop(partition, None)
         if self.is_paused:
             consumer.pause()
 
@@ -84,8 +85,6 @@ class ServedPartitions:
                     raise
                 # This is an error of a driver, or a bug in acemq. The next check may succeed.
                 self._report_failure(partition, self._runtime.report.named(error))
-            else:
-                self._reported.pop(partition, None)
 
     def _report_failure(self, partition: int, text: str) -> None:
         """Report a new failure once. Without a connection nothing is reported: partitions return with it."""

@@ -80,6 +80,7 @@ class Balancer:
         self._served = served
         self._sharing = sharing
         self._members = Members(runtime, served.name, self.wake) if sharing.at_most is None else None
+        self._taking: set[int] = set()
         self._free_since: dict[int, float] = {}
         self._offered: dict[int, float] = {}
         """Times until which partitions are left to others, by number."""
@@ -92,7 +93,8 @@ class Balancer:
         if self._members is not None:
             await self._members.join()
         for partition in self._foreign():
-            await self._take_if_free(partition)
+            if await self._should_take(partition):
+                await self._take(partition)
 
     async def run(self) -> None:
         while True:
@@ -104,7 +106,7 @@ class Balancer:
             await self._announce()
             for partition in self._to_offer():
                 self._served.release(partition, self._note_offer)
-            await self._served.each(self._foreign(), self._take_if_free)
+            await self._take_free()
 
     async def leave(self, within: timedelta) -> None:
         if self._members is not None:
@@ -149,8 +151,8 @@ class Balancer:
     @property
     def _has_room(self) -> bool:
         if self._members is None:
-            return len(self._served.consumers) < (self._sharing.at_most or 0)
-        return len(self._active) < self._shares(self._members).get(self._members.own.id, 0)
+            return len({*self._served.consumers, *self._taking}) < (self._sharing.at_most or 0)
+        return len({*self._active, *self._taking}) < self._shares(self._members).get(self._members.own.id, 0)
 
     def _shares(self, members: Members) -> dict[str, int]:
         return shares_of([members.own, *members.others], len(self._served.queues))
@@ -179,13 +181,24 @@ class Balancer:
         random.shuffle(others)  # otherwise processes that start together ask for the same ones
         return others
 
-    async def _take_if_free(self, partition: int) -> None:
-        """Take a partition of other processes, if it is free and this process may have it."""
+    async def _take_free(self) -> None:
+        """Open the consumers side by side. Each needs many calls, during which its partition stands still."""
+        async with asyncio.TaskGroup() as openings:
+
+            async def check(partition: int) -> None:
+                if await self._should_take(partition):
+                    self._taking.add(partition)
+                    openings.create_task(self._served.each([partition], self._take))
+
+            await self._served.each(self._foreign(), check)
+
+    async def _should_take(self, partition: int) -> bool:
+        """Whether a partition of other processes is free, and this process may have it."""
         since = self._free_since.pop(partition, self._clock.monotonic())
         if await self._is_claimed(partition):
             if self._offered.pop(partition, None) is not None:
                 self._offer_pauses.reset()
-            return
+            return False
         now = self._clock.monotonic()
         if partition in self._offered:
             is_due = now >= self._offered[partition]
@@ -193,10 +206,16 @@ class Balancer:
             is_due = now - since >= self._sharing.take_over_after.total_seconds()
         if not (self._served.may_take and (is_due or self._has_room)):
             self._free_since[partition] = since
-            return
+            return False
         if self._offered.pop(partition, None) is not None and is_due and now >= self._next_offer:
             self._next_offer = now + self._offer_pauses.next()
-        await self._served.take(partition)
+        return True
+
+    async def _take(self, partition: int) -> None:
+        try:
+            await self._served.take(partition)
+        finally:
+            self._taking.discard(partition)
         if not self._served.consumers[partition].owns:
             await self._served.release(partition)  # another process was quicker
 
@@ -218,9 +237,12 @@ class Balancer:
         if self._clock.monotonic() < self._next_offer:
             return []
         consumers = self._served.consumers
-        # Only this process knows the attempts of a failed message. After each offer they would begin again.
-        movable = [number for number in self._active if not consumers[number].head.has_failed]
-        return sorted(movable, key=lambda number: consumers[number].in_flight)[: self._surplus()]
+        movable = [number for number in self._active if not consumers[number].needs_operator]
+        if self._members is None:
+            # Such offers can repeat for ever, and the attempts of a failed message would begin again each time.
+            movable = [number for number in movable if not consumers[number].head.has_failed]
+        movable.sort(key=lambda number: (consumers[number].head.has_failed, consumers[number].in_flight))
+        return movable[: self._surplus()]
 
     def _note_offer(self, partition: int) -> None:
         self._offered[partition] = self._clock.monotonic() + OFFER_SECONDS

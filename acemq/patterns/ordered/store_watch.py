@@ -105,11 +105,11 @@ class StoreWatch:
         self._on_change()
 
     def _release_all(self) -> None:
-        """Release all partitions that do not wait for an operator. Cancel claims that hang, but no handler."""
+        """Release each partition in which a key could go on elsewhere. Cancel claims that hang, but no handler."""
         if self._served.is_paused:
             return
         for partition, consumer in self._served.consumers.items():
-            if consumer.halt is None:
+            if consumer.concurrency > 1 or not consumer.needs_operator:
                 self._served.release(partition)
                 if 0 < consumer.in_flight <= consumer.claim_failures.unanswered:
                     consumer.within(timedelta())

@@ -145,7 +145,9 @@ class Service:
             described = described.on_failure(mode, attempts=flow.attempts, delay=flow.retry_seconds)
         elif (flow.attempts, flow.retry_seconds) != (3, 1):
             retry = RetryPolicy.fixed(flow.attempts, flow.retry_seconds)
-        queue = self.ordered[flow.name] = await (described.sharing(flow.share) if flow.share else described).declare()
+        if flow.share:
+            described = described.sharing(None if flow.share == "even" else flow.share)
+        queue = self.ordered[flow.name] = await described.declare()
         options = {"prefetch": flow.prefetch, "hold": HOLD, **self._handler_options(flow)}
         options |= {"concurrency": flow.concurrency, "retry": retry}
         self._ordered_consumers.append(await queue.consume(self._handlers.message, **options))
