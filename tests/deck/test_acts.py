@@ -285,7 +285,9 @@ async def test_a_halt_is_resumed_by_the_command_and_skipped_once_from_the_page(a
         assert (await run("ordered", "resume", ledger.name, str(PARTITION), "--by", "ben")).code == 0
         await until(lambda: ledger.halted_at == "m-2")
 
-        form = await amy.press(await amy.press(await amy.open(), "See the halt"), "Skip the message")
+        page = await amy.press(await amy.open(), "See the halt")
+        assert "(100% of the time)" in page.text
+        form = await amy.press(page, "Skip the message")
         assert "The message is skipped" in (await confirm(amy, form, "skip 1")).text
         await until(lambda: ledger.halted_at == "m-3")
         repeated = await confirm(amy, form, "skip 1")

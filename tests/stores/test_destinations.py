@@ -231,9 +231,9 @@ async def test_delayed_records_that_are_due_leave_side_by_side_and_the_earliest_
 
 
 @SQLITE
+@pytest.mark.full
 async def test_a_relay_that_outlives_a_change_of_partitions_notices_it(place):
-    clock = MovableClock()
-    async with acemq.connect("memory://", clock=clock) as mq:
+    async with acemq.connect("memory://") as mq:
         outbox, old = mq.outbox(await place.outbox()), await ledger_on(mq, 4).declare()
         entry, publisher = Entry("acct-7", 0), OutboxPublisher(runtime_of(mq), outbox.store)
         await commit(place, outbox, (old, entry))
@@ -241,7 +241,6 @@ async def test_a_relay_that_outlives_a_change_of_partitions_notices_it(place):
         await taken(mq, old.queues[old.partition_of(entry.account)])
         new = await ledger_on(mq, 64).declare()
         assert new.partition_of(entry.account) != old.partition_of(entry.account)
-        await clock.advance(timedelta(minutes=1))
         await commit(place, outbox, (old, entry))
         await publisher.sweep(1)
         assert len(await taken(mq, new.queues[new.partition_of(entry.account)])) == 1
