@@ -1,15 +1,21 @@
-"""A relay or a consumer of an ordered queue, with default options. It ends with its standard input."""
+"""A relay or a consumer of an ordered queue. It ends with its standard input."""
 
 import asyncio
+import os
 import sys
 
 import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 
-from acemq import App, DbIdempotencyStore, DbOutboxStore, UnitOfWork
+from acemq import App, DbIdempotencyStore, DbOutboxStore, PartitionFailure, UnitOfWork
 
 PARTITIONS = 8
+
+
+class Entry(msgspec.Struct):
+    account: int
+    number: int
 
 
 class Plan(msgspec.Struct):
@@ -18,11 +24,10 @@ class Plan(msgspec.Struct):
     database: str
     name: str
     role: str
-
-
-class Entry(msgspec.Struct):
-    account: int
-    number: int
+    concurrency: int | None = None
+    seconds: float = 0
+    crashes_at: Entry | None = None
+    """The handler ends its process at this entry, until that is skipped. The process serves all partitions."""
 
 
 def ledger_of(app, name):
@@ -34,12 +39,20 @@ async def main(plan):
     if plan.role == "relay":
         app.outbox(DbOutboxStore(engine))
     else:
+        ledger = ledger_of(app, plan.name)
+        if plan.crashes_at:
+            ledger.on_failure(PartitionFailure.SKIP)
+        else:
+            ledger.sharing(PARTITIONS // 2)
 
-        @ledger_of(app, plan.name).sharing(PARTITIONS // 2).consume()
+        @ledger.consume(concurrency=plan.concurrency)
         @app.once(session=async_sessionmaker(engine), inbox=DbIdempotencyStore(engine))
         async def book(entry: Entry, unit: UnitOfWork) -> None:
             insert = text("INSERT INTO effects (account, number) VALUES (:account, :number)")
             await unit.session.execute(insert, msgspec.structs.asdict(entry))
+            await asyncio.sleep(plan.seconds)
+            if entry == plan.crashes_at:
+                os._exit(9)
 
     async with app.lifespan():
         await asyncio.to_thread(sys.stdin.read)

@@ -3,6 +3,7 @@
 import asyncio
 
 import pytest
+from sqlalchemy.ext.asyncio import create_async_engine
 
 import acemq
 from acemq import ConfigurationError, FatalError
@@ -178,3 +179,17 @@ async def test_a_pause_also_stops_messages_that_wait_for_a_free_handler(h, book)
 def test_bad_options_are_refused_at_the_declaration(options, text):
     with pytest.raises(ConfigurationError, match=text):
         acemq.App("memory://").ordered("ledger", str).consume(**options)(Book(None).apply)
+
+
+async def test_the_key_travels_with_each_way_to_send(tmp_path):
+    engine = create_async_engine(f"sqlite+aiosqlite:///{tmp_path / 'messages.db'}")
+    async with acemq.connect(f"sqlite:///{tmp_path / 'messages.db'}") as mq, described(mq).declare() as ledger:
+        await (store := acemq.DbOutboxStore(engine)).create()
+        await ledger.send("a0")
+        await ledger.send_many(["a1"])
+        async with engine.begin() as transaction:
+            await ledger.send_many(["a2"], transaction=transaction)
+            record = await acemq.Outbox(mq, store).bind(transaction).send(ledger, "a3")
+        headers = [each.wire_headers for each in await mq.pull_many("ledger.0", str)]
+    await engine.dispose()
+    assert [each["x-acemq-key-hash"] for each in (*headers, record.headers)] == ["ledger:3826002220"] * 4

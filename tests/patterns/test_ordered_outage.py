@@ -5,10 +5,13 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import App, CapabilityError, ConfigurationError, FatalError, PartitionFailure, RetryPolicy
+from acemq import AceMQ, App, CapabilityError, ConfigurationError, FatalError, Message, PartitionFailure, RetryPolicy
+from acemq.app import program_of
+from acemq.cli.run.limits import LimitWatch
 from acemq.core.clock import sleep
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile
+from tests.waiting import until
 
 
 class Service:
@@ -145,3 +148,23 @@ def test_retry_beside_on_failure_is_refused_in_either_order(direction):
     first()
     with pytest.raises(ConfigurationError, match=r"retry= and on_failure\(\) both"):
         second()
+
+
+async def test_max_jobs_waits_until_a_message_has_had_its_attempts():
+    app, attempts = App("memory://"), []
+    ledger = app.ordered("ledger", int).partitions(1).keyed_by(str).on_failure(PartitionFailure.SKIP)
+
+    @ledger.consume()
+    async def apply(message: Message[int]):
+        if message.payload == 2:
+            attempts.append(message.attempt)
+            raise OSError("away")
+
+    run = program_of(app).start_on(AceMQ("memory://"))
+    await run.started()
+    await ledger.send_many([1, 2])
+    await until(lambda: attempts)
+    await LimitWatch(run, max_jobs=1, max_memory=None, is_only_process=True).reached()
+    run.stop()
+    await run.ended()
+    assert attempts == [1, 2, 3]

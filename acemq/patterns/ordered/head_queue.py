@@ -29,6 +29,8 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from datetime import timedelta
+from itertools import takewhile
+from weakref import WeakSet
 
 from msgspec.structs import replace
 
@@ -97,8 +99,8 @@ class PartitionSubscription:
         self._head: _HeadReader | None = None
         """Reads the head queue while this is the active consumer, if that queue exists."""
         self._is_head_read = self._is_stopped = self._is_giving_back = self._has_given_back = False
-        self._in_doubt: Delivery | None = None
-        """The delivery whose copy was not confirmed, and may still arrive."""
+        self._in_doubt: WeakSet[Delivery] = WeakSet()
+        """The deliveries whose copies were not confirmed, and may still arrive."""
         self._waiting: deque[Delivery] = deque()
         """Deliveries of the partition that wait for the head queue."""
         self._from_head: list[Delivery] = []
@@ -166,7 +168,12 @@ class PartitionSubscription:
 
         `has_tried`: a message has ended here without a crash. Otherwise earlier crashes are not ruled out.
         """
-        await self._wait_for_moves()
+        # Many moves can take longer than a stop has, so they go on beside the mark.
+        with suppress(TimeoutError):
+            async with asyncio.timeout(CLOSING / 2):
+                await self._wait_for_moves()
+        if self._head is not None:
+            self._head.leaves_stop_marks = True
         most = self._most_unexplained
         returns_any = self._has_given_back or self.state.held > 0
         is_needed = returns_any and most > delivery_limit.MAX_DELIVERIES_WITHOUT_HANDLER
@@ -270,9 +277,31 @@ class PartitionSubscription:
         if self._must_move(first) and self._partition.state.held > len(self._waiting):
             refusal = PublishResult(Published.REFUSED, TransportError("it would pass an earlier message"))
         is_moved = self._must_move(first) and await self._move(first, refusal)
-        self._waiting.popleft()
-        if not is_moved:
-            self._pass_on([first])
+        if is_moved:
+            self._waiting.popleft()
+            await self._move_following()
+        else:
+            self._pass_on([self._waiting.popleft()])
+
+    async def _move_following(self) -> None:
+        """Move further deliveries without an end mark for each. One that fails is left to the next step.
+
+        Each copy waits for the confirm of the one before it, or it could pass one that is refused. If consumers never
+        live long enough for that, the broker would delete the last messages. So near its limit they go all at once.
+        """
+        producer = self._env.producer
+        while self._head is not None and self._head.held and self._waiting and self._must_move(self._waiting[0]):
+            urgent = takewhile(lambda each: delivery_limit.is_near_limit(each, self._can), self._waiting)
+            batch = list(urgent) or [self._waiting[0]]
+            copies = [delivery_limit.equal_copy(each, self._env.clock, queue=self._name) for each in batch]
+            results = dict(zip(batch, await producer.publish_copies(copies, producer.timeout), strict=False))
+            self._in_doubt |= {each for each, result in results.items() if result.outcome is Published.FAILED}
+            moved = [each for each, result in results.items() if result.outcome is Published.ROUTED]
+            for each in moved:
+                await self._settler.acknowledge(each)
+                self._waiting.remove(each)
+            if len(moved) < len(results):
+                return
 
     async def _create(self) -> PublishResult | None:
         """Create the head queue. Return the refusal if this connection may not."""
@@ -316,9 +345,9 @@ class PartitionSubscription:
         unexplained = unexplained_deliveries(delivery, self._can) - 1 if is_first else 0
         copy = delivery_limit.equal_copy(delivery, self._env.clock, unexplained=unexplained, queue=self._name)
         result = refusal or await self._env.producer.publish_copy(copy)
-        if result.outcome is Published.FAILED or (result.error is not None and delivery is self._in_doubt):
+        if result.outcome is Published.FAILED or (result.error is not None and delivery in self._in_doubt):
             # A copy may still arrive. It would be out of order if later messages were handled meanwhile.
-            self._in_doubt = delivery
+            self._in_doubt.add(delivery)
             raise result.error or TransportError("the copy was not confirmed")
         if result.outcome is not Published.ROUTED:
             await save_from_limit(self._settler, delivery, self._name, result)
@@ -383,6 +412,8 @@ class _HeadReader:
         self._is_detached = self._has_lost = False
         self.has_stop_mark = False
         """Whether the last consumer has stopped in order."""
+        self.leaves_stop_marks = False
+        """Whether further stop marks are for the next consumer. They stay unacknowledged."""
         self._delivered: list[Delivery] = []
         self._marks: asyncio.Queue[Delivery] = asyncio.Queue()
 
@@ -439,6 +470,8 @@ class _HeadReader:
         if self._is_detached:
             return
         for each in batch:
+            if self.leaves_stop_marks and _STOP_MARK in each.headers:
+                continue
             if _END_MARK in each.headers:
                 self.has_stop_mark |= _STOP_MARK in each.headers
                 self._marks.put_nowait(each)

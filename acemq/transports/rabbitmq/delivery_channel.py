@@ -310,6 +310,23 @@ async def _never_called(message: DeliveredMessage) -> None:
     """aiormq needs a callback. No delivery reaches it, since the handler of the channel gets them all."""
 
 
+class HoldingChannel(DeliveryChannel):
+    """Takes the first messages of a queue. They return in their order when it is closed."""
+
+    async def hold(self, count: int) -> None:
+        await self.open()
+        await self.connection.call(self.channel.basic_qos(prefetch_count=count))
+        self.channel.consumers["holder"] = _never_called
+        await self.connection.call(methods.consume(self.channel, self.queue, "holder", {}))
+
+    def on_delivery(self, tag: int, delivery: Delivery) -> None:
+        """The delivery stays unacknowledged."""
+
+    async def close(self) -> None:
+        if self.is_open and self.close_reason is None:
+            await close_channel(self.channel)
+
+
 class GetRequest:
     """Several `basic.get` calls. The broker answers them in order."""
 

@@ -114,15 +114,21 @@ class ExclusiveLock:
     """The lock of one exclusive subscription. It must be acquired again on each connection."""
 
     def __init__(
-        self, queue: str, locks: dict[str, ExclusiveLock], topology: DeclaredTopology, is_orphaned: IsOrphaned
+        self,
+        queue: str,
+        locks: dict[str, ExclusiveLock],
+        topology: DeclaredTopology,
+        is_orphaned: IsOrphaned,
+        prefetch: int = 1,
     ) -> None:
-        """`locks`: those of this transport, by queue.
+        """`locks`: those of this transport, by queue. `prefetch`: that of the subscription.
 
         A connection may declare its own exclusive queue again, so the broker does not keep two subscriptions of one
         connection apart.
         """
         self.queue = queue
         self.name = _lock_name(queue)
+        self._prefetch = prefetch
         self._spare = _spare_name(queue)
         self._marker = _marker_name(queue)
         self._locks, self._topology, self._is_orphaned = locks, topology, is_orphaned
@@ -331,7 +337,7 @@ class ExclusiveLock:
         if not self.is_held_on(connection):
             return await _count_consumers(connection, self.queue)
         is_quorum = self._topology.counts_deliveries(self.queue)
-        consumers = (await count_reliably(connection, self.queue, is_quorum=is_quorum)).consumers
+        _, consumers = await count_reliably(connection, self.queue, is_quorum=is_quorum, prefetch=self._prefetch)
         self._sole_consumer_on = None if consumers else connection
         return consumers
 

@@ -315,7 +315,7 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
             raise ConfigurationError(f"exclusive=True is not for stream {queue!r}: each reader gets every entry")
         lock = None
         if exclusive:
-            lock = ExclusiveLock(queue, parts.exclusive_locks, parts.topology, parts.is_orphaned)
+            lock = ExclusiveLock(queue, parts.exclusive_locks, parts.topology, parts.is_orphaned, prefetch)
         if wanted.lock is not None:
             lock = ReaderLock(queue, wanted.lock, parts.exclusive_locks, parts.topology, parts.is_orphaned)
         subscription = Subscription(

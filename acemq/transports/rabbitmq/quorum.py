@@ -4,7 +4,8 @@ To a passive declare RabbitMQ answers "no messages, no consumers" for a quorum q
 is silent for 250 ms. A `basic.get` waits for the leader, and for all that the leader got before.
 
 But it takes a message, and the queue puts a returned message behind those that were returned earlier. So a `basic.get`
-is the last resort, and never happens while a channel has messages whose order matters.
+is the last resort, and never happens while a channel has messages whose order matters. If it takes the first of several
+returned messages, the others are taken too, and are returned behind it.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from typing import NamedTuple, cast
 
 from acemq.core.headers import HeaderValue
 from acemq.core.topology import Declaration
-from acemq.core.transport import TimedOut, TransportError
+from acemq.core.transport import Delivery, TimedOut, TransportError
 
 from . import methods
 from .broker_errors import (
@@ -28,7 +29,7 @@ from .broker_errors import (
     queue_error,
 )
 from .connection import ANSWER_TIMEOUT_SECONDS, AmqpConnection
-from .delivery_channel import DeliveryChannel, GetChannel
+from .delivery_channel import DeliveryChannel, GetChannel, HoldingChannel
 
 log = logging.getLogger("acemq.rabbitmq")
 
@@ -47,21 +48,42 @@ class QueueCounts(NamedTuple):
     consumers: int
 
 
-async def count_reliably(connection: AmqpConnection, queue: str, *, is_quorum: bool | None) -> QueueCounts:
+async def count_reliably(
+    connection: AmqpConnection, queue: str, *, is_quorum: bool | None, prefetch: int = 1
+) -> QueueCounts:
     """Count messages and consumers of a queue. "None and none" is believed only right after the leader has answered.
 
-    `is_quorum`: `None` if the type is not known.
+    `is_quorum`: `None` if the type is not known. `prefetch`: how many returned messages must keep their order.
     """
     try:
         async with asyncio.timeout(ANSWER_TIMEOUT_SECONDS), _counting(connection, queue) as count:
             found = await count()
             if any(found) or not (is_quorum or await _may_be_quorum(connection, queue)):
                 return found
-            async with leader_answered(connection, queue) as has_message:
+            async with leader_answered(connection, queue) as (probe, taken):
                 found = await count()
-                return QueueCounts(found.ready + has_message, found.consumers)
+                behind = min(found.ready, prefetch - 1)
+                if behind and any(each.redelivered for each in taken):
+                    await _return_in_front(probe, behind, count)
+                return QueueCounts(found.ready + len(taken), found.consumers)
     except TimeoutError:
         raise TimedOut(f"queue {queue!r} gave no answer within {ANSWER_TIMEOUT_SECONDS:g} s") from None
+
+
+async def _return_in_front(probe: GetChannel, behind: int, count: Callable[[], Awaitable[QueueCounts]]) -> None:
+    """Return the message of a `basic.get` while another channel holds those that were behind it."""
+    holder = HoldingChannel(probe.connection, probe.queue, counts_deliveries=None)
+    try:
+        await holder.hold(behind)
+        # The queue counts a `basic.get` as a consumer until its message is back.
+        with_probe = (await count()).consumers
+        await probe.close()
+        for _ in range(_WRITE_CHECKS):
+            if (await count()).consumers < with_probe:
+                break
+            await asyncio.sleep(_SILENCE_SECONDS)
+    finally:
+        await holder.close()
 
 
 @asynccontextmanager
@@ -105,8 +127,8 @@ async def _may_be_quorum(connection: AmqpConnection, queue: str) -> bool:
 
 
 @asynccontextmanager
-async def leader_answered(connection: AmqpConnection, queue: str) -> AsyncGenerator[bool]:
-    """Enter once the leader has answered, however long that takes. The value is whether it had a message.
+async def leader_answered(connection: AmqpConnection, queue: str) -> AsyncGenerator[tuple[GetChannel, list[Delivery]]]:
+    """Enter once the leader has answered, however long that takes. Yield the channel, and its message if any.
 
     The message returns to the queue when the block is left.
     """
@@ -118,7 +140,7 @@ async def leader_answered(connection: AmqpConnection, queue: str) -> AsyncGenera
         # A queue with a single active consumer refuses every `basic.get`, which is an answer, too.
         if probe.close_reason is not None and probe.close_reason.code != LOCKED:
             raise queue_error(queue, TransportError(probe.close_reason.text, code=probe.close_reason.code))
-        yield bool(request.got)
+        yield probe, list(request.got)
     finally:
         await probe.close()
 

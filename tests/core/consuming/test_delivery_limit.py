@@ -534,6 +534,26 @@ async def test_crashes_at_several_messages_of_a_partition_take_none_behind_them(
     assert (handled, await left_in(mq, "ledger.0.dlq")) == ([3, 4, 5, 6, 7], [0, 1, 2])
 
 
+@pytest.mark.full
+async def test_short_runs_with_slow_confirms_lose_no_prefetched_message_of_a_partition(mq, broker):
+    ledger, handled = await ledger_of(mq), []
+    for number in range(120):
+        await ledger.send(number, key="a")
+    await redeliver(mq, "ledger.0", 11, most=120)
+    broker.faults.next("publish", delay(timedelta(milliseconds=90)), times=9_999)
+    for _ in range(11):
+        consumer = await ledger.consume(refuse, prefetch=120)
+        await asyncio.sleep(0.2)
+        await consumer.close(0)
+
+    async def apply(number: int):
+        handled.append(number)
+
+    async with ledger.consume(apply, prefetch=120):
+        await until(lambda: 119 in handled)
+    assert list(dict.fromkeys(handled)) == list(range(120))
+
+
 async def test_looks_at_a_partition_keep_its_order(mq):
     ledger = await ledger_of(mq)
     for number in range(3):

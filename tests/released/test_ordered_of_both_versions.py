@@ -1,0 +1,49 @@
+"""Released versions write no key into the headers, and share an ordered queue with this one."""
+
+import asyncio
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+import acemq
+from tests.waiting import until
+
+pytestmark = pytest.mark.slow
+
+PROGRAM = Path(__file__).with_name("halting.py").read_text()
+THIS_VERSION = Path(__file__).parents[2]
+
+
+async def run(version, *arguments):
+    command = [sys.executable, "-c", PROGRAM, *arguments]
+    return await asyncio.to_thread(subprocess.check_output, command, cwd=version, text=True, timeout=60)
+
+
+@pytest.fixture
+async def ledger(rabbit_url, name):
+    async with acemq.connect(rabbit_url) as mq, mq.ordered(name, int).partitions(1).declare() as ledger:
+        yield ledger
+
+
+async def test_a_released_program_halts_and_resumes_as_before(each_release, ledger, rabbit_url, name):
+    for version in (each_release, THIS_VERSION):
+        await ledger.send(1, key="a")
+        assert await run(version, rabbit_url, name, "consume") == "[1, 1, 1, 1, 2] 1 1\n"
+
+
+async def test_a_message_of_a_released_sender_keeps_its_place_among_many_keys(each_release, ledger, rabbit_url, name):
+    steps = []
+
+    async def apply(number: int):
+        steps.append(number)
+        await asyncio.sleep(0.05)
+        steps.append(number)
+
+    await ledger.send(1, key="a")
+    await run(each_release, rabbit_url, name, "send")
+    await ledger.send(3, key="a")
+    async with ledger.consume(apply, concurrency=8):
+        await until(lambda: len(steps) == 6)
+    assert steps == [1, 1, 2, 2, 3, 3]
