@@ -96,7 +96,7 @@ async def test_a_halted_partition_continues_in_order(load, clients, monkeypatch)
                 await module.deposit("acct-7", cents)
             await h.advance(10)
         ledger = await module.ledger.declared()
-        assert (list(ledger.halted_partitions), failing.await_count) == ([6], 3)
+        assert (list(ledger.halted_partitions), failing.await_count) == ([6], 3 + 1)  # one try during the halt
         ledger.resume(6)
         await h.run_until_idle()
     assert clients.calls == [("add", "acct-7", cents) for cents in (100, -30, -70)]
