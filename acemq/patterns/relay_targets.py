@@ -104,7 +104,7 @@ class RelayTargets:
         if known.is_due():
             try:
                 async with asyncio.timeout_at(deadline):
-                    await known.verify()
+                    await known.verify({})
             except PartitionCountError:
                 self._partitions.pop(name, None)
                 return None

@@ -247,6 +247,21 @@ async def test_a_busy_sender_notices_queues_that_an_operator_has_changed(connect
         await keep_sending()
 
 
+async def test_a_slow_count_does_not_hold_up_a_send_and_stops_the_next_one(connect, monkeypatch):
+    async def exists_slowly(*arguments):
+        await asyncio.sleep(1)
+        return await exists(*arguments)
+
+    ledger = await described(mq := await connect()).declare()
+    await mq.declare(Topology().queue("ledger.4"))
+    exists = runtime_of(mq).transport.exists
+    monkeypatch.setattr(runtime_of(mq).transport, "exists", exists_slowly)
+    await ledger.send("a", timeout=0.1)
+    await asyncio.sleep(2)
+    with pytest.raises(PartitionCountError):
+        await ledger.send("a", timeout=0.1)
+
+
 async def test_processes_of_a_new_build_start_together_after_the_old_ones_have_stopped(connect):
     async def start(delay):
         await asyncio.sleep(delay)

@@ -16,7 +16,9 @@ from contextlib import suppress
 from math import inf
 
 from acemq._util.inspection import implements
+from acemq.core.clock import check_duration
 from acemq.core.connection import Connection, Runtime, runtime_of
+from acemq.core.publishing import PublishOptions
 from acemq.core.topology import MAX_NAME_BYTES
 from acemq.core.topology.names import head_queue_of
 from acemq.core.transport import Claims, Phase
@@ -27,7 +29,10 @@ QUIET_SECONDS = 3.0
 """It is also longer than the gap between two consumers of a partition."""
 RECOUNT_SECONDS = 30.0
 """A busy sender asks this often, too, because an operator can create and delete queues without any check."""
-MAX_LOOKUP_SECONDS = 2.0
+MAX_WAIT_SECONDS = 2.0
+"""Longest time by which the question delays a send. A later answer counts for the next send."""
+MAX_WAIT_IN_TRANSACTION_SECONDS = 0.1
+"""The caller holds locks. On SQLite, the answer may even wait for them."""
 
 
 async def check_change(runtime: Runtime, name: str, count: int) -> None:
@@ -82,7 +87,8 @@ class CountCheck:
         self._name = name
         self._used_at = -inf
         self._counted_at = -inf
-        self._asking = asyncio.Lock()
+        self._found = count
+        self._asking: asyncio.Task[None] | None = None
 
     def is_due(self) -> bool:
         """Call it before each send. True: await `verify` first."""
@@ -92,23 +98,31 @@ class CountCheck:
         self._used_at = now
         return False
 
-    async def verify(self) -> None:
+    async def verify(self, options: PublishOptions) -> None:
         """Raise `PartitionCountError` if the broker has another number. The send itself reports all other failures."""
-        async with self._asking:
-            state = self._runtime.transport.state
-            if not self.is_due() or state.phase is not Phase.CONNECTED or state.blocked is not None:
-                return
-            found = 0
-            with suppress(AcemqError, TimeoutError):  # a sender may lack the right to look
-                async with asyncio.timeout(MAX_LOOKUP_SECONDS):
-                    found = await _count(self._runtime, self._name, self.count)
-            if found not in (0, self.count):
-                raise PartitionCountError(
-                    f"ordered queue {self._name!r} now has {found} partitions, but this sender has {self.count}, so "
-                    f"nothing was sent. Deploy it with partitions({found})",
-                    name=self._name, wanted=self.count, found=found,
-                )  # fmt: skip
-            self._used_at = self._counted_at = time.monotonic()
+        state = self._runtime.transport.state
+        if state.phase is not Phase.CONNECTED or state.blocked is not None:
+            return
+        self._runtime.check_usable()
+        most = MAX_WAIT_IN_TRANSACTION_SECONDS if "transaction" in options else MAX_WAIT_SECONDS
+        seconds = min(most, check_duration("timeout", options.get("timeout", most)).total_seconds())
+        if self._asking is None or self._asking.done():
+            self._asking = self._runtime.run_background(self._ask(), f"counts the partitions of {self._name}")
+        await asyncio.wait({self._asking}, timeout=seconds)
+        if self._found != self.count:
+            raise PartitionCountError(
+                f"ordered queue {self._name!r} now has {self._found} partitions, but this sender has {self.count}, so "
+                f"nothing was sent. Deploy it with partitions({self._found})",
+                name=self._name, wanted=self.count, found=self._found,
+            )  # fmt: skip
+        self._used_at = self._counted_at = time.monotonic()
+
+    async def _ask(self) -> None:
+        with suppress(AcemqError):  # a sender may lack the right to look
+            # A broker without any partition has lost them, and the send declares them again or fails.
+            self._found = await _count(self._runtime, self._name, self.count) or self.count
+        if self._found != self.count:
+            self._counted_at = -inf
 
 
 async def count_partitions(connection: Connection, name: str) -> int:

@@ -104,7 +104,7 @@ class OrderedQueue(Generic[T]):
         self._runtime.producer.encoder.check_class(payload, self._described.payload, options)
         checked = check_order(options) if options else None
         if self._count is not None and self._count.is_due():
-            await self._count.verify()
+            await self._count.verify(options)
         receipt = await self._runtime.producer.publish("", queue, payload, checked, reserved_headers=headers)
         self._counters.sent += 1
         return receipt
@@ -184,7 +184,7 @@ class OrderedQueue(Generic[T]):
         """Send at most one message of each key, so that their order does not matter."""
         if self._count is not None and self._count.is_due():
             try:
-                await self._count.verify()
+                await self._count.verify(options)
             except PartitionCountError as error:
                 return [error] * len(heads)
         if "transaction" in options:
