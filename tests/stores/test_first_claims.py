@@ -34,7 +34,6 @@ async def test_the_first_claim_waits_for_another_writer_and_succeeds(tmp_path):
 async def test_a_new_table_stays_new_although_its_first_handler_has_failed(place):
     first = await place.claims()
     for number, store in enumerate([first, first, DbIdempotencyStore(place.engine)]):
-        await store.purge_periodically()
         async with place.session() as session:
             await store.claim_within(ClaimKey(f"q:m-{number}", f"m-{number}"), session)
             await (session.commit() if number else session.rollback())
@@ -42,7 +41,7 @@ async def test_a_new_table_stays_new_although_its_first_handler_has_failed(place
 
 
 @pytest.mark.parametrize("place", ["sqlite"], indirect=True)
-async def test_a_short_lived_process_purges_more_than_it_claims_and_knows_that_the_table_is_old(place):
+async def test_a_short_lived_process_purges_more_than_it_claims(place):
     store = await place.claims()
     await place.execute(
         "INSERT INTO acemq_idempotency WITH RECURSIVE n (i) AS (SELECT 1 UNION SELECT i + 1 FROM n WHERE i < 2500) "
@@ -51,6 +50,14 @@ async def test_a_short_lived_process_purges_more_than_it_claims_and_knows_that_t
     for _ in range(50):
         await store.purge_periodically()
     assert await store.purge() == 0
-    async with place.session() as session, session.begin():
-        await store.claim_within(ClaimKey("q:m", "m"), session)
-    assert await place.execute("SELECT message_id FROM acemq_idempotency WHERE token < 0") == [("m",)]
+
+
+@pytest.mark.parametrize("place", ["postgresql"], indirect=True)
+async def test_a_new_table_stays_new_although_a_second_handler_commits_before_the_first(place):
+    store, other = await place.claims(), DbIdempotencyStore(place.engine)
+    async with place.session() as slow, place.session() as quick:
+        await store.claim_within(ClaimKey("q:m-0", "m-0"), slow)
+        for number, each in enumerate([store, other], start=1):
+            await each.claim_within(ClaimKey(f"q:m-{number}", f"m-{number}"), quick)
+            await quick.commit()
+    assert await place.execute("SELECT count(*) FROM acemq_idempotency WHERE token <> 0") == [(2,)]

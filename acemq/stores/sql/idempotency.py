@@ -80,20 +80,14 @@ class DbIdempotencyStore(TableStore):
         if self._engine.kind == "postgresql" and self._home.name is None:
             await self._engine.run(self._home.search_again)
 
-    def _use_home_schema(self, connection: Connection) -> None:
-        """Name the schema in all statements from now on, as a caller may switch to that of a tenant."""
-        if (schema := self._home.find(connection)) != self._statements.schema:
-            self._statements = IdempotencyStatements(self._table, self._engine, schema)
-            self._legacy_claims.statements = self._statements
-
     # Claims with a lease
 
     async def claim(self, key: str, /, *, lease: timedelta, fingerprint: bytes | None = None) -> IdempotencyClaim:
         """Claim the key for `lease`, in a transaction of its own."""
         key = check_claim_key(key)
-        if isinstance(key, ClaimKey) and key.legacy:
+        if self._needs_age(key):
             await retry_transaction(self._note_age, _is_blocked)
-        await self._purge_if_due()
+        await self.purge_periodically()
         given = self._parameters(CLAIMED, check_duration("lease", lease), fingerprint)
 
         def attempt(connection: Connection) -> IdempotencyClaim | None:
@@ -120,21 +114,7 @@ class DbIdempotencyStore(TableStore):
         return await self._update_held(self._statements.release, key, token, timedelta())
 
     async def purge_periodically(self) -> None:
-        """Purge before the first claim and every 500th. Call it before each, outside of the caller's transaction."""
-        await self._note_age()
-        await self._purge_if_due()
-
-    async def _note_age(self) -> None:
-        def note(connection: Connection) -> None:
-            self._use_home_schema(connection)
-            self._legacy_claims.note_age(connection)
-
-        if not self._has_noted_age:
-            with self._engine.translate_errors(self._table):
-                await self._engine.run_urgently(note)
-            self._has_noted_age = True
-
-    async def _purge_if_due(self) -> None:
+        """Purge at the first call and at every 500th. Call it for each claim, outside of the caller's transaction."""
         self._claims_until_purge -= 1
         if self._claims_until_purge > 0:
             return
@@ -172,6 +152,9 @@ class DbIdempotencyStore(TableStore):
         """
         key = check_claim_key(key)
         given = self._parameters(CONFIRMED, check_duration("retention", retention), fingerprint)
+        # On SQLite, a second transaction could wait for the caller's. There, the claim itself writes the note.
+        if self._engine.kind != "sqlite" and self._needs_age(key):
+            await self._note_age()
         return await self._engine.callers.join(
             within, lambda connection, _: self._claim_in_transaction(connection, given, key)
         )
@@ -202,6 +185,24 @@ class DbIdempotencyStore(TableStore):
         self._engine.check_same(engine, what)
 
     # How a claim is made
+
+    def _use_home_schema(self, connection: Connection) -> None:
+        """Name the schema in all statements from now on, as a caller may switch to that of a tenant."""
+        if (schema := self._home.find(connection)) != self._statements.schema:
+            self._statements = IdempotencyStatements(self._table, self._engine, schema)
+            self._legacy_claims.statements = self._statements
+
+    def _needs_age(self, key: str) -> bool:
+        return not self._has_noted_age and isinstance(key, ClaimKey) and bool(key.legacy)
+
+    async def _note_age(self) -> None:
+        def note(connection: Connection) -> None:
+            self._use_home_schema(connection)
+            self._legacy_claims.note_age(connection)
+
+        with self._engine.translate_errors(self._table):
+            await self._engine.run_urgently(note)
+        self._has_noted_age = True
 
     def _parameters(self, state: str, length: timedelta, fingerprint: bytes | None) -> dict[str, Any]:
         if fingerprint is not None and self._engine.kind == "mysql":

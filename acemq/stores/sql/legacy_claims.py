@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import time
 from datetime import timedelta
+from math import inf
 
 from sqlalchemy import Connection
 from sqlalchemy.exc import OperationalError
@@ -33,12 +34,11 @@ class LegacyClaims:
         self._relevant_until: dict[str, float] = {}
 
     def note_age(self, connection: Connection) -> None:
-        """Note whether the table is new, before this process adds or purges a claim.
+        """Note whether the table is new, before the first claim of this process.
 
         It needs a transaction of its own. That of a handler may be rolled back, and other claims would then look old.
         """
-        left = self._remaining_milliseconds(connection, _BY_ID, is_callers=False)
-        self._relevant_until[_BY_ID] = time.monotonic() + left / 1000
+        self._look_up(connection, _BY_ID, is_callers=False)
 
     def legacy_key(self, connection: Connection, key: str) -> str | None:
         """Return the key of the released version, or `None` once its claims no longer matter."""
@@ -48,11 +48,11 @@ class LegacyClaims:
         # The first marker is always written: without it, f29e087 would take the second for a claim that never expires.
         for each in (_BY_ID, marker):
             if each not in self._relevant_until:
-                self._relevant_until[each] = time.monotonic() + self._remaining_milliseconds(connection, each) / 1000
-        return key.legacy if time.monotonic() < self._relevant_until[marker] else None
+                self._look_up(connection, each, is_callers=True)
+        return key.legacy if time.monotonic() < self._relevant_until.get(marker, -inf) else None
 
-    def _remaining_milliseconds(self, connection: Connection, marker: str, *, is_callers: bool = True) -> int:
-        """Return for how many milliseconds legacy claims can still matter."""
+    def _look_up(self, connection: Connection, marker: str, *, is_callers: bool) -> None:
+        """Learn until when legacy claims can matter, and write the marker if it is missing."""
         if self.statements.kind == "sqlite":
             # After these reads, the claim's write would fail if another transaction had committed meanwhile.
             connection.execute(self.statements.become_writer)
@@ -62,13 +62,16 @@ class LegacyClaims:
             self.statements.read_marker, {"key": self.statements.key_parameter(connection, marker)}
         ).scalar()
         if noted is not None:
-            return int(noted)
+            self._relevant_until[marker] = time.monotonic() + int(noted) / 1000
+            return
         # Without the marker, all claims in the table may be legacy ones. In a quiet table all may have expired while
         # processes of a released version still run. Only an empty one is taken for too new to have met fcf3eb7.
         is_new = longest is None and marker == _BY_ID
         left = 0 if is_new else max(int(longest or 0), 0) + _SIDE_BY_SIDE // timedelta(milliseconds=1)
         self._write_marker(connection, marker, left, is_callers=is_callers)
-        return left
+        # If the caller rolls back the marker of a new table, the next claim must write it again.
+        if not (is_new and is_callers):
+            self._relevant_until[marker] = time.monotonic() + left / 1000
 
     def _write_marker(self, connection: Connection, marker: str, left: int, *, is_callers: bool) -> None:
         """Write the marker, unless another transaction is doing so: that one may take long."""
