@@ -11,7 +11,7 @@ from datetime import timedelta
 from typing import TYPE_CHECKING, Any, cast
 from weakref import WeakSet
 
-from acemq._util.aio import Deadline, is_cancelled, wait_until_done
+from acemq._util.aio import Deadline, Pauses, TaskSet, is_cancelled, wait_until_done
 from acemq._util.urls import without_secrets
 from acemq.app.no_broker import NoBroker
 from acemq.app.parts import Started
@@ -24,11 +24,11 @@ from acemq.core.message import callable_name, is_in_handler
 from acemq.core.reasons import reason_text
 from acemq.core.telemetry import own_traceback
 from acemq.core.topology.names import ordered_queue_of
-from acemq.errors import AcemqError, ConfigurationError
+from acemq.errors import AcemqError, ConfigurationError, StoreUnavailableError
 from acemq.mq import AceMQ
 
 if TYPE_CHECKING:
-    from acemq.app.program import Program
+    from acemq.app.program import JobWork, Program
     from acemq.jobs import Worker
 
 log = logging.getLogger("acemq")
@@ -39,6 +39,8 @@ HANDLER_TASKS_LIMIT = timedelta(seconds=3)
 """Longest wait for tasks that handlers have left running. A client's keep-alive task ends only with its service."""
 _CLOSING_SECONDS = 0.5
 """Time that a job store gets to close, even after the time limit."""
+_JOB_STORES_SECONDS = 5.0
+"""Longest wait of a start for several job stores. The worker of a slower one starts later."""
 MAX_CANCEL_SECONDS = 0.1
 """Longest wait for a task that was cancelled at the time limit."""
 
@@ -76,6 +78,7 @@ class Run:
         self._runtime.consumers.on_add = self._adopt
         self._runtime.scope_rules.on_worker = self._adopt_worker
         self.workers: list[Worker] = []
+        self._opening_workers = TaskSet(lambda _, error: self.fail(error, "it could not start:"))
         self._services: list[_Service] = []
         self._are_start_hooks_done = self._ran_out_of_time = False
         self._opened: asyncio.Future[None] = loop.create_future()
@@ -106,7 +109,11 @@ class Run:
             return "stopping"
         if self._wait and not self.is_started:
             return "starting"
-        parts = (worker.health() for worker in (*self.workers, *self._runtime.workers))
+        parts = [worker.health() for worker in (*self.workers, *self._runtime.workers)]
+        if len(self._program.jobs) > 1 and any(part.status != "down" for part in parts):
+            return ""  # The database of one tenant must not take the service away from the others.
+        if self._opening_workers and not parts:
+            return "no job store is available"
         return next((part.detail for part in parts if part.status == "down"), "")
 
     @property
@@ -243,7 +250,25 @@ class Run:
             for jobs in self._program.jobs:
                 jobs.add_health_to(self._runtime)
             for work in self._program.workers:
+                if len(self._program.jobs) == 1:
+                    self.workers.append(await work.opening(self.time_left))
+                else:
+                    self._opening_workers.start(self._open_when_available(work))
+            if self._opening_workers:
+                ended, _ = await asyncio.wait(self._opening_workers, timeout=_JOB_STORES_SECONDS)
+                for task in ended:
+                    task.result()
+
+    async def _open_when_available(self, work: JobWork) -> None:
+        """Start the worker of one job store among several. A store that is away holds up no other."""
+        pauses = Pauses(1.0, 15.0)
+        while True:
+            try:
                 self.workers.append(await work.opening(self.time_left))
+                return
+            except StoreUnavailableError as error:
+                log.warning("the worker for %s starts when its job store is back: %s", ", ".join(work.queues), error)
+            await asyncio.sleep(pauses.next())
 
     async def _in_program(self, name: str, call: Awaitable[None]) -> None:
         """Await a function of the program, which runs in a task of its own: no handler gets its context variables."""
@@ -292,6 +317,8 @@ class Run:
 
     async def _stop(self) -> DrainResult:
         self.is_stopping = True
+        for task in self._opening_workers:
+            task.cancel()
         self._runtime.scope_rules.waits = False
         self.within(self._runtime.time_left())
         if not self.is_open:

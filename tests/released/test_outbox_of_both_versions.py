@@ -10,11 +10,14 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+import acemq
 from acemq import Envelope, OutboxRecord
 from tests.stores.places import place_at, url_for
 from tests.waiting import until_async
 
-ADDING, CLAIMING = (Path(__file__).with_name(f"{name}.py").read_text() for name in ("adding", "claiming"))
+ADDING, CLAIMING, RELAYING = (
+    Path(__file__).with_name(f"{name}.py").read_text() for name in ("adding", "claiming", "relaying")
+)
 THIS_VERSION = Path(__file__).parents[2]
 WAITING = {
     "postgresql": "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'advisory' AND datname = current_database()",
@@ -105,3 +108,28 @@ async def test_a_released_relay_fetches_a_delayed_record_only_when_it_is_due(kin
             first = said()  # both would be in one batch
             await place.execute("DELETE FROM acemq_outbox")
             assert [first, *iter(said, "")] == ["due"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", ["sqlite", *WAITING])
+async def test_both_versions_write_and_relay_at_once_and_keep_the_order_of_each_key(
+    kind, releases, request, tmp_path, redis_url, monkeypatch
+):
+    url = url_for(kind, request, tmp_path)
+    monkeypatch.setenv("ACEMQ_URL", redis_url)
+    async with place_at(kind, url) as place, acemq.connect(redis_url) as mq:
+        await mq.declare(acemq.Topology().queue("entries"))
+        await place.execute("CREATE TABLE turns (name VARCHAR(8) PRIMARY KEY, taken TEXT)")
+        await place.execute("INSERT INTO turns VALUES ('a', ''), ('b', ''), ('c', '')")
+        with (
+            program(releases["97a44fb"], url, RELAYING) as (tell, said),
+            program(THIS_VERSION, url, RELAYING) as (tell_new, new),
+        ):
+            tell("old")
+            tell_new("new")
+            relayed = [int(await asyncio.to_thread(read)) for read in (said, new)]
+        arrived = [each.payload for each in await mq.pull_many("entries", str, most=1_000)]
+        assert all(relayed)
+        assert len(arrived) == 180
+        for key, committed in await place.execute("SELECT name, taken FROM turns"):
+            assert [each for each in arrived if each.startswith(key)] == committed.split()

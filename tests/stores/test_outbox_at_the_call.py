@@ -5,6 +5,7 @@ from datetime import timedelta
 
 import pytest
 from msgspec.structs import replace
+from opentelemetry.sdk.trace import TracerProvider
 from sqlalchemy import event, text
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
@@ -78,15 +79,31 @@ async def test_equal_keys_of_two_destinations_do_not_wait_for_each_other(place, 
 
 @pytest.mark.full
 @SERVERS
-@pytest.mark.parametrize(("first", "second"), [(["7"], ["7", "8"]), (["6", "7"], ["7"])])
+@pytest.mark.parametrize(("first", "second"), [(["7"], ["8", "7"]), (["6", "7"], ["7"]), (["7"], ["7"])])
 async def test_one_key_of_an_ordered_queue_waits_whatever_its_partition(place, mq, first, second):
     outbox = mq.outbox(await place.outbox())
     async with place.session() as one, place.session() as other:
         await refuse_lock_waits(other)
+        await outbox.bind(one).send("q", 1, key="takes the gate")
         *_, written = await outbox.bind(one).send_many(accounts(partitions=64), first)
         assert written.routing_key != "ledger.0"
         with pytest.raises(Exception, match=r"(?i)lock (wait )?timeout"):
             await outbox.bind(other).send_many(accounts(partitions=1), second)
+
+
+@pytest.mark.full
+@SERVERS
+@pytest.mark.parametrize("entries", [["7"], ["7 a", "7 b"]])
+async def test_one_key_for_two_destinations_in_opposite_orders_does_not_deadlock(place, mq, entries):
+    outbox = mq.outbox(await place.outbox())
+
+    async def send_to(*names):
+        async with place.session() as session, session.begin():
+            for name in names:
+                await outbox.bind(session).send_many(accounts(name), entries)
+                await asyncio.sleep(0.3)
+
+    await asyncio.gather(send_to("orders", "customers"), send_to("customers", "orders"))
 
 
 @pytest.mark.full
@@ -112,7 +129,7 @@ async def test_send_many_writes_its_records_in_order_with_a_few_statements(place
     seen = statements_of(place)
     async with place.session() as session, session.begin():
         records = await outbox.bind(session).send_many(accounts(), iter(entries))
-    assert len(seen) <= 7
+    assert len(seen) <= 8
     assert await place.execute("SELECT body FROM acemq_outbox ORDER BY seq") == [(each.body,) for each in records]
     assert await outbox.store.find(records[-1].id) == (records[-1], None)
 
@@ -189,3 +206,12 @@ async def test_a_delay_uses_up_no_retries(mq):
     async with mq.consume("reminders", str, remind, retry=retry) as consumer, outbox.relay():
         await until(lambda: consumer.counters.acked or consumer.counters.dead_lettered)
     assert len(calls) == 3
+
+
+async def test_an_app_that_does_not_run_writes_the_trace_of_its_caller(monkeypatch):
+    outbox, provider = App("memory://").outbox(await Place().outbox()), TracerProvider(shutdown_on_exit=False)
+    assert "traceparent" not in (await outbox.bind(None).send("q", 1)).headers
+    monkeypatch.setattr("opentelemetry.trace.get_tracer_provider", lambda: provider)
+    with provider.get_tracer("shop").start_as_current_span("POST /orders") as span:
+        written = await outbox.bind(None).send("q", 1)
+    assert f"{span.get_span_context().trace_id:032x}" in written.headers["traceparent"]

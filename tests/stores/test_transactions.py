@@ -498,7 +498,7 @@ async def test_a_transaction_with_very_many_keys_takes_no_more_locks_and_keeps_t
         await importing.execute(text("SET LOCAL acemq.keyed_records = 1000000"))
         for n in range(1, 200):
             await store.add(record(n, key=f"k-{n}"), importing)
-        assert await importing.scalar(text(locks.format(True))) <= 2 + 64
+        assert await importing.scalar(text(locks.format(True))) <= 4 + 64
         later = asyncio.ensure_future(place.add(store, record(200, key="k-199")))
 
         async def is_waiting() -> bool:

@@ -80,10 +80,10 @@ class HomeSchema:
             self._is_searched = True
         return self.name
 
-    def search_again(self, connection: sa.Connection) -> None:
-        """Forget a search that has found only copies. The table may have been created since."""
+    def search_again(self, connection: sa.Connection) -> str | None:
+        """Like `find`, but forget a search that has found only copies. The table may have been created since."""
         self._is_searched = connection.dialect.name != "postgresql"
-        self.find(connection)
+        return self.find(connection)
 
     def _choose(self, copies: Sequence[_Copy], *, is_async: bool) -> str | None:
         if self._engine is None:

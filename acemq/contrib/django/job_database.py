@@ -176,11 +176,11 @@ class DjangoJobDatabase:
             if writes and self.vendor == "sqlite":
                 # A write that changes nothing. After a read, SQLite would refuse at once instead of waiting.
                 connection.execute(sa.delete(self._tables.meta).where(sa.false()))
-            yield JobTransaction(connection, self._layout.tables(connection, is_callers=True), now, is_callers=True)
+            yield JobTransaction(connection, self._layout.tables(connection), now, is_callers=True)
 
     def _found_tables(self) -> JobTables:
         if self._layout.is_known:
-            return self._layout.known(is_callers=True)
+            return self._layout.known()
         with transaction.mark_for_rollback_on_error(self.alias), self._borrowed() as tx:
             return tx.tables
 

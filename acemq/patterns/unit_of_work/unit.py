@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from typing import TYPE_CHECKING, Any, ParamSpec, Protocol, TypeVar, Unpack
 
 from acemq.core.ack import Ack
@@ -45,6 +45,12 @@ class UnitOfWork:
     ) -> OutboxRecord:
         """Write a message for a queue or a pattern in this transaction. See `BoundOutbox.send`."""
         return await self._bound().send(queue, payload, key=key, **options)
+
+    async def send_many(
+        self, queue: Target[T], payloads: Iterable[T], *, key: str | None = None, **options: Unpack[PublishOptions]
+    ) -> list[OutboxRecord]:
+        """Write a message for each payload in this transaction. See `BoundOutbox.send_many`."""
+        return await self._bound().send_many(queue, payloads, key=key, **options)
 
     def _bound(self) -> BoundOutbox:
         if self._outbox is None:

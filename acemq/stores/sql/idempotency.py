@@ -76,9 +76,7 @@ class DbIdempotencyStore(TableStore):
 
     async def check(self) -> None:
         """Raise `TopologyError` if the table is missing or lacks columns."""
-        await super().check()
-        if self._engine.kind == "postgresql" and self._home.name is None:
-            await self._engine.run(self._home.search_again)
+        await self._engine.check_table(self._table, self._home)
 
     # Claims with a lease
 
@@ -87,7 +85,7 @@ class DbIdempotencyStore(TableStore):
         key = check_claim_key(key)
         if self._needs_age(key):
             await retry_transaction(self._note_age, _is_blocked)
-        await self.purge_periodically()
+        await self._purge_if_due()
         given = self._parameters(CLAIMED, check_duration("lease", lease), fingerprint)
 
         def attempt(connection: Connection) -> IdempotencyClaim | None:
@@ -115,6 +113,11 @@ class DbIdempotencyStore(TableStore):
 
     async def purge_periodically(self) -> None:
         """Purge at the first call and at every 500th. Call it for each claim, outside of the caller's transaction."""
+        if not self._has_noted_age:  # Expired claims show that a table is old.
+            await self._note_age()
+        await self._purge_if_due()
+
+    async def _purge_if_due(self) -> None:
         self._claims_until_purge -= 1
         if self._claims_until_purge > 0:
             return

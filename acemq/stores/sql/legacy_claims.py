@@ -46,7 +46,7 @@ class LegacyClaims:
             return None
         marker = _MARKERS[type(key)]
         # The first marker is always written: without it, f29e087 would take the second for a claim that never expires.
-        for each in (_BY_ID, marker):
+        for each in dict.fromkeys((_BY_ID, marker)):
             if each not in self._relevant_until:
                 self._look_up(connection, each, is_callers=True)
         return key.legacy if time.monotonic() < self._relevant_until.get(marker, -inf) else None

@@ -82,7 +82,8 @@ class DbOutboxStore:
     On MariaDB and MySQL, keys are compared byte by byte, and share the locks in the table `{table}_slots`. A
     transaction with hundreds of keys can deadlock with one that has other keys; repeat it then. That table needs 65,536
     rows, which `create()` adds also while programs run; restart them afterwards. If 2,000 records or more wait behind a
-    retired one, each fetch becomes slower.
+    retired one, each fetch becomes slower. On a connection of Django or of a driver, a key is locked for all
+    destinations.
 
     On SQLite, `add` waits for every other writer. Use an engine from `with_savepoints`, and call `rollback()` after a
     `commit()` that has raised.
@@ -155,7 +156,7 @@ class DbOutboxStore:
         already, and raises `ConfigurationError` if it exists with another exchange, routing key or key.
 
         With a key, it first flushes a session that has `autoflush`. It then waits for the end of other transactions
-        that have added this key for the same destination.
+        that have added this key for the same destination, or that have begun with the same key.
         """
         return await self._engine.callers.join(within, functools.partial(self._add, [_check_record(record)])) == 1
 
@@ -220,7 +221,8 @@ class DbOutboxStore:
         if any(record.key is not None for record in records):
             # The caller's rows must be locked before the key, in the order that its code shows.
             autoflush(committer)
-        added = self._writer_for(self._home.find(connection)).add(records, execute)
+        transaction = None if committer is None else connection.get_transaction()
+        added = self._writer_for(self._home.find(connection)).add(records, execute, transaction)
         if added:
             self._commits.notify_after_commit(committer)
         return added
@@ -443,11 +445,9 @@ class DbOutboxStore:
 
     async def check(self) -> None:
         """Raise `TopologyError` if the table is missing or lacks columns."""
-        await self._engine.check_table(self._table)
-        if self._engine.kind == "postgresql" and self._home.name is None:
-            await self._engine.run(self._home.search_again)
+        await self._engine.check_table(self._table, self._home)
         if self._engine.kind == "mysql":
-            await self._engine.check_table(self._metadata.tables[f"{self._table.fullname}_slots"])
+            await self._engine.check_table(self._metadata.tables[f"{self._table.fullname}_slots"], self._home)
 
     # Running statements
 

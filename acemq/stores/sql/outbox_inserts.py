@@ -8,13 +8,17 @@ key grow in the order of the commits. SQLite's single writer is that lock. On a 
     its key alone                 shared      keeps out released versions, which take this lock exclusively
     the group of its key          shared      PostgreSQL: keeps out a large import. MySQL: keeps out the first release.
 
-PostgreSQL has advisory locks for that. MySQL locks rows of `{table}_slots`, where each of the three has its own range.
+Before these, the first keyed record of a transaction takes the *gate* of its key. So two transactions that send one key
+to several destinations take turns, in whichever order they send. Later keys take no gate, so gates cannot deadlock.
+
+PostgreSQL has advisory locks for all that. MySQL locks rows of `{table}_slots`, where each kind has its own range.
 """
 
 from __future__ import annotations
 
 import re
 from functools import lru_cache, partial
+from itertools import pairwise
 from typing import NamedTuple
 
 from sqlalchemy import Table, TextClause
@@ -31,11 +35,17 @@ from acemq.stores.sql.tables import LEGACY_SLOTS, SLOTS
 KEY_GROUPS = 64
 """On PostgreSQL, the number of locks that stand for all keys of a transaction with very many."""
 
+GATE_SLOTS = 4_096
+"""On MySQL, the number of negative slots that are gates. The others are for destinations."""
+
 _COLUMNS = "id, order_key, exchange_name, routing_key, body, content_type, headers, created_at, not_before"
 _VALUES = ":id, :key, :exchange, :routing_key, :body, :content_type, :headers, :created_at, :due_at"
 
 _LOCK_KEY = """
     CASE
+        WHEN COALESCE(current_setting('acemq.keyed_records', true), '') <> '' THEN false
+        ELSE concat(pg_advisory_xact_lock(:gate)) <> ''
+    END OR CASE
         WHEN 2 * CAST(set_config('acemq.keyed_records', CAST(1 + CAST(
                 '0' || COALESCE(current_setting('acemq.keyed_records', true), '') AS integer) AS text), true) AS integer
             ) <= CAST(current_setting('max_locks_per_transaction') AS integer)
@@ -99,10 +109,14 @@ class OutboxInserts:
         if self._kind != "mysql":
             return KeyLocks(of_destination, of_key, self._first_group + of_key % KEY_GROUPS)
         return KeyLocks(
-            of_destination=of_destination % SLOTS - SLOTS,
+            of_destination=of_destination % (SLOTS - GATE_SLOTS) - SLOTS,
             of_key=LEGACY_SLOTS + of_key % (SLOTS - LEGACY_SLOTS),
             of_group=of_key % LEGACY_SLOTS,
         )
+
+    def gate_of(self, key: str) -> int:
+        gate = stable_hash("gate", self._name, key)
+        return gate % GATE_SLOTS - GATE_SLOTS if self._kind == "mysql" else gate
 
     def lock_slots(self, slots: list[int], *, is_shared: bool) -> TextClause:
         """Return a statement for MySQL that locks these slots in ascending order, and returns a row for each."""
@@ -125,21 +139,25 @@ class OutboxInserts:
             return [self.add]
         if self._kind == "postgresql":
             return [self._insert(f"SELECT {self._values} FROM held", f"held AS MATERIALIZED (SELECT {_LOCK_KEY}), ")]
-        names = KeyLocks._fields
-        return [self._add_with_slots(*names[missing:]) for missing in range(len(names))]
+        return [
+            self._add_with_slots(exclusive=("gate", "of_destination"), shared=("of_key", "of_group")),
+            self._add_with_slots(exclusive=("of_key",), shared=("of_group",)),
+            self._add_with_slots(exclusive=("of_group",), shared=()),
+        ]
 
-    def _add_with_slots(self, exclusive: str, *shared: str) -> TextClause:
+    def _add_with_slots(self, exclusive: tuple[str, ...], shared: tuple[str, ...]) -> TextClause:
         # Each lock refers to the one before it (`+ 0 *`), so that it is not taken where that row is missing. Without
         # the hint, MySQL takes it even then, and callers that go on to lock it exclusively deadlock.
         condition = ""
-        for before, name in reversed(list(zip((exclusive, *shared), shared, strict=False))):
+        for before, name in reversed(list(pairwise((*exclusive, *shared)))):
+            mode = "LOCK IN SHARE MODE" if name in shared else "FOR UPDATE"
             condition = (
                 f"AND EXISTS (SELECT /*+ NO_SEMIJOIN() */ 1 FROM {self._slots} AS {name} "
-                f"WHERE {name}.slot = :{name} + 0 * {before}.slot {condition} LOCK IN SHARE MODE)"
+                f"WHERE {name}.slot = :{name} + 0 * {before}.slot {condition} {mode})"
             )
+        first = exclusive[0]
         return self._insert(
-            f"SELECT {self._values} FROM {self._slots} AS {exclusive} "
-            f"WHERE {exclusive}.slot = :{exclusive} {condition} FOR UPDATE"
+            f"SELECT {self._values} FROM {self._slots} AS {first} WHERE {first}.slot = :{first} {condition} FOR UPDATE"
         )
 
     def _add_many(self, count: int) -> TextClause:

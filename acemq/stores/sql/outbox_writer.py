@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, TypeAlias
+from weakref import WeakSet
 
-from sqlalchemy import TextClause
+from sqlalchemy import RootTransaction, TextClause
 
 from acemq._drivers.sql.dialects import DatabaseKind
 from acemq.core.envelope import to_millis
@@ -25,6 +26,9 @@ MAX_BYTES_PER_INSERT = 4 * 1024 * 1024
 MAX_SLOTS_PER_LOCK = 900
 """From 1,000 values on, MariaDB turns a list into a join, which locks in another order."""
 
+_PAST_THEIR_GATE: WeakSet[RootTransaction] = WeakSet()
+"""Transactions on MySQL that have locked a key. PostgreSQL keeps this in a setting of the transaction."""
+
 
 class RowWriter:
     """Adds records in a transaction of the caller."""
@@ -38,32 +42,68 @@ class RowWriter:
 
         It is remembered: each search for a missing row locks a gap, and keeps `create()` from filling it."""
 
-    def add(self, records: Sequence[OutboxRecord], execute: Execute) -> int:
-        """Add the records in their order, except those whose id exists. Return the number of added ones."""
+    def add(self, records: Sequence[OutboxRecord], execute: Execute, transaction: RootTransaction | None = None) -> int:
+        """Add the records in their order, except those whose id exists. Return the number of added ones.
+
+        `transaction`: the caller's, if SQLAlchemy has begun it. Without it, the first key of a transaction on MySQL is
+        not known, so each key is locked for all destinations.
+        """
+        keyed = [(record, record.key) for record in records if record.key is not None]
+        if not keyed or self._kind == "sqlite":
+            return self._add_without_locks(records, execute)
+        # In ascending order, two transactions with the same keys wait for each other, and do not deadlock.
+        locks = sorted({self._statements.locks_of(record, key) for record, key in keyed})
+        gate = self._statements.gate_of(keyed[0][1])
+        least_missing = 0
+        if self._kind == "mysql":
+            if transaction is None:
+                least_missing = 1
+            elif transaction in _PAST_THEIR_GATE:
+                gate = locks[0].of_destination  # It takes this lock anyway, so the same statement serves.
+            else:
+                _PAST_THEIR_GATE.add(transaction)
+        for missing in range(max(self._missing_ranges, least_missing), len(KeyLocks._fields)):
+            if (added := self._lock_and_add(records, gate, locks, missing, execute)) is not None:
+                return added
+            self._missing_ranges = min(missing + 1, len(KeyLocks._fields) - 1)
+        raise TopologyError(f"table '{self._table}_slots' lacks some of its rows", advice="Run await create()")
+
+    def _lock_and_add(
+        self, records: Sequence[OutboxRecord], gate: int, locks: Sequence[KeyLocks], missing: int, execute: Execute
+    ) -> int | None:
+        """Return `None`, and add nothing, if the table of slots lacks more than `missing` ranges."""
+        sql = self._statements
+        if len(records) == 1:
+            added = execute(
+                sql.add_keyed[missing], {**self._parameters(records[0]), **locks[0]._asdict(), "gate": gate}
+            )
+            if added == 0 and self._kind == "mysql":
+                return None
+            if not added:
+                self._compare_with_stored(records[0], execute)
+            return added or 0
+        columns: list[list[int]] = [list(column) for column in zip(*locks, strict=True)]
+        if self._kind == "postgresql":
+            arrays = {f"locks_{name}": column for name, column in zip(KeyLocks._fields, columns, strict=True)}
+            execute(sql.lock_keys, {**arrays, "gate": gate})
+        else:
+            has_passed_gate = missing > 0 or self._lock_slots([[gate]], execute)
+            if not (has_passed_gate and self._lock_slots(columns[missing:], execute)):
+                return None
+        return self._add_without_locks(records, execute)
+
+    def _add_without_locks(self, records: Sequence[OutboxRecord], execute: Execute) -> int:
         if len(records) == 1:
             return self._add_one(records[0], execute)
-        self._lock_keys(records, execute)
-        return sum(self._add_locked(part, execute) for part in _parts_of(records))
+        return sum(self._add_part(part, execute) for part in _parts_of(records))
 
     def _add_one(self, record: OutboxRecord, execute: Execute) -> int:
-        sql = self._statements
-        given = self._parameters(record)
-        missing = self._missing_ranges
-        if record.key is None or self._kind == "sqlite":
-            added = execute(sql.add, given)
-        else:
-            added = execute(sql.add_keyed[missing], given | sql.locks_of(record, record.key)._asdict())
-        if added:
-            return added
-        if added == 0 and self._kind == "mysql":
-            self._use_older_slots(missing)
-            return self._add_one(record, execute)
-        given["key"] = self._text(record.key)
-        if not execute(sql.has_same_target, given) and execute(sql.has_other_target, given):
-            raise id_taken_error(record)
+        if execute(self._statements.add, self._parameters(record)):
+            return 1
+        self._compare_with_stored(record, execute)
         return 0
 
-    def _add_locked(self, records: Sequence[OutboxRecord], execute: Execute) -> int:
+    def _add_part(self, records: Sequence[OutboxRecord], execute: Execute) -> int:
         given = {
             f"{name}{number}": value
             for number, record in enumerate(records)
@@ -75,24 +115,11 @@ class RowWriter:
             added += sum(self._add_one(record, execute) for record in records)
         return added
 
-    def _lock_keys(self, records: Sequence[OutboxRecord], execute: Execute) -> None:
-        """Lock in ascending order, so that two transactions with the same keys wait for each other, not deadlock."""
-        if self._kind == "sqlite":
-            return
+    def _compare_with_stored(self, record: OutboxRecord, execute: Execute) -> None:
         sql = self._statements
-        locks = sorted({sql.locks_of(record, record.key) for record in records if record.key is not None})
-        if not locks:
-            return
-        columns: list[list[int]] = [list(column) for column in zip(*locks, strict=True)]
-        if self._kind == "postgresql":
-            names = (f"locks_{name}" for name in KeyLocks._fields)
-            execute(sql.lock_keys, dict(zip(names, columns, strict=True)))
-            return
-        while True:
-            missing = self._missing_ranges
-            if self._lock_slots(columns[missing:], execute):
-                return
-            self._use_older_slots(missing)
+        given = {**self._parameters(record), "key": self._text(record.key)}
+        if not execute(sql.has_same_target, given) and execute(sql.has_other_target, given):
+            raise id_taken_error(record)
 
     def _lock_slots(self, ranges: Sequence[list[int]], execute: Execute) -> bool:
         """Lock the slots of the first range exclusively, and share the others. Return False if one is missing."""
@@ -103,12 +130,6 @@ class RowWriter:
                 if execute(self._statements.lock_slots(part, is_shared=position > 0), {}) != len(part):
                     return False
         return True
-
-    def _use_older_slots(self, missing: int) -> None:
-        """`missing`: the value that the caller has tried. Another transaction may have raised it meanwhile."""
-        if missing + 1 == len(KeyLocks._fields):
-            raise TopologyError(f"table '{self._table}_slots' lacks some of its rows", advice="Run await create()")
-        self._missing_ranges = max(self._missing_ranges, missing + 1)
 
     def _parameters(self, record: OutboxRecord) -> dict[str, Any]:
         due_at = None if record.due_at is None else to_millis(record.due_at)

@@ -21,6 +21,7 @@ from acemq._drivers.sql.ddl import OTHER_SCHEMA_ADVICE, create_schema, creating
 from acemq._drivers.sql.dialects import MYSQL, POSTGRESQL, SQLITE, DatabaseKind, ErrorKind, find_dialect
 from acemq._drivers.sql.errors import error_code, is_rolled_back
 from acemq._drivers.sql.file_forks import PooledFile
+from acemq._drivers.sql.home_schema import HomeSchema
 from acemq._drivers.sql.install_lock import install_lock, lock_of
 from acemq._drivers.sql.isolation import begin_at
 from acemq._drivers.sql.joining import GIVEN, CallerTransactions, check_same_database, database_identity
@@ -140,9 +141,13 @@ class StoreEngine:
         # PostgreSQL needs one transaction, too: otherwise the lock would end with the statement that takes it.
         await self.run(work, "READ COMMITTED" if self.kind == "postgresql" else None)
 
-    async def check_table(self, table: Table) -> None:
+    async def check_table(self, table: Table, home: HomeSchema | None = None) -> None:
         """Raise `TopologyError` if the table is missing or lacks columns; it names all of them."""
-        missing = await self.run(lambda connection: _missing_columns(connection, table))
+
+        def read(connection: Connection) -> list[str] | None:
+            return _missing_columns(connection, table, None if home is None else home.search_again(connection))
+
+        missing = await self.run(read)
         if missing is None:
             advice = f"Is the name right, and is this its database? {self._create_advice}"
             raise TopologyError(f"there is no table {table.fullname!r}", advice=advice)
@@ -188,10 +193,10 @@ def store_metadata(schema: str | None) -> MetaData:
     return MetaData(schema=None if schema is None else check_identifier("schema", schema))
 
 
-def _missing_columns(connection: Connection, table: Table) -> list[str] | None:
+def _missing_columns(connection: Connection, table: Table, schema: str | None = None) -> list[str] | None:
     """Return the columns that the table lacks; `None` if there is no such table."""
     try:
-        found = {each["name"] for each in inspect(connection).get_columns(table.name, schema=table.schema)}
+        found = {each["name"] for each in inspect(connection).get_columns(table.name, schema=table.schema or schema)}
     except NoSuchTableError:
         return None
     return [column.name for column in table.columns if column.name not in found] if found else None

@@ -1,4 +1,4 @@
-"""Knows the version of a store's tables, and the schema in which a caller's transaction must write them."""
+"""Knows the version of a store's tables, and the schema that their statements name."""
 
 from __future__ import annotations
 
@@ -34,17 +34,21 @@ class TableLayout:
         self._home.name = found.schema or self._home.name
         self._next_look = time.monotonic() + UPGRADE_CHECK_SECONDS
 
-    def tables(self, connection: sa.Connection, *, is_callers: bool) -> JobTables:
-        """Return the tables as they are. For a caller they name their schema: it may have switched to a tenant's."""
-        if is_callers:
-            self._home.find(connection)
-        if not self.is_known:
-            self.has_groups = schema.has_groups(connection, self.known(is_callers=is_callers))
-            self._next_look = time.monotonic() + UPGRADE_CHECK_SECONDS
-        return self.known(is_callers=is_callers)
+    def find(self, connection: sa.Connection) -> schema.Found:
+        """Look for the tables, through a connection of the store."""
+        return schema.find(connection, self.latest.variant(self._home.search_again(connection), has_groups=True))
 
-    def known(self, *, is_callers: bool) -> JobTables:
-        return self.latest.variant(self._home.name if is_callers else None, has_groups=self.has_groups)
+    def tables(self, connection: sa.Connection) -> JobTables:
+        """Return the tables as they are."""
+        self._home.find(connection)
+        if not self.is_known:
+            self.has_groups = schema.has_groups(connection, self.known())
+            self._next_look = time.monotonic() + UPGRADE_CHECK_SECONDS
+        return self.known()
+
+    def known(self) -> JobTables:
+        """The tables name their schema, as a caller may switch to a tenant's, and leave a pool's connection there."""
+        return self.latest.variant(self._home.name, has_groups=self.has_groups)
 
 
 def find_groups(tx: JobTransaction) -> bool:

@@ -80,20 +80,7 @@ class FastSteps:
     def __init__(
         self, database: JobDatabase, layout: TableLayout, turns: Turns, *, is_own: bool, channel: str | None
     ) -> None:
-        quote = database.sync_engine.dialect.identifier_preparer.format_table
-        tables = layout.latest
-        names = {
-            name: quote(table) for name, table in vars(tables).items() if any(table is each for each in tables.all)
-        }
-
-        def fill(text: str, parts: Mapping[str, str] = WITH_GROUPS) -> str:
-            return text.format(**names, **{name: part.format(**names) for name, part in parts.items()})
-
-        self._insert, self._fetch = ({False: fill(text, WITHOUT_GROUPS), True: fill(text)} for text in (INSERT, FETCH))
-        """The key of these statements says whether the tables have groups."""
-        self._insert_grouped = fill(INSERT, FOR_GROUPED_JOBS)
-        self._fetch_in_turns, self._start, self._succeed = map(fill, (FETCH_IN_TURNS, START, SUCCEED))
-        self._steps, self._wait, self._wake = map(fill, (STEPS, WAIT, WAKE))
+        self._quote = database.sync_engine.dialect.identifier_preparer.format_table
         self._layout, self._turns = layout, turns
         self._shared: set[tuple[str, ...]] = set()
         """The queues of the requests whose last fetch has found groups."""
@@ -107,6 +94,24 @@ class FastSteps:
         self._bookmarks = Bookmarks()
         self._floors = Floors()
         self._stripe = random.randrange(STRIPES)
+
+    def name_tables(self) -> None:
+        """Write the statements. The store calls it when it opens, and knows the schema of its tables."""
+        tables = self._layout.known().variant(None, has_groups=True)
+        names = {
+            name: self._quote(table)
+            for name, table in vars(tables).items()
+            if any(table is each for each in tables.all)
+        }
+
+        def fill(text: str, parts: Mapping[str, str] = WITH_GROUPS) -> str:
+            return text.format(**names, **{name: part.format(**names) for name, part in parts.items()})
+
+        self._insert, self._fetch = ({False: fill(text, WITHOUT_GROUPS), True: fill(text)} for text in (INSERT, FETCH))
+        """The key of these statements says whether the tables have groups."""
+        self._insert_grouped = fill(INSERT, FOR_GROUPED_JOBS)
+        self._fetch_in_turns, self._start, self._succeed = map(fill, (FETCH_IN_TURNS, START, SUCCEED))
+        self._steps, self._wait, self._wake = map(fill, (STEPS, WAIT, WAKE))
 
     async def close(self) -> None:
         for each in (self._inserting, self._fetching, self._settling):

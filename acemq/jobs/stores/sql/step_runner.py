@@ -98,6 +98,8 @@ class Runner:
         if not (found.is_complete and found.has_groups):
             found = await self._find()
         self._layout.note(found)
+        if self.fast is not None:
+            self.fast.name_tables()
         self._caller_check.identity = found.identity
         self._is_open = not self._is_closed
 
@@ -127,7 +129,7 @@ class Runner:
         (await self._find()).check(self.dialect)
 
     async def _find(self) -> versions.Found:
-        return await self._transact(lambda tx: versions.find(tx.connection, self.tables), read_only=True)
+        return await self._transact(lambda tx: self._layout.find(tx.connection), read_only=True)
 
     # Steps
 
@@ -177,10 +179,7 @@ class Runner:
         self, work: Callable[[JobTransaction], R], connection: sa.Connection, *, is_callers: bool = False
     ) -> tuple[R, JobTransaction]:
         is_opening = not (self._is_open or is_callers)
-        if is_opening:
-            tables = self._layout.known(is_callers=False)
-        else:
-            tables = self._layout.tables(connection, is_callers=is_callers)
+        tables = self._layout.known() if is_opening else self._layout.tables(connection)
         tx = JobTransaction(connection, tables, self.given_now(), is_callers=is_callers)
         result = work(tx)
         if tx.tables is not tables:  # the work has found an upgrade
@@ -274,9 +273,8 @@ class CallerCheck:
             self._lock_file(connection)
         if connection.engine.pool in self._checked:
             return
-        is_own = connection.engine.pool is self._engine.pool
-        if is_own and not is_file:
-            named = self._layout.tables(connection, is_callers=True)
+        if not is_file and is_same_database(connection.engine, self._engine):
+            named = self._layout.tables(connection)
         else:
             named = self._tables
         found = schema.find(connection, named.variant(None, has_groups=True))

@@ -7,7 +7,7 @@ import asyncpg
 import pytest
 import sqlalchemy as sa
 
-from acemq import DbJobStore, WrongDatabaseError
+from acemq import DbJobStore
 from acemq.jobs.values import CompletedKey, Dedupe, JobFetchRequest, NewJob, Start, Succeed, Until
 from tests.jobs.databases import async_engine, changed, execute, new_database
 from tests.waiting import until, until_async
@@ -191,14 +191,14 @@ async def test_job_that_was_stored_twice_can_end_twice(store, url):
 
 @pytest.mark.full
 @on_postgresql
-async def test_copy_of_the_tables_is_another_database(store, url):
+async def test_engine_that_sees_a_copy_of_the_tables_writes_those_of_the_workers(store, url):
     copy = DbJobStore(url, schema="copy")
     await copy.create()
     await copy.close()
     execute(url, "DELETE FROM copy.acemq_job_meta", "INSERT INTO copy.acemq_job_meta SELECT * FROM acemq_job_meta")
     async with transaction(url, connect_args={"server_settings": {"search_path": "copy"}}) as within:
-        with pytest.raises(WrongDatabaseError):
-            await store.insert_in(within, [job(1)])
+        await store.insert_in(within, [job(1)])
+    assert await work_off(store, 1) == ["1"]
 
 
 @pytest.mark.full
