@@ -570,6 +570,15 @@ class Adviser(Protocol):
 
 
 @runtime_checkable
+class PublishesLate(Protocol):
+    """Optional part of a transport whose publishes go on after their time limit."""
+
+    async def wait_for_late_publishes(self) -> None:
+        """Return when each publish that has timed out so far is answered, or its connection is ended."""
+        ...
+
+
+@runtime_checkable
 class Measures(Protocol):
     """Optional part of a transport that can tell in advance whether it takes a message, such as one for an outbox."""
 

@@ -30,6 +30,7 @@ from acemq.stores import (
     OutboxDiagnosing,
     OutboxKeeper,
     OutboxListening,
+    OutboxPostponing,
     OutboxRecord,
     OutboxStore,
 )
@@ -134,7 +135,7 @@ class OutboxRelay(Closable):
     def is_busy(self) -> bool:
         """Whether it fetches or publishes records, or is about to. Otherwise it waits for a commit or for its clock."""
         is_running = bool(self._tasks) and not self._tasks[0].done()
-        is_publishing = not all(map(waits_for_clock, self._passes))
+        is_publishing = not all(map(waits_for_clock, (*self._passes, *self._publisher.holds)))
         return is_running and (is_publishing or self._wake.is_set() or not self._is_waiting)
 
     def _set_pace(self, pace: Pace) -> None:
@@ -167,7 +168,7 @@ class OutboxRelay(Closable):
                 task.cancel()
             finished = await deadline.wait_for(asyncio.wait({main, *self._maintenance}))
         finally:
-            started = (*self._tasks, *self._passes, *self._maintenance)
+            started = (*self._tasks, *self._passes, *self._publisher.holds, *self._maintenance)
             left: set[asyncio.Task[Any]] = {task for task in started if not task.done()}
             # `others` are left out: a second cancellation would interrupt the clean-up of their driver.
             for task in left.difference(others):
@@ -190,6 +191,7 @@ class OutboxRelay(Closable):
         while not self._stop.is_asked:
             if not self._can_publish():
                 self.state = RelayState.HELD_UP
+                self._publisher.outages.clear()
                 await self._wait(min(self._interval, BLOCKED_POLL_SECONDS))
                 continue
             if len(self._passes) >= MAX_CONCURRENT_PASSES:
@@ -214,6 +216,8 @@ class OutboxRelay(Closable):
                 await self._wait(pause)
         if self._passes:
             await asyncio.wait(self._passes)
+        if self._publisher.holds:  # A publish that is still under way then keeps its lease to the end.
+            await asyncio.wait(self._publisher.holds, timeout=1)
 
     def _start_pass(self, batch: OutboxBatch, lease_until: float) -> None:
         task = asyncio.create_task(self._publisher.publish_and_mark(batch, lease_until))
@@ -230,6 +234,8 @@ class OutboxRelay(Closable):
             )
         elif task.result().published:
             self._wake.set()  # the next record of a key may go now
+        elif task.result().given_back and len(records) == self._batch and implements(self._store, OutboxPostponing):
+            self._wake.set()  # Records for healthy destinations may wait behind these.
         elif task.result().failed and len(records) == self._batch and not all(record.attempts for record in records):
             # Good records may wait behind these. Mere retries do not hurry: a store without backoff would repeat them.
             self._wake.set()
@@ -315,6 +321,8 @@ class OutboxRelay(Closable):
                 return HealthPart("", "degraded", f"{status.retired} records are retired; see `{command}`")
             if status.oldest is not None and status.oldest > OLD_RECORD_AGE:
                 detail = f"the oldest record waits for {status.oldest.total_seconds():.0f} s"
+                if (cause := self._publisher.outages.cause) is not None:
+                    detail += f"; {cause}"
                 failing = await self._store.failing(1) if implements(self._store, OutboxDiagnosing) else ()
                 for record in failing:
                     detail += f"; record {record.id} to {describe_target(record.exchange, record.routing_key)} fails"

@@ -3,10 +3,10 @@
 A fetch (`OutboxStore.claim`) leases the records. The result of its publish then decides how each record is marked:
 
 - The broker has confirmed it: the record is published.
-- Nothing was written, because the broker is away or blocked, or the time ran out before the write: the record is given
-  back. It uses no attempt, and can be fetched again at once.
+- The broker is away or blocked, or has not answered in time: the record is given back, and uses no attempt.
+  `relay_outages.py` says when it can be fetched again.
 - The broker can never accept its content (`MessageRefused`): the record is retired at once, if the store can do that.
-- It has failed otherwise, such as by a missing queue or a missing confirm: the record uses one attempt. The store
+- It has failed otherwise, such as by a missing queue or a negative confirm: the record uses one attempt. The store
   offers it again, after a backoff if it has one. When the attempts reach the store's `max_attempts`, it is retired.
 
 A retired record stays in the store, but no relay fetches it. An operator releases or discards it. Later records with
@@ -19,6 +19,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 from datetime import timedelta
 from functools import partial
 from typing import TypeVar
@@ -27,7 +28,7 @@ import msgspec
 from msgspec.structs import replace
 from opentelemetry.trace import Span
 
-from acemq._util.aio import Pauses, mark_as_read
+from acemq._util.aio import Pauses, TaskSet, mark_as_read
 from acemq._util.inspection import implements
 from acemq.core import headers as h
 from acemq.core.clock import sleep
@@ -37,12 +38,14 @@ from acemq.core.publishing import publish_error
 from acemq.core.telemetry import OUTBOX_RETIRED, OUTBOX_RETRYING, Diagnostic
 from acemq.core.transport import MessageRefused, Outgoing, Published, PublishResult
 from acemq.errors import AcemqError, PublishRefusedError
+from acemq.patterns.relay_outages import OUTAGE_PAUSE, Outages, destination_of, is_outage
 from acemq.patterns.relay_targets import RelayTargets
 from acemq.stores import (
     OutboxBatch,
     OutboxDelaying,
     OutboxFailingMany,
     OutboxKeeper,
+    OutboxPostponing,
     OutboxRecord,
     OutboxRetiring,
     OutboxStore,
@@ -65,7 +68,7 @@ class RelaySweep(msgspec.Struct, frozen=True):
     failed: int = 0
     """Records with one more attempt, and retired ones."""
     given_back: int = 0
-    """Records that were not tried or not written. They used no attempt."""
+    """Records that were not tried, or that the broker has not answered. They used no attempt."""
     errors: tuple[BaseException, ...] = ()
     """Errors of the failed records, and of the store while it marked records."""
 
@@ -103,6 +106,7 @@ class _Marking(msgspec.Struct, frozen=True):
     """The lease under which one batch is marked, and the errors that its pass will return."""
 
     token: int
+    lease: timedelta
     lease_until: float
     errors: list[BaseException]
 
@@ -121,9 +125,22 @@ class OutboxPublisher:
         self._due_check = DUE_CHECK_SECONDS * min(interval, 1.0)
         self.limits_due_checks = True
         self.counters = RelayCounters()
+        self._postponing = store if implements(store, OutboxPostponing) else None
+        self.outages = Outages(runtime)
+        self.holds = TaskSet()
+        """Tasks that keep the leases of records whose publish may still be under way. They keep no bodies."""
 
     async def sweep(self, most: int) -> RelaySweep:
         """Make passes until one publishes nothing, since each has one record of a key. No record is tried twice."""
+        try:
+            total = await self._sweep(most)
+            await self.holds.wait()
+            return total
+        finally:
+            for hold in self.holds:
+                hold.cancel()
+
+    async def _sweep(self, most: int) -> RelaySweep:
         total = RelaySweep()
         seen = set[str]()
         if not self._runtime.scope_rules.may_use(OutboxStore, self._store):
@@ -162,17 +179,31 @@ class OutboxPublisher:
 
     async def publish_and_mark(self, batch: OutboxBatch, lease_until: float) -> RelaySweep:
         """Publish a batch and mark it. If the store fails to mark, that is tried again while the lease runs."""
+        marking = _Marking(batch.token, batch.lease, lease_until, errors=[])
+        tried: list[OutboxRecord] = []
+        waiting: list[str] = []
+        for record in batch.records:
+            if self._postponing is not None and self.outages.is_on_trial(destination_of(record)):
+                waiting.append(record.id)
+            else:
+                tried.append(record)
+        with self.outages.trying({destination_of(record) for record in tried}):
+            await self._give_back(waiting, marking, pauses=True)
+            done = await self._try(replace(batch, records=tried), marking)
+        return done + RelaySweep(given_back=len(waiting))
+
+    async def _try(self, batch: OutboxBatch, marking: _Marking) -> RelaySweep:
         ready, refused = await self._targets.check(batch.records, self._limit)
         results = [self._refusal(record, error) for record, error in refused]
         records = [*(record for record, _ in refused), *ready]
         messages = [_outgoing(record) for record in records]
         while len(results) < len(messages):
-            left = lease_until - self._clock.monotonic()
+            left = marking.lease_until - self._clock.monotonic()
             if left <= 0:
                 break  # another relay may have them by now
             window = messages[len(results) : len(results) + MAX_RECORDS_PER_PUBLISH]
             results += await self._publish(window, records[len(results) :], min(left, self._limit))
-        return await self._mark(replace(batch, records=records), results, lease_until)
+        return await self._mark(replace(batch, records=records), results, marking)
 
     def _refusal(self, record: OutboxRecord, error: AcemqError) -> PublishResult:
         result = PublishResult(Published.REFUSED, error)
@@ -208,20 +239,24 @@ class OutboxPublisher:
 
     # Marking
 
-    async def _mark(self, batch: OutboxBatch, results: Sequence[PublishResult], lease_until: float) -> RelaySweep:
+    async def _mark(self, batch: OutboxBatch, results: Sequence[PublishResult], marking: _Marking) -> RelaySweep:
         """Write the result of each record to the store. The records beyond the last result were not tried."""
-        marking = _Marking(batch.token, lease_until, errors=[])
-        published, failed, unwritten = _group_by_result(batch.records, results)
+        published, failed, unanswered = _group_by_result(batch.records, results)
+        untried = [record.id for record in batch.records[len(results) :]]
+        for destination in {destination_of(record) for record in batch.records[: len(results)]} - unanswered.keys():
+            self.outages.end(destination)
 
         await self._mark_published(published, marking)
         await self._retire_or_retry(await self._explain(failed), marking)
-        await self._give_back(unwritten, marking)
+        for destination, of_destination in unanswered.items():
+            await self._mark_unanswered(destination, of_destination, marking)
+        await self._give_back(untried, marking)
         self._report_unreadable(batch.unreadable, marking)
 
         return RelaySweep(
             published=len(published),
             failed=len(failed) + len(batch.unreadable),
-            given_back=len(unwritten),
+            given_back=len(batch.records) - len(published) - len(failed),
             errors=tuple(marking.errors),
         )
 
@@ -273,11 +308,37 @@ class OutboxPublisher:
         for id, text in texts.items():
             await self._write(partial(store.failed, id, text), 1, marking)
 
-    async def _give_back(self, ids: Sequence[str], marking: _Marking) -> None:
-        """End the lease of these records without counting an attempt."""
-        if ids:
-            changed = await self._write(partial(self._store.give_back, ids), len(ids), marking)
-            self.counters.given_back += changed
+    async def _mark_unanswered(self, destination: str, results: dict[str, PublishResult], marking: _Marking) -> None:
+        """Give back the records of one destination. Its first outage needs no pause, as it may be over already."""
+        ids = list(results)
+        pauses = self.outages.has(destination)
+        self.outages.begin(destination, results[ids[0]].error)
+        if any(result.outcome is Published.FAILED for result in results.values()):
+            self.holds.start(self._hold(destination, ids, marking, pauses=pauses))
+        else:
+            await self._give_back(ids, marking, pauses=pauses)
+
+    async def _hold(self, destination: str, ids: Sequence[str], marking: _Marking, *, pauses: bool) -> None:
+        """Give back records only when their first copies have arrived or are stopped."""
+
+        async def renew() -> None:
+            if self._postponing is not None:
+                with suppress(Exception):  # The relay's loop reports a store that fails.
+                    await call_store(self._postponing.postpone(ids, marking.token, by=marking.lease))
+
+        with self.outages.trying({destination}):
+            await self.outages.wait_for_late_publishes(renew, every=marking.lease / 3)
+        await self._give_back(ids, marking, pauses=pauses)
+
+    async def _give_back(self, ids: Sequence[str], marking: _Marking, *, pauses: bool = False) -> None:
+        """End the lease of these records without counting an attempt. `pauses`: after `OUTAGE_PAUSE`, not at once."""
+        if not ids:
+            return
+        mark = partial(self._store.give_back, ids)
+        if pauses and self._postponing is not None:
+            mark = partial(self._postponing.postpone, ids, by=OUTAGE_PAUSE)
+        changed = await self._write(mark, len(ids), marking)
+        self.counters.given_back += changed
 
     async def _write(self, mark: Callable[[int], Awaitable[int]], count: int, marking: _Marking) -> int:
         """Call `mark` with the fencing token, and return how many of its `count` records the store has changed.
@@ -318,7 +379,7 @@ class OutboxPublisher:
         for failure in failures:
             record = failure.record
             if not record.attempts:
-                by_destination.setdefault(record.exchange or record.routing_key, []).append(failure)
+                by_destination.setdefault(destination_of(record), []).append(failure)
         for where, (first, *others) in by_destination.items():
             record = first.record
             error = first.error
@@ -329,7 +390,7 @@ class OutboxPublisher:
             )
 
     def _report_retired(self, record: OutboxRecord, why: str, error: BaseException) -> None:
-        where = record.exchange or record.routing_key
+        where = destination_of(record)
         text = f"record {record.id} to {where!r} {why} and is retired; release or discard it: {error}"
         self._runtime.report(
             Diagnostic(OUTBOX_RETIRED, "error", text, destination=where, message_id=record.id, failure=error)
@@ -355,20 +416,19 @@ async def call_store(call: Awaitable[T], within: float | None = None) -> T:
 
 def _group_by_result(
     records: Sequence[OutboxRecord], results: Sequence[PublishResult]
-) -> tuple[list[str], list[tuple[OutboxRecord, PublishResult]], list[str]]:
-    """Return the ids of the published records, the failed records with their results, and the ids of unwritten ones."""
+) -> tuple[list[str], list[tuple[OutboxRecord, PublishResult]], dict[str, dict[str, PublishResult]]]:
+    """Return the ids of published records, the failed records, and the results of outages by destination and id."""
     published: list[str] = []
     failed: list[tuple[OutboxRecord, PublishResult]] = []
-    unwritten: list[str] = []
+    unanswered: dict[str, dict[str, PublishResult]] = {}
     for record, result in zip(records, results, strict=False):
         if result.outcome is Published.ROUTED:
             published.append(record.id)
-        elif is_transient(result):
-            unwritten.append(record.id)
+        elif is_outage(result):
+            unanswered.setdefault(destination_of(record), {})[record.id] = result
         else:
             failed.append((record, result))
-    unwritten += [record.id for record in records[len(results) :]]
-    return published, failed, unwritten
+    return published, failed, unanswered
 
 
 def _outgoing(record: OutboxRecord) -> Outgoing:

@@ -218,6 +218,9 @@ class PollingTransport(ABC):
         except AcemqError as error:
             return [PublishResult(Published.FAILED, error)] * len(batch)
 
+    async def wait_for_late_publishes(self) -> None:
+        await self._under_way.wait()
+
     async def _publish(self, batch: Sequence[Outgoing]) -> Sequence[PublishResult]:
         there = await self.declared(unchanged)
         results: list[PublishResult] = []

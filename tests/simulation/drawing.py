@@ -229,6 +229,7 @@ def _kinds_for(scenario):
     weights = {
         **dict.fromkeys(("failed_ack", "expire_leases", "expire_lease"), scenario.has_leases),
         "failed_renewal": 0,  # it needs a long handler
+        "freeze": 0,  # it lasts minutes; a short one is a slow confirm
         "store_away": 3 * has_store,
         "lost_commit": 2 * scenario.has_database,
         "repair": has_trouble,

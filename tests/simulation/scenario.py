@@ -40,6 +40,7 @@ EventKind = Literal[
     "failed_ack",
     "failed_renewal",
     "block",
+    "freeze",  # the broker answers no publish, and keeps its connections
     "broker_restart",
     "expire_leases",
     "expire_lease",  # only the oldest one of each queue

@@ -52,6 +52,18 @@ def test_the_guarantees_hold_on_aws(seed):
         pytest.fail(failure, pytrace=False)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("is_noticed", [False, True])
+def test_each_key_of_an_outbox_moves_within_20_s_after_the_broker_was_frozen_for_10_minutes(is_noticed):
+    sends = tuple(Send("ledger", n, at=3 * n, process=n % 2, key=f"k{n % 100}") for n in range(210))
+    events = (Event("freeze", at=10, seconds=600), *[Event("broker_restart", at=45, seconds=565)] * is_noticed)
+    scenario = Scenario(0, "rabbitmq4", 2, (Ordered("ledger", partitions=4, has_outbox=True),), sends, events)
+    history = run(scenario)
+    assert checker.check(scenario, history) == []
+    began = [history.runs_of(send.label)[0].began for send in sends if 10 < send.at < 610]
+    assert 610 <= min(began) <= max(began) <= 630
+
+
 def test_a_count_that_could_not_be_set_back_is_not_charged_to_the_message():
     events = (Event("failed_ack", times=25), Event("expire_leases", times=25), Event("slow_confirm", at=5.8))
     assert AWS.violations_of(Scenario(538, "aws", 1, (Queue("orders"),), (Send("orders", 0),), events)) == []

@@ -12,6 +12,7 @@ from typing import Any, NoReturn
 
 from redis import exceptions
 
+from acemq._drivers.sockets import discard_unsent
 from acemq.core.reasons import no_answer
 from acemq.core.security import Credentials
 from acemq.core.security.handshake import handshake_error
@@ -140,6 +141,8 @@ class RedisConnection:
         if self.lost is not None:
             return
         self.lost = reason
+        if self._replies:
+            discard_unsent(self._stream)
         self._stream.abort()
         if self._timer is not None:
             self._timer.cancel()

@@ -8,6 +8,7 @@ from acemq.core.connection.health import HealthPart
 from acemq.ops.attention.entries import Entry, NextStep
 from acemq.ops.wording import quoted
 from acemq.patterns.control.messages import ProcessStatus
+from acemq.patterns.relay_outages import BROKER_TEXT
 
 
 def unhealthy_entries(answers: Sequence[ProcessStatus], others: Sequence[Entry]) -> Iterator[Entry]:
@@ -29,7 +30,7 @@ def _news_in(part: HealthPart, answer: ProcessStatus, others: Sequence[Entry]) -
         return None
     relays = (f"outbox {each.subject}" for each in others if each.source == "outbox")
     if part.status == "degraded" and part.name.partition(" (")[0] in relays:  # its records are retired or late
-        return None
+        return part.detail if BROKER_TEXT in part.detail else None
     if not part.detail.startswith("jobs."):
         return part.detail
     # A `Jobs` sums up its problems in one part. Its dead jobs come last, and are none of them.

@@ -203,6 +203,9 @@ class Batchers:
             batcher = self._batchers[call] = Batcher(self._server, call)
         return batcher.submit(entries, within)
 
+    async def wait_for_sent(self) -> None:
+        await asyncio.gather(*(batcher.coalescer.wait_for_sent() for batcher in self._batchers.values()))
+
     async def wait_idle(self) -> None:
         for batcher in list(self._batchers.values()):
             await batcher.coalescer.wait_idle()

@@ -128,6 +128,10 @@ class AwsTransport(LifeCycle[AwsParts]):
 
     # Messages
 
+    async def wait_for_late_publishes(self) -> None:
+        if self._parts is not None:
+            await self._parts.publisher.batchers.wait_for_sent()
+
     def size_of(self, message: Outgoing, /) -> int:
         return write_message(message, limit=0)[2]  # without the attributes that are left out if they have no room
 

@@ -125,6 +125,11 @@ class Coalescer(Generic[Item, Answer]):
             self._timer = None
         self._time_out(list(self._open))
 
+    async def wait_for_sent(self) -> None:
+        """Return when the batches that are under way now have ended, also those whose callers have timed out."""
+        if self._tasks:
+            await asyncio.wait(set(self._tasks))
+
     async def wait_idle(self) -> None:
         """Return when all requests have results."""
         while self._tasks or self._waiting:

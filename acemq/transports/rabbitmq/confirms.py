@@ -198,6 +198,12 @@ class UnconfirmedPublishes:
         self.pending_count = 0
         self._notify_if_idle()
 
+    async def wait_for_expired(self) -> None:
+        """Return once the publishes that have timed out so far are answered, or the channel is closed."""
+        late = set(self._expired)
+        while not late.isdisjoint(self._expired):  # Polling keeps this rare case out of the path of each confirm.
+            await asyncio.sleep(0.1)
+
     async def wait_until_idle(self) -> None:
         """Return once every publish has its confirm."""
         while self.pending_count:

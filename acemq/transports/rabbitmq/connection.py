@@ -185,7 +185,7 @@ class AmqpConnection:
         self._loop_delay = self._current_loop_delay()
         silent = asyncio.get_running_loop().time() - self.protocol.last_received_at
         if silent >= 2 * self._heartbeat:
-            self.protocol.abort(f"no byte from the broker for {silent:.0f} s, which is two heartbeats")
+            self.protocol.reset(f"no byte from the broker for {silent:.0f} s, which is two heartbeats")
         elif self.is_alive:
             self._heartbeat_timer = self._schedule_heartbeat_check()
 

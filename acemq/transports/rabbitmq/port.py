@@ -282,6 +282,10 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
     def advice(self, topology: Topology) -> Sequence[str]:
         return tuple(capabilities.advice(topology))
 
+    async def wait_for_late_publishes(self) -> None:
+        if self._parts is not None:
+            await self._parts.publisher.wait_for_late_confirms()
+
     def size_of(self, message: Outgoing, /) -> int:
         connection = None if self._parts is None else self._parts.reconnectors[0].connection
         return frames.size_of(message, None if connection is None else connection.frame_max)

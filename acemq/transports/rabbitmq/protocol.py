@@ -19,6 +19,7 @@ from typing import Protocol, cast
 
 import msgspec
 
+from acemq._drivers.sockets import discard_unsent
 from acemq.core.reasons import failure_text
 from acemq.core.transport import LostBy
 from acemq.transports.base.events import Condition
@@ -433,6 +434,12 @@ class AmqpProtocol(StreamReaderProtocol, BufferedProtocol):
         self.mark_closed(CloseReason(LostBy.CONNECTION, why))
         if self._transport is not None:
             self._transport.abort()
+
+    def reset(self, why: str) -> None:
+        """Abort a silent connection, and drop the bytes that the kernel still tries to send."""
+        if self._transport is not None:
+            discard_unsent(self._transport)
+        self.abort(why)
 
     async def abort_and_wait(self, why: str) -> None:
         """Abort, and wait until the socket is closed, for 1 s at most."""

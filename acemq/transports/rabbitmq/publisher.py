@@ -197,9 +197,10 @@ def _results_after_close(reason: CloseReason, *, is_alone: bool) -> Callable[[Ou
     """Results of unconfirmed messages after the channel was closed. `is_alone`: there was only one."""
     text = "the connection was lost" if reason.by is LostBy.CONNECTION else "the channel was closed"
     unknown = f"{text} before the broker answered: {reason}; the message may have been delivered"
-    failed = PublishResult(Published.FAILED, TransportError(unknown, code=reason.code))
     if reason.by is LostBy.CONNECTION or reason.code is None:
-        return lambda message: failed
+        lost = PublishResult(Published.FAILED, NotConnected(unknown, code=reason.code))
+        return lambda message: lost
+    failed = PublishResult(Published.FAILED, TransportError(unknown, code=reason.code))
     lost_with_channel = _OtherMessageRefused(unknown, code=reason.code)
     other_refused = PublishResult(Published.FAILED, lost_with_channel)
     refusal = Refusal.parse(reason)
@@ -284,6 +285,10 @@ class AmqpPublisher:
         """Return once every publish has its confirm."""
         if self._channel is not None:
             await self._channel.unconfirmed.wait_until_idle()
+
+    async def wait_for_late_confirms(self) -> None:
+        if self._channel is not None:
+            await self._channel.unconfirmed.wait_for_expired()
 
     def close(self) -> None:
         """Refuse messages that wait for a connection."""

@@ -51,6 +51,9 @@ class QueueBatches(Generic[Item, Answer]):
         calls = [self.submit(queue, items, within) for queue, items in groups.items()]
         return [await calls[0]] if len(calls) == 1 else await asyncio.gather(*calls)
 
+    async def wait_for_sent(self) -> None:
+        await asyncio.gather(*(coalescer.wait_for_sent() for coalescer in self._coalescers.values()))
+
     async def wait_idle(self) -> None:
         for coalescer in list(self._coalescers.values()):
             await coalescer.wait_idle()

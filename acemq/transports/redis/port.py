@@ -162,6 +162,10 @@ class RedisTransport(LifeCycle[RedisParts]):
 
     # Messages
 
+    async def wait_for_late_publishes(self) -> None:
+        if self._parts is not None:
+            await self._parts.publisher.batches.wait_for_sent()
+
     def size_of(self, message: Outgoing, /) -> int:
         entry = to_entry(message, self.options.max_message)
         if isinstance(entry, PublishResult):

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 
 from acemq._drivers.redis import Argument, ForeignKeyFound, RedisConnection
+from acemq._drivers.redis.errors import ReplyLost
 from acemq.core.transport import (
     ROUTED,
     Blocked,
@@ -202,7 +203,7 @@ class RedisPublisher:
                 self.blocks.report(error, queue)
             return [refused(error if isinstance(error, TransportError) else NotConnected(str(error)))] * len(entries)
         except TransportError as error:
-            return [PublishResult(Published.FAILED, error)] * len(entries)
+            return [_unknown(error)] * len(entries)
         finally:
             if expires:
                 self._expiring.unlisted.add(queue.name)
@@ -232,12 +233,16 @@ class RedisPublisher:
         try:
             found = await self.blocks.count_replicas(connection)
         except TransportError as error:
-            return PublishResult(Published.FAILED, error)
+            return _unknown(error)
         if found >= wanted:
             return ROUTED
         self.blocks.report_lack_of_replicas(queue)
         text = f"{found} of {wanted} replicas had the message after {wait.total_seconds():g} s; the primary has it"
         return PublishResult(Published.FAILED, TimedOut(text))
+
+
+def _unknown(error: TransportError) -> PublishResult:
+    return PublishResult(Published.FAILED, TimedOut(str(error)) if isinstance(error, ReplyLost) else error)
 
 
 def _split(entries: list[NewEntry]) -> Iterator[list[NewEntry]]:
@@ -284,6 +289,6 @@ def _combine(results: dict[str, PublishResult]) -> PublishResult:
     if all(result.outcome is first.outcome for result in results.values()):
         return first
     names = ", ".join(map(repr, failures))
-    return PublishResult(
-        Published.FAILED, TransportError(f"it reached some queues, but maybe not {names}: {first.error}")
-    )
+    is_outage = all(isinstance(each.error, TimedOut | NotConnected | Blocked) for each in failures.values())
+    kind = TimedOut if is_outage else TransportError
+    return PublishResult(Published.FAILED, kind(f"it reached some queues, but maybe not {names}: {first.error}"))

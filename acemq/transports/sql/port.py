@@ -236,6 +236,10 @@ class SqlTransport(LifeCycle[SqlParts]):
 
     # Publishing
 
+    async def wait_for_late_publishes(self) -> None:
+        if self._parts is not None:
+            await self._parts.publisher.batches.wait_for_sent()
+
     def size_of(self, message: Outgoing, /) -> int:
         prepared = prepare(message, self._capabilities.max_message or 0, self._max_packet_bytes)
         if isinstance(prepared, PublishResult):

@@ -16,6 +16,7 @@ import msgspec
 import sqlalchemy as sa
 
 from acemq._drivers.sql.dialects import Dialect
+from acemq._drivers.sql.errors import is_statement_timeout
 from acemq._drivers.sql.statements import Statements, decode_text
 from acemq.core.headers import ID, Headers, as_json, in_ascii, to_text
 from acemq.core.topology import check_key
@@ -409,6 +410,8 @@ class SqlPublisher:
             half = len(portion) // 2
             return [*await self._write_portion(portion[:half]), *await self._write_portion(portion[half:])]
         except AcemqError as error:
+            if error.__cause__ is not None and is_statement_timeout(error.__cause__):
+                return _same_result(portion, Published.REFUSED, TimedOut(str(error)))
             # Only after a lost connection is the outcome unknown. What a database refuses has no effect.
             is_lost = isinstance(error, NotConnected) and not isinstance(error, ReadOnlyServer)
             outcome = Published.FAILED if is_lost else Published.REFUSED

@@ -86,6 +86,12 @@ class Events:
         with self._world.during("block"), self._world.blocked:
             await asyncio.sleep(event.seconds)
 
+    async def freeze(self, event):
+        with self._world.during("freeze"):
+            self._broker.stall("publish")
+            await asyncio.sleep(event.seconds)
+            self._broker.release("publish")
+
     async def broker_restart(self, event):
         with self._world.during("broker_restart"), self._world.broker_away:
             self._broker.disconnect("the broker restarts")

@@ -27,7 +27,7 @@ DATABASE_FAULTS = {"store_away", "lost_commit"}
 PUBLISH_FAULTS = {"lost_confirm", "refused_confirm", "slow_confirm"}
 SETTLE_FAULTS = {"slow_ack", "failed_ack"}
 DISTURBANCES = {*ENDS, *STOPS, *DISCONNECTS, *DATABASE_FAULTS, *PUBLISH_FAULTS, *SETTLE_FAULTS}
-DISTURBANCES |= {"block", "pause", "lease_ends", "failed_renewal"}
+DISTURBANCES |= {"block", "freeze", "pause", "lease_ends", "failed_renewal"}
 
 SLACK_SECONDS = 0.15
 """Time of some turns of the event loops, and of a few calls to a store."""

@@ -1,0 +1,108 @@
+"""What a relay does while the broker, or one destination on it, does not answer. None of it costs an attempt.
+
+A publish that has timed out is not over: its bytes may wait in a socket, or its statement for a lock. If another relay
+published the record and those behind it, that first copy would arrive after newer messages. So the relay keeps the
+lease until its transport has the answer or has ended the connection.
+
+A destination that does not answer is tried by one pass at a time. Its other records are postponed meanwhile, because
+they are the oldest, and would fill each batch ahead of those for healthy destinations.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from collections.abc import Awaitable, Callable, Collection, Generator
+from contextlib import contextmanager
+from datetime import timedelta
+
+from acemq._util.inspection import implements
+from acemq.core import transport as port
+from acemq.core.connection import Runtime
+from acemq.core.telemetry import OUTBOX_RETRYING, Diagnostic
+from acemq.errors import ClosedError
+from acemq.stores import OutboxRecord
+
+BROKER_TEXT = "the broker takes no records"
+OUTAGE_PAUSE = timedelta(seconds=8)
+"""Time after which a postponed record can be fetched again."""
+MAX_HOLD_SECONDS = 60.0
+"""Longest wait for the end of a late publish, unless the broker says that it is blocked.
+
+By then each transport has ended a silent connection. Over a working one, the copy has left and cannot be stopped."""
+
+
+def is_outage(result: port.PublishResult) -> bool:
+    """Whether a publish has failed for a reason that says nothing about its message."""
+    return isinstance(
+        result.error, port.TimedOut | port.NotConnected | port.Blocked | port.QueueUnavailable | ClosedError
+    )
+
+
+def destination_of(record: OutboxRecord) -> str:
+    return record.exchange or record.routing_key
+
+
+class Outages:
+    """The destinations that do not answer one relay, although it is connected."""
+
+    def __init__(self, runtime: Runtime) -> None:
+        self._runtime = runtime
+        self._causes: dict[str, str] = {}
+        self._trials: Counter[str] = Counter()
+
+    @property
+    def cause(self) -> str | None:
+        """Why the broker takes no records, or none for some destination."""
+        state = self._runtime.transport.state
+        if state.phase is not port.Phase.CONNECTED:
+            return f"{BROKER_TEXT}: there is no connection"
+        if state.blocked is not None:
+            return f"{BROKER_TEXT}: {state.blocked}"
+        return next(reversed(self._causes.values()), None)
+
+    def has(self, destination: str) -> bool:
+        return destination in self._causes
+
+    def is_on_trial(self, destination: str) -> bool:
+        return destination in self._causes and destination in self._trials
+
+    @contextmanager
+    def trying(self, destinations: Collection[str]) -> Generator[None]:
+        self._trials += Counter(destinations)
+        try:
+            yield
+        finally:
+            self._trials -= Counter(destinations)
+
+    def begin(self, destination: str, error: BaseException | None) -> None:
+        state = self._runtime.transport.state
+        if state.phase is not port.Phase.CONNECTED or state.blocked is not None:
+            return  # The connection reports that, and the relay fetches nothing.
+        is_new = destination not in self._causes
+        self._causes[destination] = cause = f"{BROKER_TEXT} for {destination!r}: {error}"
+        if is_new:
+            text = f"{cause}. They are tried again, and use no attempt"
+            self._runtime.report(Diagnostic(OUTBOX_RETRYING, "warning", text, destination=destination, failure=error))
+
+    def end(self, destination: str) -> None:
+        self._causes.pop(destination, None)
+
+    def clear(self) -> None:
+        """Forget all outages, as the connection is lost or blocked. It may have been their cause."""
+        self._causes.clear()
+
+    async def wait_for_late_publishes(self, renew: Callable[[], Awaitable[object]], every: timedelta) -> None:
+        """Return when the publishes that have timed out are over. Call `renew` meanwhile."""
+        transport = self._runtime.transport
+        if not implements(transport, port.PublishesLate):
+            return
+        loop = asyncio.get_running_loop()
+        until = loop.time() + MAX_HOLD_SECONDS
+        waiting = asyncio.create_task(transport.wait_for_late_publishes())
+        try:
+            while not waiting.done() and (loop.time() < until or transport.state.blocked is not None):
+                await renew()
+                await asyncio.wait({waiting}, timeout=every.total_seconds())
+        finally:
+            waiting.cancel()

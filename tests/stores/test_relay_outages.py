@@ -1,0 +1,152 @@
+"""An outage costs an outbox record no attempt, holds up no other destination, and lets no old copy come last."""
+
+import asyncio
+from contextlib import asynccontextmanager
+from datetime import timedelta
+from urllib.parse import urlsplit
+
+import pytest
+
+import acemq
+from acemq import MemoryOutboxStore, RelayState, Topology
+from acemq.core.connection import runtime_of
+from acemq.transports.memory import MemoryBroker, delay
+from tests.proxy import Proxy
+from tests.stores.test_relay import EACH, drained, record
+from tests.waiting import until
+
+pytestmark = pytest.mark.filterwarnings("ignore:InMemoryOutboxStore")
+
+
+async def store_with(*records, **options):
+    store = MemoryOutboxStore(max_attempts=1, **options)
+    for each in records:
+        await store.add(each)
+    return store
+
+
+def of_one_key(queue="q"):
+    return [record(f"m-{number}", queue=queue, key="k", payload=number) for number in range(3)]
+
+
+async def payloads_in(mq, queue="q"):
+    return [each.payload for each in await mq.pull_many(queue, int, most=100)]
+
+
+@pytest.mark.virtual_time
+async def test_a_silent_broker_costs_no_attempt_and_is_named_in_the_log_and_the_health(mq, name, diagnostics):
+    await mq.declare(Topology().queue("q"))
+    store, broker = await store_with(*of_one_key()), MemoryBroker.named(name)
+    broker.stall("publish")
+    async with mq.outbox(store).relay():
+        await asyncio.sleep(600)
+        *_, part = (await mq.health()).parts
+        broker.release("publish")
+        await asyncio.sleep(10)
+    assert await payloads_in(mq) == [0, 1, 2]
+    assert part.status == "degraded"
+    (told,) = diagnostics
+    assert all("takes no records for 'q': no confirm" in text for text in (part.detail, told.message))
+
+
+@pytest.mark.virtual_time
+async def test_the_backlog_of_a_silent_queue_holds_up_no_other(mq, name):
+    await mq.declare(Topology().queue("q").queue("sick"))
+    never = delay(timedelta(days=1))
+    MemoryBroker.named(name).faults.next("publish", never, times=10**6, match=lambda each: each.routing_key == "sick")
+    store = await store_with(*(record(f"a-{number}", queue="sick") for number in range(100)))
+    async with mq.outbox(store).relay(batch=5):
+        await asyncio.sleep(15)
+        await store.add(record("z"))
+        await asyncio.sleep(2)
+        assert await payloads_in(mq) == [1]
+
+
+async def test_a_record_keeps_its_lease_while_its_first_copy_is_under_way(mq, name):
+    await mq.declare(Topology().queue("q"))
+    store, has_ended = await store_with(*of_one_key()), asyncio.Event()
+    runtime_of(mq).transport.wait_for_late_publishes = has_ended.wait
+    MemoryBroker.named(name).faults.next("publish", "lose_answer")
+    async with mq.outbox(store).relay(), mq.outbox(store).relay():
+        await asyncio.sleep(50)
+        assert await store.pending_count() == 3
+        has_ended.set()
+        await drained(store)
+    assert await payloads_in(mq) == [0, 0, 1, 2]
+
+
+@EACH
+async def test_a_postponed_record_is_fetched_at_the_new_end_of_its_lease(place):
+    store = await place.outbox()
+    await place.add(store, record("a"), record("b"))
+    token = (await store.claim(2)).token
+    assert await store.postpone(["b"], token + 1, by=timedelta()) == 0
+    assert await store.postpone(["a"], token, by=timedelta()) == 1
+    assert await store.postpone(["b"], token, by=timedelta(hours=1)) == 1
+    assert [(each.id, each.attempts) for each in (await store.claim(2)).records] == [("a", 0)]
+
+
+@pytest.mark.parametrize("is_silent", [False, True])
+async def test_a_relay_starts_without_its_database_and_checks_the_table_when_that_is_back(mq, is_silent):
+    await mq.declare(Topology().queue("q"))
+    store, checks = await store_with(record("m")), []
+
+    async def check():
+        checks.append(None)
+        if len(checks) == 1:
+            await asyncio.sleep(86_400 * is_silent)
+            raise ConnectionRefusedError
+
+    store.check = check
+    async with mq.outbox(store).relay() as relay:
+        assert relay.state is RelayState.FAILING
+        await drained(store)
+    assert len(checks) == 2
+
+
+@pytest.fixture(params=["rabbit_url", "redis_url", "postgres_url"])
+def url(request):
+    return request.getfixturevalue(request.param) + ("?create_schema=true" if request.param == "postgres_url" else "")
+
+
+@asynccontextmanager
+async def behind_a_proxy(url, queue, **options):
+    at = urlsplit(url)
+    async with (
+        Proxy(at.hostname, at.port) as proxy,
+        acemq.connect(url.replace(f":{at.port}", f":{proxy.port}"), **options) as mq,
+    ):
+        await mq.declare(Topology().queue(queue))
+        await mq.send(queue, -1, timeout=30)
+        yield proxy, mq
+
+
+@pytest.mark.full
+@pytest.mark.services
+async def test_a_connection_that_is_lost_during_a_publish_costs_no_attempt(url, name):
+    store = await store_with(*of_one_key(name))
+    async with behind_a_proxy(url, name) as (proxy, mq):
+        proxy.swallow("to_client")
+        async with mq.outbox(store).relay() as relay:
+            await until(lambda: mq.state.outstanding)
+            await asyncio.sleep(0.2)
+            proxy.cut()
+            proxy.release()
+            await drained(store)
+        assert relay.counters.given_back > 0
+
+
+@pytest.mark.full
+@pytest.mark.services
+async def test_no_other_relay_overtakes_a_copy_that_waits_in_a_stalled_link(url, name):
+    store = await store_with(*of_one_key(name))
+    async with behind_a_proxy(url, name, publish_timeout=0.3) as (proxy, far), acemq.connect(url) as near:
+        proxy.swallow("to_server")
+        async with far.outbox(store).relay(interval=3_600) as stalled:
+            await until(lambda: stalled.counters.sweeps)
+            async with near.outbox(store).relay(interval=0.05):
+                await asyncio.sleep(1.5)
+                assert await store.pending_count() == 3
+                proxy.release()
+                await drained(store)
+        assert await payloads_in(near, name) == [-1, 0, 0, 1, 2]
