@@ -35,6 +35,7 @@ nav:
           - guide/topology.md
           - guide/connecting.md
           - guide/dependencies.md
+          - guide/tenants.md
           - guide/interceptors.md
           - guide/blocking.md
           - guide/testing.md

@@ -2,6 +2,7 @@
 
 import json
 from datetime import timedelta
+from typing import Annotated
 from unittest.mock import AsyncMock
 
 import pytest
@@ -10,8 +11,19 @@ from alembic.autogenerate import compare_metadata, produce_migrations, render_py
 from alembic.migration import MigrationContext
 from alembic.operations import Operations
 from sqlalchemy import select
+from sqlalchemy.ext.asyncio import AsyncSession
 
-from acemq import App, ClaimCheckCodec, EncryptedCodec, Itinerary, Topology, UnitOfWork
+from acemq import (
+    App,
+    ClaimCheckCodec,
+    DbIdempotencyStore,
+    Depends,
+    EncryptedCodec,
+    Itinerary,
+    Topology,
+    UnitOfWork,
+    with_savepoints,
+)
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile
 
@@ -313,3 +325,45 @@ async def test_avro_registers_its_schema_at_the_first_write(load, db, tmp_path):
     await module.registry.create()
     assert await module.codec.decode(await module.codec.encode({"id": "o-1"}), dict) == {"id": "o-1"}
     assert len(await module.registry.versions("orders")) == 1
+
+
+@pytest.mark.full
+async def test_a_handler_writes_to_the_schema_of_its_tenant(load, postgres_url, monkeypatch):
+    monkeypatch.setenv("DATABASE_URL", f"postgresql+asyncpg:{postgres_url.partition(':')[2]}")
+    db, service = load("shop_db"), load("tenant_schemas")
+    service.app.declare(Topology().queue("orders").queue("invoices"))
+    await service.app.create_tables()
+    async with db.engine.begin() as connection:
+        await connection.exec_driver_sql("CREATE SCHEMA tenant_acme")
+        await connection.exec_driver_sql("SET LOCAL search_path = tenant_acme")
+        await connection.run_sync(db.Base.metadata.create_all)
+    async with MessageHarness(service.app, outbox=service.outbox.store) as h:
+        await h.mq.send("orders", "o-1", headers={"tenant": "acme"})
+        await h.run_until_idle()
+        assert (await h.mq.pull("invoices", str)).headers["tenant"] == "acme"
+        assert await rows(db, sa.text('"order" FROM tenant_acme.invoices')) == ["o-1"]
+
+
+@pytest.mark.full
+async def test_each_tenant_has_its_claims_in_its_own_database(load, monkeypatch, tmp_path):
+    for tenant in ("ACME", "ZENITH"):
+        monkeypatch.setenv(f"{tenant}_URL", f"sqlite+aiosqlite:///{tmp_path}/{tenant}.db")
+    service = load("tenant_databases")
+    service.app.declare(Topology().queue("orders").queue("invoices"))
+    await service.app.create_tables()
+    for tenant, engine in service.engines.items():
+        await DbIdempotencyStore(with_savepoints(engine)).create()
+        await service.outboxes[tenant].store.create()
+
+    @service.app.consume("orders", str)
+    @service.app.once()
+    async def bill(tenant: str, session: Annotated[AsyncSession, Depends(service.get_session)]):
+        await service.outboxes[tenant].bind(session).send("invoices", tenant)
+
+    async with MessageHarness(service.app) as h:
+        for tenant in ("acme", "zenith", "acme"):
+            await h.mq.send("orders", tenant, message_id="o-7", headers={"tenant": tenant})
+        await h.run_until_idle()
+        assert sorted(each.payload for each in await h.mq.pull_many("invoices", str, most=5)) == ["acme", "zenith"]
+    for engine in service.engines.values():
+        await engine.dispose()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import os
+import re
 import signal
 import sys
 import threading
@@ -147,7 +148,7 @@ class Tasks:
 def stop_before_commit(recorder: Recorder) -> None:
     @sa.event.listens_for(sa.Engine, "after_cursor_execute", named=True)
     def stop(statement: str, **_: object) -> None:
-        if statement.startswith("UPDATE acemq_jobs ") and recorder.lines("stop") and not recorder.lines("stopped"):
+        if re.match(r"UPDATE \S*acemq_jobs ", statement) and recorder.lines("stop") and not recorder.lines("stopped"):
             recorder.note("stopped")
             os.kill(os.getpid(), signal.SIGSTOP)
 

@@ -58,7 +58,7 @@ async def test_a_job_is_recovered_from_a_worker_that_froze_after_preparing_a_sta
 
     @sa.event.listens_for(engine.sync_engine, "before_cursor_execute", named=True)
     def stop_reading(statement, **_):
-        if statement.startswith("UPDATE acemq_jobs "):
+        if statement.startswith("UPDATE public.acemq_jobs "):
             proxy.swallow("to_client")
             has_locked.set()
 
