@@ -26,6 +26,7 @@ INTERNAL = {
     *("Ack", "Consumer", "ConsumerGroup", "MessageStream", "Ordered", "OutboxRelay", "Replay"),
     *("AnyConsumer.within", "Profile.with_terms", "RetryPolicy.decide", "RetryPolicy.jittered", "Task.with_timeout"),
     *("DbOutboxStore.is_unattended", "MemoryOutboxStore.is_unattended", "Worker.within"),
+    *("DbOutboxStore.postpone", "MemoryOutboxStore.postpone"),
 }
 """Constructors and methods that only acemq calls."""
 

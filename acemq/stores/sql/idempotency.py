@@ -85,7 +85,7 @@ class DbIdempotencyStore(TableStore):
         key = check_claim_key(key)
         if self._needs_age(key):
             await retry_transaction(self._note_age, _is_blocked)
-        await self._purge_if_due()
+        await self.purge_periodically()
         given = self._parameters(CLAIMED, check_duration("lease", lease), fingerprint)
 
         def attempt(connection: Connection) -> IdempotencyClaim | None:
@@ -113,18 +113,22 @@ class DbIdempotencyStore(TableStore):
 
     async def purge_periodically(self) -> None:
         """Purge at the first call and at every 500th. Call it for each claim, outside of the caller's transaction."""
-        if not self._has_noted_age:  # Expired claims show that a table is old.
-            await self._note_age()
-        await self._purge_if_due()
-
-    async def _purge_if_due(self) -> None:
         self._claims_until_purge -= 1
         if self._claims_until_purge > 0:
             return
         self._claims_until_purge = _CLAIMS_PER_PURGE
         with suppress(DBAPIError):  # the next purge deletes them
+            # On SQLite, even a purge that deletes nothing would wait for the transactions of all handlers.
+            if not await self._engine.run_urgently(self._has_expired):
+                return
+            if not self._has_noted_age:  # The expired claims may be the only sign that the table is old.
+                await self._note_age()
             if await self.purge() == _PURGE_BATCH_SIZE:
                 self._claims_until_purge = _CLAIMS_PER_FULL_PURGE
+
+    def _has_expired(self, connection: Connection) -> bool:
+        self._use_home_schema(connection)
+        return bool(connection.execute(self._statements.has_expired).scalar())
 
     async def purge(self, *, batch: int = _PURGE_BATCH_SIZE) -> int:
         """Delete at most `batch` expired claims and return their number. It only saves room: correctness does not

@@ -98,6 +98,7 @@ class IdempotencyStatements:
             if kind == "mysql"
             else f"DELETE FROM {t} WHERE message_id IN ({gone})"
         )
+        self.has_expired = sql(f"SELECT MIN(expires_at) <= {now} FROM {t}")
         self.longest_remaining = sql(f"SELECT MAX(expires_at) - {now} FROM {t} WHERE expires_at < {_NEVER_EXPIRES}")
         self.become_writer = sql(f"DELETE FROM {t} WHERE 1 = 0")
         self.read_marker = sql(f"SELECT recorded_at - {now} FROM {t} WHERE message_id = :key")

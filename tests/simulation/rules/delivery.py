@@ -120,7 +120,9 @@ def messages_arrive_as_sent(scenario, history):
         is_original = facts.keeps_its_id(scenario, run.label) and not facts.was_sent_back(
             history, run.label, 0, run.began
         )
-        if is_original and not any(sent.at - 0.002 <= run.first_seen <= sent.ended for sent in tries):
+        # messages.md: "Its age for `give_up_after` counts from its due time."
+        waited = scenario.send_of(run.label).delay if scenario.flow_of(run.label).has_outbox else 0
+        if is_original and not any(sent.at - 0.002 <= run.first_seen - waited <= sent.ended for sent in tries):
             yield f"{run.label} was sent at {tries[0].at:.3f}, and says {run.first_seen:.3f}"
 
 
