@@ -204,7 +204,7 @@ def transactions_are_whole(scenario, history):
     messages.md: "An exception, or any result other than success, rolls back everything."
     messages.md: "Two relays do not publish the same message"
     messages.md: "An id that already exists is not written again."
-    messages.md: "Messages with the same key keep the order of their commits."
+    messages.md: "Messages with the same key keep the order of their commits to each destination."
     """
     for index, run in enumerate(history.runs):
         if run.is_committed and run.result != "ok":

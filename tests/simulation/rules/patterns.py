@@ -20,7 +20,7 @@ def order_is_kept(scenario, history):
     messages.md: "a key always belongs to the same one"
     messages.md: "Two handlers of one partition do not run at the same time"
     messages.md: "The next message starts only after the previous one is acknowledged."
-    messages.md: "Messages with the same key keep the order of their commits."
+    messages.md: "Messages with the same key keep the order of their commits to each destination."
     """
     ordered = {sent.label: sent for sent in history.confirmed() if sent.partition is not None}
     partitions = {label: f"{scenario.flow_of(label).name}.{sent.partition}" for label, sent in ordered.items()}
