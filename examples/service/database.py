@@ -10,7 +10,7 @@ from sqlalchemy import DateTime
 from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
-URL = os.environ.get("DATABASE_URL", "sqlite+aiosqlite:///shop.db")
+URL = os.environ.get("DATABASE_URL", "sqlite+aiosqlite:///shop.db?timeout=30")
 engine = create_async_engine(URL)
 sessions = async_sessionmaker(engine)
 

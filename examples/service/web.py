@@ -1,6 +1,6 @@
 """The web service, which places orders. It needs the database, and neither the broker nor the handlers."""
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
 from typing import Any
 from uuid import uuid4
@@ -12,7 +12,7 @@ from messages import ORDERS, OrderPlaced, outbox
 
 
 @asynccontextmanager
-async def lifespan(web: FastAPI) -> AsyncIterator[None]:
+async def lifespan(web: FastAPI) -> AsyncGenerator[None]:
     yield
     await engine.dispose()
 

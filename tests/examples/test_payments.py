@@ -100,10 +100,12 @@ async def test_a_web_process_takes_payments_without_the_broker_and_leaves_the_wo
     url = rabbit_host.replace(rabbit_url, proxied)
     proxy.refuse()
     server, pay = await serve(start, "only_web:web", ACEMQ_URL=url)
-    for number in range(3):
-        await pay(f"p-{number}", 100)
-    proxy.refuse(False)
-    async with place_at("sqlite", f"sqlite+aiosqlite:///{tmp_path}/payments.db") as place:
+    async with place_at("sqlite", f"sqlite+aiosqlite:///{tmp_path}/payments.db?timeout=30") as place:
+        # With `wait=False`, the server answers before `on_start` has created the tables.
+        await until_async(lambda: place.execute("SELECT 1 FROM sqlite_master WHERE name = 'acemq_outbox'"))
+        for number in range(3):
+            await pay(f"p-{number}", 100)
+        proxy.refuse(False)
         async with acemq.connect(rabbit_host) as mq:
             await until_async(lambda: mq.exists("review.record"))
             assert (await mq.depth("review.record")).consumers == 0

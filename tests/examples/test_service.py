@@ -137,7 +137,10 @@ class Shop:
 def shop(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Shop]:
     if request.param == "files":
         # Short: a killed worker's messages are delivered again after it.
-        broker, database = f"sqlite:///{tmp_path}/broker.db?lease=2", f"sqlite+aiosqlite:///{tmp_path}/shop.db"
+        broker, database = (
+            f"sqlite:///{tmp_path}/broker.db?lease=2",
+            f"sqlite+aiosqlite:///{tmp_path}/shop.db?timeout=30",
+        )
     else:
         broker = request.getfixturevalue("rabbit_host")
         database = request.getfixturevalue("postgres_url").replace("postgresql:", "postgresql+asyncpg:")

@@ -32,7 +32,7 @@ class Stages(NamedTuple):
     @property
     def has_fixed_session(self) -> bool:
         """Whether the session does not depend on the message, so that its database is known in advance."""
-        return self.by_message == {MESSAGE}
+        return self.by_message <= {MESSAGE}
 
 
 class OnceFunction:

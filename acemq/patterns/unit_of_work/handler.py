@@ -16,6 +16,7 @@ from acemq._drivers.sql.errors import is_rolled_back
 from acemq._util.inspection import is_async
 from acemq.core.ack import UNCLAIMED, Ack
 from acemq.core.clock import Duration, check_duration
+from acemq.core.consuming import in_time, is_accepted
 from acemq.core.message import Message, callable_name
 from acemq.core.reasons import flatten_errors
 from acemq.core.telemetry import text_of
@@ -99,7 +100,7 @@ class Once(Generic[T]):
 
         with suppress(Exception):  # it may need its database, or a context variable that an interceptor sets
             async with asyncio.timeout(within):
-                await self._function.injection.run(choose, (), values, lambda *_: False, plan=stages.before)
+                await self._function.injection.run(choose, (), values, in_time(is_accepted), plan=stages.before)
         if refusals:
             raise refusals[0]
 
