@@ -185,7 +185,15 @@ async def test_each_order_is_shipped_once_although_workers_are_killed(shop: Shop
     async def all_are_shipped() -> bool:
         return len(await shop.shipped()) == len(orders)
 
+    async def duplicates_are_gone() -> bool:
+        """A relay that was killed before it marked its records leaves them to be published again."""
+        pending = await shop.column("SELECT id FROM acemq_outbox WHERE published_at IS NULL")
+        async with acemq.connect(shop.broker) as mq:
+            depth = await mq.depth("orders")
+        return not (pending or depth.ready or depth.held)
+
     await until_async(all_are_shipped, within=90)
+    await until_async(duplicates_are_gone, within=90)
     assert (await worker.ends_on())[0] == 0, worker.output
     assert await shop.shipped() == dict.fromkeys(orders, 1)
     assert await shop.left() == {"orders": 0, "orders.dlq": 0}

@@ -46,6 +46,8 @@ class OnceDatabase:
             inbox.check_same(bind.engine, "session= is on")
         self.inbox, self._sessions, self._outbox_on = inbox, sessions, outbox_on
         self._inboxes_of_tenants: dict[object, DbIdempotencyStore] = {}
+        self.files_to_purge: list[DbIdempotencyStore] = []
+        """Inboxes on SQLite, once for each claim that no purge has counted yet."""
 
     def choose_session(self, handler: str, stages: Stages, values: Sequence[object]) -> AsyncSession:
         """Return the session for the claim: one of the values of `stages.before`, or else a new one."""

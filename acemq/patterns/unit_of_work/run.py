@@ -40,7 +40,6 @@ class OnceRun:
         self._has_sessions = False
         self._is_waiting = False
         self._session: AsyncSession | None = None
-        self._inbox: DbIdempotencyStore
         self._to_commit: ClaimTransaction | None = None
 
     async def run(self) -> Ack | None:
@@ -48,11 +47,10 @@ class OnceRun:
             self._exit.enter_context(self._others)
             self._begin_wait()
             self._exit.callback(self._end_wait)
-            if self._stages.has_fixed_session:
-                try:
-                    await _purge(self._database.inbox)
-                except Exception as error:
-                    return await self._put_off(error)
+            try:
+                await self._purge_before_session()
+            except Exception as error:
+                return await self._put_off(error)
             try:
                 answer: Ack | None = await self._function.injection.run(
                     self._claim_and_work, (), self._values, self._may_commit, plan=self._stages.before
@@ -66,10 +64,16 @@ class OnceRun:
                     # After a failed commit, SQLite keeps the transaction open. The next attempt would find its claim.
                     await self._roll_back(self._to_commit)
                 raise
-        if self._to_commit is not None and not self._stages.has_fixed_session:
-            with suppress(Exception):  # the work is committed, and the next purge catches up
-                await _purge(self._inbox)
         return answer
+
+    async def _purge_before_session(self) -> None:
+        """On SQLite, a purge would wait for the run's own session. So a tenant's file is left to the next run."""
+        with HandlerTimeLimit.paused():
+            if self._stages.has_fixed_session:
+                await _purge(self._database.inbox)
+            elif self._database.files_to_purge:
+                with suppress(Exception):  # this message may be that of another tenant
+                    await _purge(self._database.files_to_purge.pop())
 
     def _begin_wait(self) -> None:
         """Count the claim as unanswered from now on, because the session's dependency may already connect."""
@@ -102,9 +106,14 @@ class OnceRun:
         return DUPLICATE if claim.answer == "duplicate" else UNCLAIMED
 
     async def _claim(self, session: AsyncSession) -> IdempotencyClaim:
-        self._inbox = self._database.inbox_of(session)
+        inbox = self._database.inbox_of(session)
+        if not self._stages.has_fixed_session:
+            if inbox.engine.dialect.name == "sqlite":
+                self._database.files_to_purge.append(inbox)
+            else:
+                await _purge(inbox)
         async with asyncio.timeout(MAX_STORE_CALL_SECONDS):
-            claim = await self._inbox.claim_within(self._key, session, retention=self._retention)
+            claim = await inbox.claim_within(self._key, session, retention=self._retention)
         if self._failures is not None:
             self._failures.add_answer(self._message, self._key, claim.answer)
         return claim
@@ -176,9 +185,7 @@ class OnceRun:
 
 
 async def _purge(inbox: DbIdempotencyStore) -> None:
-    """Delete expired claims from time to time. On SQLite, that would wait for the open transaction of a session."""
-    if not hasattr(inbox, "purge_periodically"):  # a program may have an inbox of its own
-        return
-    with HandlerTimeLimit.paused():
+    """Delete expired claims from time to time."""
+    if hasattr(inbox, "purge_periodically"):  # a program may have an inbox of its own
         async with asyncio.timeout(MAX_STORE_CALL_SECONDS):
             await inbox.purge_periodically()
