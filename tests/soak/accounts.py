@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import os
 import signal
 import sys
 import threading
@@ -67,3 +68,4 @@ if __name__ == "__main__":
     logging.basicConfig(format="%(asctime)s %(process)d %(name)s: %(message)s", level=logging.INFO)
     threading.Thread(target=end_with_stdin, daemon=True).start()
     asyncio.run(serve(msgspec.json.decode(sys.argv[1], type=Plan)))
+    os.nice(19)  # seven interpreters that end at once would starve the process that takes over on this machine

@@ -28,6 +28,7 @@ CHECK_SECONDS = (1.6, 2.4)
 """Shortest and longest time between two checks of the partitions that other processes have."""
 QUICK_CHECK_SECONDS = 0.3
 """Time between two checks while the process expects a partition."""
+MAX_TAKEN_AT_ONCE = 16
 OFFER_SECONDS = 3.0
 """Time for which a surplus partition is left to other processes."""
 OFFER_PAUSE_SECONDS = (5.0, 60.0)
@@ -93,8 +94,7 @@ class Balancer:
         if self._members is not None:
             await self._members.join()
         for partition in self._foreign():
-            if await self._should_take(partition):
-                await self._take(partition)
+            await self._take_if_free(partition)
 
     async def run(self) -> None:
         while True:
@@ -182,15 +182,12 @@ class Balancer:
         return others
 
     async def _take_free(self) -> None:
-        """Open the consumers side by side. Each needs many calls, during which its partition stands still."""
-        async with asyncio.TaskGroup() as openings:
-
-            async def check(partition: int) -> None:
-                if await self._should_take(partition):
-                    self._taking.add(partition)
-                    openings.create_task(self._served.each([partition], self._take))
-
-            await self._served.each(self._foreign(), check)
+        """Take partitions side by side. Each needs many calls, during which it stands still."""
+        partitions = iter(self._foreign())
+        at_once = MAX_TAKEN_AT_ONCE if self._has_room or self._free_since else 1
+        async with asyncio.TaskGroup() as tasks:
+            for _ in range(min(at_once, len(self._served.missing))):
+                tasks.create_task(self._served.each(partitions, self._take_if_free))
 
     async def _should_take(self, partition: int) -> bool:
         """Whether a partition of other processes is free, and this process may have it."""
@@ -211,7 +208,10 @@ class Balancer:
             self._next_offer = now + self._offer_pauses.next()
         return True
 
-    async def _take(self, partition: int) -> None:
+    async def _take_if_free(self, partition: int) -> None:
+        if not await self._should_take(partition):
+            return
+        self._taking.add(partition)
         try:
             await self._served.take(partition)
         finally:
