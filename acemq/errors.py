@@ -543,11 +543,11 @@ class NotWaitingError(JobError):
 
 
 class WaitTimeoutError(FatalError, TimeoutError):
-    """No signal came within the timeout of `wait_for`. That is recorded, so a later attempt gets this error too."""
+    """A wait has reached its timeout. If the handler does not catch this, the job is dead, and a requeue waits anew."""
 
     def __init__(self, name: str) -> None:
         self.name = name
-        super().__init__(f"no signal {name!r} came within the timeout; catch this error to continue without it")
+        super().__init__(f"wait {name!r} has reached its timeout; catch this error to continue")
 
 
 class ChildDiedError(JobError):

@@ -116,6 +116,10 @@ DIAGNOSTICS = {
         "warning",
         "A handler has returned after a request to stop. If it left work undone, use `job.raise_if_cancelled()`.",
     ),
+    telemetry.JOB_SIGNAL_UNREAD: (
+        "warning",
+        "A job has succeeded without reading these signals. They came too late, or no wait has their name.",
+    ),
     telemetry.JOB_WAIT_STALLED: (
         "error",
         "A job keeps waiting, as a deploy has renamed its wait or a signal does not fit its type. Deploy a version "

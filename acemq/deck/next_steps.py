@@ -31,6 +31,8 @@ def step_of(entry: Entry) -> StepLink:
             return StepLink("See the halt", address("queues", "ordered", subject))
         case _, "dead letters":
             return StepLink("Review the messages", address("dead", source=subject))
+        case _, "stalled":
+            return StepLink("See the job", address("jobs", subject))
         case _, "half done":
             return StepLink("See the saga", address("jobs", subject))
         case _, "dead jobs":

@@ -5,6 +5,7 @@ from acemq.jobs.admin.history import JobEvent
 from acemq.jobs.admin.queues import Breakers, Queues
 from acemq.jobs.admin.readers import Audit, JobReader, WorkerReader
 from acemq.jobs.admin.schedules import Schedules
+from acemq.jobs.admin.steps import JobStep
 from acemq.jobs.blocking import BlockingJobs
 from acemq.jobs.context import CancelReason, JobContext, Middleware, current_job
 from acemq.jobs.cron import Cron
@@ -82,6 +83,7 @@ __all__ = [
     "JobRecord",
     "JobSnooze",
     "JobState",
+    "JobStep",
     "JobView",
     "JobWait",
     "Jobs",

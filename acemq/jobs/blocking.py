@@ -62,9 +62,11 @@ class BlockingJobs:
         """Cancel a job. A running one is asked to stop, wherever it runs."""
         return self.run(lambda jobs: jobs.cancel(job_id, by=by, note=note))
 
-    def signal(self, job_id: str, name: str, value: object = None, *, by: str | None = None) -> bool:
+    def signal(
+        self, job_id: str, name: str, value: object = None, *, id: str | None = None, by: str | None = None
+    ) -> bool:
         """Send a value to a wait of a job, as `Jobs.signal` does."""
-        return self.run(lambda jobs: jobs.signal(job_id, name, value, by=by))
+        return self.run(lambda jobs: jobs.signal(job_id, name, value, id=id, by=by))
 
     def wait(self, handle: JobHandle, timeout: Duration | None = None) -> JobRecord:
         """Return the job once it has succeeded or is dead. Raises `TimeoutError`."""

@@ -3,24 +3,26 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Awaitable, Callable, Generator, Mapping
-from contextlib import contextmanager
+from collections.abc import Awaitable, Callable, Generator, Iterable, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from datetime import datetime
 from enum import StrEnum
 from functools import partial
+from itertools import islice
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, ParamSpec, Protocol, TypeVar, cast, overload
+from typing import TYPE_CHECKING, Any, NamedTuple, ParamSpec, Protocol, TypeVar, TypeVarTuple, cast, overload
 
 from msgspec import UNSET
 
 from acemq._util.checks import check_kind
-from acemq._util.inspection import is_async
+from acemq._util.inspection import is_async, signature_of
 from acemq.core.clock import Duration
+from acemq.core.retry import RetryPolicy
 from acemq.core.telemetry.logs import RUNNING_JOB
 from acemq.errors import ConfigurationError, FatalError, JobRefusedError, JobStoppedError
 from acemq.jobs.ids import new_job_id
-from acemq.jobs.limits import NOTE_LIMIT, check_text, cut
+from acemq.jobs.limits import BATCH_LIMIT, NOTE_LIMIT, check_text, cut
 from acemq.jobs.values import GROUP_HEADER, STEP_NAME_LIMIT, FencedId, FetchedJob, Progress
 
 if TYPE_CHECKING:
@@ -28,10 +30,12 @@ if TYPE_CHECKING:
     from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
     from sqlalchemy.orm import Session
 
+    from acemq.jobs.enqueueing import JobHandle
     from acemq.jobs.task import Task
 
 P = ParamSpec("P")
 T = TypeVar("T")
+Ts = TypeVarTuple("Ts")
 
 WAIT_NAME_LIMIT = 100
 """The rest of the name of a recorded step is for the kind and the number of an entry."""
@@ -57,11 +61,24 @@ class Middleware(Protocol):
     async def __call__(self, job: JobContext, proceed: Callable[[], Awaitable[object]], /) -> object: ...
 
 
+class WaitRequest(NamedTuple):
+    """A wait, as the handler asks for it. One without signals and jobs is a sleep."""
+
+    name: str
+    limit: Duration | None = None
+    saga_step: str | None = None
+    signals: Mapping[str, object] = MappingProxyType({})
+    """The type of each signal that ends it."""
+    is_single: bool = False
+    """It has the name of its signal, and is the only wait for it."""
+    jobs: Sequence[JobHandle] | None = None
+
+
 class StepControl(Protocol):
-    async def run(self, name: str, call: Callable[[], Any]) -> Any: ...
-    def run_sync(self, name: str, call: Callable[[], Any]) -> Any: ...
-    async def wait(self, name: str, kind: Any, limit: Duration | None, saga_step: str | None) -> Any: ...
-    def wait_sync(self, name: str, kind: Any, limit: Duration | None) -> Any: ...
+    async def run(self, name: str, call: Callable[[], Any], retry: RetryPolicy | None) -> Any: ...
+    def run_sync(self, name: str, call: Callable[[], Any], retry: RetryPolicy | None) -> Any: ...
+    async def wait(self, request: WaitRequest) -> Any: ...
+    def wait_sync(self, request: WaitRequest) -> Any: ...
 
 
 class RunControl(Protocol):
@@ -70,6 +87,7 @@ class RunControl(Protocol):
     task: Task[..., Any]
     arguments: Mapping[str, object]
     cancelled: CancelReason | None
+    has_new_attempts: bool
     results: Mapping[str, Any]
     step_results: Mapping[str, Any]
 
@@ -129,12 +147,17 @@ class JobContext:
 
     @property
     def attempt(self) -> int:
-        """Number of this run, from 1. Runs that a shutdown has interrupted do not count."""
+        """Number of this run, from 1. Runs that a shutdown has interrupted do not count.
+
+        A run that records a step or wait counts as the first, so the one after its failure has the number 2.
+        """
         return self._job.attempt + 1
 
     @property
     def max_attempts(self) -> int | None:
-        return self._run.task.defaults.retry.max_attempts
+        """The value of `attempt` in the last run. It grows within a later attempt that records a step."""
+        limit = self._run.task.defaults.retry.max_attempts
+        return limit + self._job.attempt if limit is not None and self._run.has_new_attempts else limit
 
     @property
     def fence(self) -> int:
@@ -213,60 +236,128 @@ class JobContext:
     @overload
     async def step(self, name: str, call: Callable[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs) -> T: ...
     @overload
+    async def step(self, name: str, call: Callable[[*Ts], Awaitable[T]], /, *args: *Ts, retry: RetryPolicy) -> T: ...
+    @overload
+    async def step(self, name: str, call: Callable[[*Ts], T], /, *args: *Ts, retry: RetryPolicy) -> T: ...
+    @overload
     async def step(self, name: str, call: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T: ...
-    async def step(self, name: str, call: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
-        """Make a call, and record its result. A later attempt of this job gets that result without the call.
+    async def step(self, name: str, call: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:  # type: ignore[misc]
+        """Make a call, and record its result. A later run of this job gets that result without the call.
 
         `name` is unique within the job. The result has at most 64 KiB, and is decoded by the return annotation of
         `call`. A plain function runs in a thread. Raises `LeaseLostError` if another worker has the job.
+
+        An error is recorded once the handler goes on to another step or wait. A later run then gets an error with the
+        same class, text and plain attributes. Of an attribute such as a response, only the numbers are kept.
+
+        With `retry=RetryPolicy(…)`, the step has its own attempts, and the job is suspended between them. The handler
+        gets only the last error, which ends the job unless it is caught. A policy without a limit ends after one day.
+        If `call` has a parameter `retry`, it gets the policy instead.
 
         Steps may run side by side. If one fails, `asyncio.gather` lets the others end, but a `TaskGroup` cancels them,
         and the next attempt repeats them. On SQLite, run no step inside your own write transaction. An edit of the
         job's arguments keeps its steps.
         """
         with within_step(name, call):
-            return await self._run.steps.run(name, partial(call, *args, **kwargs))
+            retry = _take_policy(call, kwargs)
+            return await self._run.steps.run(name, partial(call, *args, **kwargs), retry)
 
-    def step_sync(self, name: str, call: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
+    @overload
+    def step_sync(self, name: str, call: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T: ...
+    @overload
+    def step_sync(self, name: str, call: Callable[[*Ts], T], /, *args: *Ts, retry: RetryPolicy) -> T: ...
+    def step_sync(self, name: str, call: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:  # type: ignore[misc]
         """Run a step as `step` does, in a handler that is a plain function. The call runs in the handler's thread."""
         if is_async(call):
             raise FatalError(f"step {name!r} must be awaited; make the handler async, and use `await job.step(…)`")
         with within_step(name, call):
-            result: T = self._run.steps.run_sync(name, partial(call, *args, **kwargs))
-            return result
+            retry = _take_policy(call, kwargs)
+            return self._run.steps.run_sync(name, partial(call, *args, **kwargs), retry)
 
     async def sleep(self, name: str, duration: Duration) -> None:
         """Suspend the job for a time, at most ten years. It holds no worker meanwhile, and uses no attempt.
 
         After the time, the handler runs again from its beginning, and its recorded steps and waits return at once.
         The task's `timeout` counts for each run, and `max_age` anew after each wait. A suspended job keeps its lock,
-        its idempotency key, and a dedupe key with `Until.DONE`. Branches of `asyncio.gather` or a task group that
-        wait may await only steps and waits.
+        its idempotency key, and a dedupe key with `Until.DONE`. With several branches, the job is suspended when each
+        of them waits.
         """
-        await self._run.steps.wait(_check_wait(name), UNSET, duration, _SAGA_STEP.get())
+        await self._run.steps.wait(_wait(name, duration))
 
     @overload
-    async def wait_for(self, name: str, kind: type[T], /, *, timeout: Duration | None = None) -> T: ...
+    async def wait_for(
+        self, name: str, kind: type[T], /, *, signal: str | None = None, timeout: Duration | None = None
+    ) -> T: ...
     @overload
-    async def wait_for(self, name: str, kind: object, /, *, timeout: Duration | None = None) -> Any: ...
-    async def wait_for(self, name: str, kind: object, /, *, timeout: Duration | None = None) -> Any:
-        """Suspend the job as `sleep` does, until `Jobs.signal` sends it a value of type `kind` under this name.
+    async def wait_for(
+        self, name: str, kind: object, /, *, signal: str | None = None, timeout: Duration | None = None
+    ) -> Any: ...
+    async def wait_for(
+        self, name: str, kind: object, /, *, signal: str | None = None, timeout: Duration | None = None
+    ) -> Any:
+        """Suspend the job as `sleep` does, until `Jobs.signal` sends it a value of type `kind`.
+
+        With `signal`, the wait takes the oldest unread signal of that name, so many waits can share it. Otherwise the
+        signal has the name of the wait, and only the first one counts.
 
         Raises `WaitTimeoutError`, a `TimeoutError`. The timeout counts from the first time that the job came here.
         """
-        return await self._run.steps.wait(_check_wait(name), kind, timeout, _SAGA_STEP.get())
+        _, value = await self._run.steps.wait(_wait_for_one(name, kind, signal, timeout))
+        return value
+
+    async def wait_for_any(
+        self, name: str, signals: Mapping[str, object], /, *, timeout: Duration | None = None
+    ) -> tuple[str, Any]:
+        """Wait for the oldest unread one of several signals, and return its name and value. The others stay unread.
+
+        `signals` has the type of each: `{"approved": Approval, "withdrawn": None}`. Raises `WaitTimeoutError`.
+        """
+        found: tuple[str, Any] = await self._run.steps.wait(_wait_for_any(name, signals, timeout))
+        return found
+
+    async def wait_for_jobs(
+        self, name: str, handles: Iterable[JobHandle[T]], /, *, timeout: Duration | None = None
+    ) -> list[T]:
+        """Suspend the job until these jobs have ended, at most 10,000. Return their results in the same order.
+
+        The result is `None` for a task without `keep_result`. Raises `JobFailedError` for the first job that is dead,
+        after all have ended, and `WaitTimeoutError`. Neither the timeout nor a cancel of this job stops the others.
+        """
+        results: list[T] = await self._run.steps.wait(_wait_for_jobs(name, handles, timeout))
+        return results
 
     def sleep_sync(self, name: str, duration: Duration) -> None:
         """`sleep` for a handler that is a plain function."""
-        self._run.steps.wait_sync(_check_wait(name), UNSET, duration)
+        self._run.steps.wait_sync(_wait(name, duration))
 
     @overload
-    def wait_for_sync(self, name: str, kind: type[T], /, *, timeout: Duration | None = None) -> T: ...
+    def wait_for_sync(
+        self, name: str, kind: type[T], /, *, signal: str | None = None, timeout: Duration | None = None
+    ) -> T: ...
     @overload
-    def wait_for_sync(self, name: str, kind: object, /, *, timeout: Duration | None = None) -> Any: ...
-    def wait_for_sync(self, name: str, kind: object, /, *, timeout: Duration | None = None) -> Any:
+    def wait_for_sync(
+        self, name: str, kind: object, /, *, signal: str | None = None, timeout: Duration | None = None
+    ) -> Any: ...
+    def wait_for_sync(
+        self, name: str, kind: object, /, *, signal: str | None = None, timeout: Duration | None = None
+    ) -> Any:
         """`wait_for` for a handler that is a plain function."""
-        return self._run.steps.wait_sync(_check_wait(name), kind, timeout)
+        _, value = self._run.steps.wait_sync(_wait_for_one(name, kind, signal, timeout))
+        return value
+
+    def wait_for_any_sync(
+        self, name: str, signals: Mapping[str, object], /, *, timeout: Duration | None = None
+    ) -> tuple[str, Any]:
+        """`wait_for_any` for a handler that is a plain function."""
+        found: tuple[str, Any] = self._run.steps.wait_sync(_wait_for_any(name, signals, timeout))
+        return found
+
+    def wait_for_jobs_sync(
+        self, name: str, handles: Iterable[JobHandle[T]], /, *, timeout: Duration | None = None
+    ) -> list[T]:
+        """`wait_for_jobs` for a handler that is a plain function."""
+        results: list[T] = self._run.steps.wait_sync(_wait_for_jobs(name, handles, timeout))
+        return results
 
     @property
     def step_key(self) -> str:
@@ -301,13 +392,52 @@ def check_wait_name(field: str, name: object) -> str:
     return str.__str__(checked)  # the text of an enum's member, not its name
 
 
-def _check_wait(name: str) -> str:
-    if (step := _CURRENT_STEP.get()) != _SAGA_STEP.get():
-        raise FatalError(f"wait {name!r} is inside step {step!r}, which would run twice; wait between two steps")
+def _name(field: str, name: object) -> str:
     try:
-        return check_wait_name("wait name", name)
+        return check_wait_name(field, name)
     except JobRefusedError as error:
         raise FatalError(str(error)) from None
+
+
+def _wait(name: str, limit: Duration | None) -> WaitRequest:
+    if (step := _CURRENT_STEP.get()) != _SAGA_STEP.get():
+        raise FatalError(f"wait {name!r} is inside step {step!r}, which would run twice; wait between two steps")
+    return WaitRequest(_name("wait name", name), limit, step)
+
+
+def _wait_for_one(name: str, kind: object, signal: object, timeout: Duration | None) -> WaitRequest:
+    if isinstance(signal, list | tuple | set):
+        raise FatalError(f"wait {name!r}: signal= takes one name; for several, use wait_for_any()")
+    wait = _wait(name, timeout)
+    if signal is None:
+        return wait._replace(signals={wait.name: kind}, is_single=True)
+    return wait._replace(signals={_name("signal name", signal): kind})
+
+
+def _wait_for_any(name: str, signals: Mapping[str, object], timeout: Duration | None) -> WaitRequest:
+    if not signals or not hasattr(signals, "items"):
+        raise FatalError(f"wait {name!r} needs the type of each signal by its name: {{'paid': int, 'cancel': None}}")
+    return _wait(name, timeout)._replace(signals={_name("signal name", each): kind for each, kind in signals.items()})
+
+
+def _wait_for_jobs(name: str, handles: Iterable[JobHandle], timeout: Duration | None) -> WaitRequest:
+    jobs = list(islice(handles, BATCH_LIMIT + 1)) if hasattr(handles, "__iter__") else None
+    if jobs is None or not all(hasattr(each, "was_new") for each in jobs):
+        raise FatalError(f"wait {name!r} needs a list of handles, also for one job; for an id, use task.handle(id)")
+    if len(jobs) > BATCH_LIMIT:
+        raise FatalError(f"wait {name!r} has more than {BATCH_LIMIT:,} jobs; split it into several waits")
+    return _wait(name, timeout)._replace(jobs=jobs)
+
+
+def _take_policy(call: Callable[..., object], keywords: dict[str, Any]) -> RetryPolicy | None:
+    """Remove the step's own `retry=` from the keywords. Many clients have a parameter of that name, and keep theirs."""
+    if not isinstance(policy := keywords.get("retry"), RetryPolicy):
+        return None
+    with suppress(ValueError):  # A function that is written in C may have no signature.
+        if "retry" in signature_of(call).parameters:
+            return None
+    del keywords["retry"]
+    return policy
 
 
 @contextmanager
@@ -334,20 +464,20 @@ class _UnrecordedSteps:
     def __init__(self, job: JobContext) -> None:
         self._job = job
 
-    async def run(self, name: str, call: Callable[[], Any]) -> Any:
+    async def run(self, name: str, call: Callable[[], Any], retry: RetryPolicy | None) -> Any:
         with self._as_current():
             value = call()
             return await value if inspect.isawaitable(value) else value
 
-    def run_sync(self, name: str, call: Callable[[], Any]) -> Any:
+    def run_sync(self, name: str, call: Callable[[], Any], retry: RetryPolicy | None) -> Any:
         with self._as_current():
             return call()
 
-    async def wait(self, name: str, kind: Any, limit: Duration | None, saga_step: str | None) -> Any:
-        self.wait_sync(name, kind, limit)
+    async def wait(self, request: WaitRequest) -> Any:
+        self.wait_sync(request)
 
-    def wait_sync(self, name: str, kind: Any, limit: Duration | None) -> Any:
-        raise ConfigurationError(f"wait {name!r} needs a job; enqueue the task, in a test with a JobsHarness")
+    def wait_sync(self, request: WaitRequest) -> Any:
+        raise ConfigurationError(f"wait {request.name!r} needs a job; enqueue the task, in a test with a JobsHarness")
 
     @contextmanager
     def _as_current(self) -> Generator[None]:
@@ -363,6 +493,7 @@ class DirectCall:
 
     cancelled: CancelReason | None = None
     has_lease = True
+    has_new_attempts = False
     worker = ""
     results: Mapping[str, Any] = MappingProxyType({})
     step_results: Mapping[str, Any] = results

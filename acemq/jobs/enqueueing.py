@@ -6,6 +6,7 @@ import asyncio
 import copy
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
+from contextvars import ContextVar
 from datetime import datetime
 from graphlib import CycleError, TopologicalSorter
 from itertools import count
@@ -30,7 +31,7 @@ from acemq.jobs.ids import new_job_ids
 from acemq.jobs.limits import check_batch, check_id
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.store_calls import try_again
-from acemq.jobs.stores import JobStateReader, JobStore, TransactionalJobWriter
+from acemq.jobs.stores import JobStateReader, JobStore, TransactionalJobWriter, WorkflowStore
 from acemq.jobs.task import Call
 from acemq.jobs.values import CancelResult, Inserted, JobRecord, JobState, NewJob
 
@@ -51,6 +52,11 @@ _ENDED = (JobState.SUCCEEDED, JobState.DEAD)
 _POLL_SECONDS = (0.02, 1.0)
 """First and longest pause between two reads of a job for which a caller waits."""
 MAX_DEPENDENCIES_PER_BATCH = 100_000
+
+IDS_OF_STEP: ContextVar[Callable[[Sequence[NewJob]], Awaitable[Sequence[NewJob]]] | None] = ContextVar(
+    "acemq_ids_of_step", default=None
+)
+"""Within a step: gives new jobs the ids that an earlier run of the step has given them."""
 
 
 class JobHandle(Generic[R_co]):
@@ -155,6 +161,16 @@ class Enqueuer:
     def handle(self, job_id: str, task: str, queue: str) -> JobHandle:
         return JobHandle(self.runtime, check_id(job_id), task, queue, was_new=False)
 
+    async def find(self, names: Sequence[str], key: str) -> str | None:
+        """Return the id of the job that has a dedupe key, under one of the names of its task."""
+        store = await self.runtime.opened()
+        if not store.capabilities.workflows:
+            raise CapabilityError(f"the {store.name} job store", "workflows", "find()")
+        for name in names:
+            if (job_id := await cast("WorkflowStore", store).key_holder(name, key)) is not None:
+                return job_id
+        return None
+
     async def enqueue(self, call: Call) -> JobHandle:
         return (await self.enqueue_all((call,)))[0]
 
@@ -242,6 +258,9 @@ class Enqueuer:
 
     async def _insert(self, store: JobStore, jobs: Sequence[NewJob]) -> list[Inserted]:
         tries = count()
+        if (with_ids := IDS_OF_STEP.get()) is not None and (known := await with_ids(jobs)) != jobs:
+            jobs = known
+            tries = count(1)
         try:
             return await try_again(lambda: store.insert(jobs, repeated=next(tries) > 0), self.runtime.clock)
         except StoreUnavailableError as error:

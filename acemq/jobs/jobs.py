@@ -301,7 +301,7 @@ class Jobs:
         An outcome is unknown if an attempt timed out or was interrupted, and no later one has returned or raised a
         fatal error of another kind. An error is a timeout if its class or a base has `Timeout` in its name, except
         `ConnectTimeout` and the like. It is also unknown if a cancel or a timeout ends the wait of a step that has an
-        undo function. A requeue does not renew a wait, so an undo function that waits should catch `TimeoutError`.
+        undo function.
 
         Each call gets a copy of the subject. A step without its own timeout has that of `Jobs`. An undo function with
         its own `attempts=` makes them in one run, with its `delay=` between them. A step can return `JobSnooze(delay)`
@@ -371,23 +371,33 @@ class Jobs:
         """Cancel a job. A running one is asked to stop, wherever it runs. A saga undoes its steps."""
         return await self._runtime.cancel(job_id, by, note)
 
-    async def signal(self, job_id: str, name: str, value: object = None, *, by: str | Actor | None = None) -> bool:
-        """Send a value of at most 64 KiB to `wait_for` of this name in a job. If the job is not there yet, it is kept.
+    async def signal(
+        self, job_id: str, name: str, value: object = None, *, id: str | None = None, by: str | Actor | None = None
+    ) -> bool:
+        """Send a value of at most 64 KiB to a job. It is kept until a wait of the job takes it.
 
-        Returns `False` if the job has had a signal of this name before. With `by`, the audit records it.
+        The call is safe to repeat: a signal with the same name and `id` is stored once. Without `id`, the value
+        decides, so give one wherever equal values can follow each other. With `by`, the audit records the signal.
+
+        Returns `False` for a repeat, and for each signal after the first to a wait without `signal=`. Before the first
+        wait for this name has begun, that also holds for signals without `id`, although they are kept.
         Raises `NotWaitingError` if it comes too late, and `JobRefusedError` if it does not fit the type of the wait.
         """
-        signal = new_signal(self._runtime, job_id, name, value, by)
+        signal = new_signal(self._runtime, job_id, name, value, id, by)
         return await cast("SignalReceiver", await self._runtime.opened()).signal(signal)
 
-    async def signal_in(self, within: AsyncTransaction, job_id: str, name: str, value: object = None) -> bool:
+    async def signal_in(
+        self, within: AsyncTransaction, job_id: str, name: str, value: object = None, *, id: str | None = None
+    ) -> bool:
         """Send a signal in your own transaction. It counts once you commit."""
-        signal = new_signal(self._runtime, job_id, name, value)
+        signal = new_signal(self._runtime, job_id, name, value, id)
         return await transactional(self._runtime.store, "signal_in").signal_in(within, signal)
 
-    def signal_in_sync(self, within: SyncTransaction, job_id: str, name: str, value: object = None) -> bool:
+    def signal_in_sync(
+        self, within: SyncTransaction, job_id: str, name: str, value: object = None, *, id: str | None = None
+    ) -> bool:
         """Send a signal in the transaction of a synchronous session or connection."""
-        signal = new_signal(self._runtime, job_id, name, value)
+        signal = new_signal(self._runtime, job_id, name, value, id)
         return transactional(self._runtime.store, "signal_in_sync").signal_in_sync(within, signal)
 
     async def edit(

@@ -105,7 +105,7 @@ class ResultCodec:
         """
         if type(value) is type(decoded) or not isinstance(value, type(decoded)):
             return None
-        named = self._write({"result": value, "subclass": [repr(self._kind), _name_of(type(value))]}, what)
+        named = self._write({"result": value, "subclass": [repr(self._kind), class_name(type(value))]}, what)
         try:
             read = self.decode(named, what)
         except UnreadableResultError:
@@ -116,10 +116,10 @@ class ResultCodec:
 
     def _read_subclass(self, encoded: EncodedResult, base: type, name: str, what: str) -> Any:
         # Only loaded subclasses count: a stored name must not import code.
-        kinds = [kind for kind in _subclasses_of(base) if kind.__qualname__ == name.partition(":")[2]]
+        kinds = [kind for kind in subclasses_of(base) if kind.__qualname__ == name.partition(":")[2]]
         # The module may be `__main__` in one process only. `slots=True` leaves an earlier class of the same name.
-        kinds = [kind for kind in kinds if _name_of(kind) == name][-1:] or kinds
-        if len({*map(_name_of, kinds)}) != 1:
+        kinds = [kind for kind in kinds if class_name(kind) == name][-1:] or kinds
+        if len({*map(class_name, kinds)}) != 1:
             raise UnreadableResultError(
                 f"{what} is of class {name}, which is no loaded subclass of {base.__name__}; import it, or give the "
                 "function a return annotation that fits"
@@ -155,16 +155,16 @@ def write_fields(fields: dict[str, object], codecs: Codecs, what: str, verb: str
 def with_class(value: object) -> dict[str, object]:
     """Return the fields of a value whose reader is not known yet. If that expects a base class, it gets this one."""
     is_own = is_record(kind := type(value))
-    return {"result": value, "subclass": ["", _name_of(kind)]} if is_own else {"result": value}
+    return {"result": value, "subclass": ["", class_name(kind)]} if is_own else {"result": value}
 
 
-def _name_of(kind: type) -> str:
+def class_name(kind: type) -> str:
     return f"{kind.__module__}:{kind.__qualname__}"
 
 
-def _subclasses_of(base: type) -> list[type]:
+def subclasses_of(base: type) -> list[type]:
     direct: list[type] = type.__subclasses__(base)
-    return [each for kind in direct for each in (kind, *_subclasses_of(kind))]
+    return [each for kind in direct for each in (kind, *subclasses_of(kind))]
 
 
 def result_type(function: Callable[..., object], *classes: type) -> Any:

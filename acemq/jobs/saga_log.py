@@ -23,6 +23,8 @@ SagaStepState: TypeAlias = Literal["done", "failed", "stopped", "undone", "unres
 `unresolved`: its undo has failed, or it has failed itself and may have had its effect.
 """
 
+BEGAN_STEP = "0. began"
+"""Records the start of a saga that has a timeout."""
 IN_STEP = "step "
 """Begins the text of a run that has ended within a step."""
 

@@ -8,19 +8,21 @@ from typing import Any, TypedDict
 
 from msgspec.structs import replace
 
+from acemq._util.inspection import signature_of
 from acemq.core.clock import Duration
+from acemq.core.dependencies import dependencies_among
 from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError, HandlerTypeError, TaskDefinitionError
 from acemq.jobs.context import JobContext, run_of
 from acemq.jobs.limits import JOB_RETRY, LONGEST_DELAY, check_function, check_text
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.saga_log import SAGA_STEP_NAME_LIMIT
-from acemq.jobs.task import JobIdempotency, Task
+from acemq.jobs.task import ConfiguredTask, JobIdempotency, Task
 from acemq.jobs.values import Breaker, Rate
 from acemq.jobs.worker.failures import Failure
 from acemq.jobs.worker.job_run import JobRun
 from acemq.jobs.worker.saga_run import SagaJobRun, SagaPlan
-from acemq.jobs.worker.step_codec import StepCodec
+from acemq.jobs.worker.workflow.step_codec import StepCodec
 from acemq.patterns.saga import Saga, StepDefinition, steps_of
 
 MAX_SAGA_STEPS = 300
@@ -42,6 +44,7 @@ class SagaOptions(TypedDict, total=False):
     keep_result: Duration | None
     aliases: Sequence[str]
     redact: Sequence[str]
+    on_death: ConfiguredTask[[str], Any] | None
 
 
 class SagaHandler:
@@ -56,6 +59,7 @@ class SagaHandler:
         if len(self._steps) > MAX_SAGA_STEPS:
             raise TaskDefinitionError(f"saga {saga.name!r} has more than {MAX_SAGA_STEPS} steps; split it")
         for step in self._steps:  # a wrong undo function would show only when a saga is half done
+            _refuse_dependencies(step)
             check_function("do", step.do, "subject")
             if step.undo is not None:
                 check_function("undo", step.undo, "subject", "result")
@@ -96,6 +100,16 @@ class SagaHandler:
         run_timeout = timedelta(seconds=min(seconds, LONGEST_DELAY.total_seconds()))
         task.defaults = replace(task.defaults, retry=_WITHOUT_LIMIT, timeout=run_timeout, classify=None, is_saga=True)
         task.fatal = task.fatal[:1]
+
+
+def _refuse_dependencies(step: StepDefinition) -> None:
+    functions: list[Callable[..., object] | None] = [step.do, step.undo]
+    for function in filter(None, functions):
+        if marked := dependencies_among(function, signature_of(function)):
+            raise TaskDefinitionError(
+                f"step {step.name!r}: a saga does not supply the dependency {min(marked)!r}; "
+                "open it inside the function, or bind it with functools.partial"
+            )
 
 
 def _longest_seconds(step: StepDefinition, call_timeout: timedelta) -> float:

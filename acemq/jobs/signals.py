@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Sequence
 from datetime import datetime
 from typing import cast
 
@@ -11,12 +11,18 @@ import msgspec
 from acemq.core.codec import Codecs
 from acemq.errors import CapabilityError, EncodeError, FatalError, JobRefusedError
 from acemq.jobs.context import check_wait_name
-from acemq.jobs.limits import actor_of, check_id
+from acemq.jobs.limits import KEY_LIMIT, actor_of, check_id, check_text
+from acemq.jobs.notes import name_of_wait
 from acemq.jobs.results import with_class, write_fields
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.stores import JobStore, TransactionalSignals
-from acemq.jobs.stores.signals import BEGAN, ENDED, StoredWait
-from acemq.jobs.values import Actor, EncodedResult, Signal
+from acemq.jobs.stores.signals import Entries, begun_waits, is_open
+from acemq.jobs.values import Actor, AttemptRecord, Signal
+
+STALLED = "has recorded the wait"
+"""Is in the note of a run whose recorded waits do not fit the code."""
+STALLED_WAITS = "stalled waits"
+"""The target of the audit records of such jobs."""
 
 
 class JobWait(msgspec.Struct, frozen=True):
@@ -24,16 +30,32 @@ class JobWait(msgspec.Struct, frozen=True):
 
     name: str
     type: str | None
-    """Name of the signal's type. `None`: the job sleeps."""
+    """Name of the signal's type. `None`: the job sleeps, or waits for jobs."""
     since: datetime
     until: datetime | None
     """The end of the sleep, or the timeout."""
+    signals: tuple[str, ...] = ()
+    """The signals that it has named with `signal=` or `wait_for_any`."""
+    jobs: int | None = None
+    """The number of jobs for which it waits."""
+
+    @property
+    def signal_names(self) -> tuple[str, ...]:
+        """The names under which a signal ends this wait."""
+        return () if self.type is None else self.signals or (self.name,)
 
 
-def open_waits(steps: Mapping[str, EncodedResult]) -> list[JobWait]:
-    begun = {name.removeprefix(BEGAN): StoredWait.of(entry) for name, entry in steps.items() if name.startswith(BEGAN)}
-    waits = (JobWait(name, each.type, each.since, each.until) for name, each in begun.items())
-    return sorted((each for each in waits if ENDED + each.name not in steps), key=lambda each: (each.since, each.name))
+def open_waits(steps: Entries) -> list[JobWait]:
+    waits = (
+        JobWait(name_of_wait(key), each.type, each.since, each.until, tuple(each.signals), each.jobs)
+        for key, each in begun_waits(steps).items()
+        if is_open(key, steps)
+    )
+    return sorted(waits, key=lambda each: (each.since, each.name))
+
+
+def is_stalled(runs: Sequence[AttemptRecord]) -> bool:
+    return any(run.outcome == "snoozed" and STALLED in (run.text or "") for run in runs[-1:])
 
 
 def transactional(store: JobStore, call: str) -> TransactionalSignals:
@@ -42,18 +64,24 @@ def transactional(store: JobStore, call: str) -> TransactionalSignals:
     return cast("TransactionalSignals", store)
 
 
-def new_signal(runtime: JobRuntime, job_id: str, name: str, value: object, by: str | Actor | None = None) -> Signal:
+def new_signal(
+    runtime: JobRuntime, job_id: str, name: str, value: object, id: str | None, by: str | Actor | None = None
+) -> Signal:
     """Raises `JobRefusedError`, and `CapabilityError` for a store without signals."""
     job_id = check_id(job_id)
     name = check_wait_name("signal name", name)
     if not runtime.store.capabilities.signals:
         raise CapabilityError(f"the {runtime.store.name} job store", "signals", "signal()")
+    if id is not None:
+        check_text("signal id", id, KEY_LIMIT)
+        if not runtime.store.capabilities.workflows:
+            raise CapabilityError(f"the {runtime.store.name} job store", "workflows", "id=")
     try:
         encoded = write_fields(with_class(value), runtime.codecs, "has a value that", "send")
     except FatalError as error:
         raise JobRefusedError("signal", name, str(error)) from error
     actor = None if by is None else actor_of(by)
-    return Signal(job_id=job_id, name=name, value=encoded, plain=_in_json_types(value), actor=actor)
+    return Signal(job_id=job_id, name=name, value=encoded, plain=_in_json_types(value), actor=actor, id=id)
 
 
 def _in_json_types(value: object) -> object:

@@ -355,6 +355,15 @@ class Task(ConfiguredTask[P, R_co]):
         """Return a handle for the job of a message. Until `tracking()` has received it, `get()` returns `None`."""
         return self.handle(tracked_job_id(self.name, message_id))
 
+    @overload
+    async def find(self: Task[P, Awaitable[R]], key: str) -> JobHandle[R] | None: ...
+    @overload
+    async def find(self, key: str) -> JobHandle[R_co] | None: ...
+    async def find(self, key: str) -> JobHandle | None:
+        """Return the job that has this dedupe key, such as an order number. `None`: the key is free."""
+        job_id = await self._enqueuer.find(self.names, check_text("dedupe key", key, KEY_LIMIT))
+        return None if job_id is None else self.handle(job_id)
+
     def with_timeout(self, timeout: timedelta) -> Task[P, R_co]:
         """Return the task as it runs a job that has a time limit of its own."""
         changed = copy.copy(self)

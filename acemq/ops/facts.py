@@ -9,6 +9,7 @@ import msgspec
 from acemq.jobs.deaths import error_line
 from acemq.jobs.headers import expiry_of, is_reserved, timeout_of
 from acemq.jobs.values import JobRecord, JobState, JobView
+from acemq.ops.wording import counted
 
 if TYPE_CHECKING:
     from acemq.jobs import JobWait
@@ -112,7 +113,12 @@ def _wait_facts(wait: JobWait) -> Facts:
 
 
 def awaited(wait: JobWait) -> str:
-    return f"the end of sleep {wait.name!r}" if wait.type is None else f"signal {wait.name!r} of type {wait.type}"
+    if wait.jobs is not None:
+        return f"the end of {counted(wait.jobs, 'job')} in {wait.name!r}"
+    if wait.type is None:
+        return f"the end of sleep {wait.name!r}"
+    where = f" in {wait.name!r}" if wait.signals else ""
+    return f"signal {' or '.join(map(repr, wait.signal_names))} of type {wait.type}{where}"
 
 
 def _dependencies(job: JobRecord) -> str:

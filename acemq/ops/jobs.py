@@ -35,7 +35,6 @@ from acemq.jobs.jobs import tasks_of
 from acemq.jobs.lag import Lag, lag_of
 from acemq.jobs.limits import check_span
 from acemq.jobs.stores import AddressedJobStore, JobStore
-from acemq.jobs.stores.signals import PREFIX
 from acemq.jobs.task import ConfiguredTask
 from acemq.ops.audit import audit_act
 from acemq.ops.job_runs import queue_trends
@@ -61,7 +60,7 @@ class JobDetails(NamedTuple):
     job: JobRecord
     history: list[JobEvent]
     steps: list[str]
-    """Names of its recorded steps. Those of a saga are in `saga`."""
+    """Names of its recorded steps, with the state of those without a result. Those of a saga are in `saga`."""
     next_step: str | None
     """Advice for a dead job."""
     saga: SagaProgress | None = None
@@ -102,11 +101,9 @@ async def details(jobs: Jobs, job_id: str, *, revealed_by: Actor | None = None) 
     revealed = None if revealed_by is None else await jobs.read.reveal(job_id, by=revealed_by)
     job = with_plain_arguments(revealed or await _find_job(jobs, job_id))
     saga = await jobs.read.saga(job_id)
-    steps = (
-        []
-        if saga is not None
-        else sorted(each for each in await jobs.store.steps(job_id) if not each.startswith(PREFIX))
-    )
+    steps = [] if saga is not None else [str(each) for each in await jobs.read.steps(job_id)]
+    if (progress := await jobs.read.progress(job_id)) is not None:
+        job = msgspec.structs.replace(job, progress=progress.percent, progress_note=progress.note)
     history = await jobs.read.explain(job_id)
     waits = await jobs.read.waits(job_id)
     return JobDetails(job, history, steps, _next_step(job, saga), saga, waits)
@@ -138,14 +135,19 @@ async def cancel(jobs: Jobs, job_id: str, *, by: Actor, note: str) -> CancelResu
     return await jobs.cancel((await _find_job(jobs, job_id)).id, by=by, note=note)
 
 
-async def signal(jobs: Jobs, job_id: str, name: str, json: str | None, *, by: Actor) -> tuple[bool, str]:
-    """Send a signal whose value is given as JSON. Returns whether it is the first of its name, and what happens now."""
+async def signal(
+    jobs: Jobs, job_id: str, name: str, json: str | None, *, by: Actor, id: str | None = None
+) -> tuple[bool, str]:
+    """Send a signal whose value is given as JSON. Returns whether it counts, and what happens now."""
     try:
         value = None if json is None else msgspec.json.decode(json)
     except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
         raise ConfigurationError(f'the value is not JSON: {error}; a text needs double quotes: "yes"') from None
-    awaited = [each.name for each in await jobs.read.waits((await _find_job(jobs, job_id)).id) if each.type]
-    if not await jobs.signal(job_id, name, value, by=by):
+    waits = await jobs.read.waits((await _find_job(jobs, job_id)).id)
+    awaited = [each for wait in waits for each in wait.signal_names]
+    if not await jobs.signal(job_id, name, value, id=id, by=by):
+        if any(name in wait.signals for wait in waits):
+            return False, f"The job has had this signal {name!r} before. To send it once more, give it a new id."
         return False, f"The job has had a signal {name!r} before. It takes the first one that fits its type."
     if name in awaited:
         return True, f"Signal {name!r} is sent."

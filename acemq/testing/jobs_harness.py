@@ -166,9 +166,15 @@ async def jobs_to_finish(runtime: JobRuntime, end: datetime) -> Sequence[JobReco
             if await awaited_signal(reader, job, end):
                 needs_signal = True
             else:
-                (blocked if job.view in (JobView.LOCKED, JobView.WAITING) else left).append(job)
+                (blocked if await _is_behind_others(reader, job, end) else left).append(job)
         if left or (after := page.next) is None:
             return [*left, *blocked][:MAX_JOBS_IN_ERROR] if left or not needs_signal else []
+
+
+async def _is_behind_others(reader: JobReader, job: JobRecord, end: datetime) -> bool:
+    if job.view is JobView.SUSPENDED and job.due_at > end:
+        return any(wait.jobs for wait in await reader.waits(job.id))
+    return job.view in (JobView.LOCKED, JobView.WAITING)
 
 
 async def dead_jobs(runtime: JobRuntime) -> list[JobRecord]:

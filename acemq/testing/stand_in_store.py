@@ -13,7 +13,7 @@ from acemq.core.clock import MovableClock
 from acemq.errors import CapabilityError, JobRefusedError, NotWaitingError
 from acemq.jobs.store_loop import StoreLoop
 from acemq.jobs.stores.rules import check_new_jobs
-from acemq.jobs.stores.signals import entry_for, is_first
+from acemq.jobs.stores.signals import accept
 from acemq.jobs.values import Inserted, JobState, NewJob, Signal, Succeed
 from acemq.testing.stepped_worker import HarnessStore
 
@@ -85,12 +85,12 @@ class StandInStore(HarnessStore):
                 state = JobState.PENDING
             elif isinstance(earlier, Signal) and earlier.job_id == signal.job_id:
                 with suppress(NotWaitingError, JobRefusedError):
-                    if name := entry_for(earlier, state, steps):
-                        steps[name] = earlier.value
-        if (entry := entry_for(signal, state, steps)) is None:
+                    if staged := accept(earlier, state, steps, self._data.now()):
+                        steps |= {staged.entry: earlier.value, staged.receipt_entry: staged.receipt}
+        if (accepted := accept(signal, state, steps, self._data.now())) is None:
             return False
         writes.append((self._committed, signal))
-        return is_first(signal, entry)
+        return accepted.counts
 
     def _stage_end(self, done: Succeed, connection: Connection, committer: Committer) -> bool:
         if self._data.active.running(done.job) is None:

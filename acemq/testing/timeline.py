@@ -128,7 +128,7 @@ async def awaited_signal(reader: JobReader, job: JobRecord, end: datetime) -> st
     """Return the name of a signal without which the job stays suspended until after `end`."""
     waits = await reader.waits(job.id) if job.view is JobView.SUSPENDED else []
     is_timed = any(wait.until is not None and wait.until <= end for wait in waits)
-    return None if is_timed else next((wait.name for wait in waits if wait.type is not None), None)
+    return None if is_timed else next((name for wait in waits for name in wait.signal_names), None)
 
 
 def describe(job: JobRecord) -> str:

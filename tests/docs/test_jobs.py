@@ -116,15 +116,14 @@ async def test_a_retry_does_not_charge_again(snippet, clients):
         await h.advance(20)
         assert await buying == "payment-7"
         (job,) = h.enqueued(checkout.place_order)
-    assert (job.attempt, clients.calls) == (2, [("charge", 7, f"{job.id}/charge")])
+    assert (job.fence, clients.calls) == (2, [("charge", 7, f"{job.id}/charge")])
 
 
 async def test_an_approved_order_is_shipped_and_its_reminders_end(snippet, clients):
     approval, signals = snippet("jobs/approval.py"), snippet("jobs/approval_signal.py")
     async with JobsHarness(approval.jobs) as h:
         order = await approval.fulfil.enqueue(7)
-        await signals.remind.options(delay=DAY).enqueue(order.id)
-        await h.advance(2.5 * DAY)
+        await h.advance(1.5 * DAY)
         assert await signals.approve(order.id, "amy") == "approved"
         await h.advance(30 * DAY)
         assert await signals.approve(order.id, "amy") == "approved"
@@ -136,7 +135,31 @@ async def test_an_order_without_approval_is_released(snippet, clients):
     async with JobsHarness(approval.jobs) as h:
         job = await h.run(await approval.fulfil.enqueue(7))
         assert await signals.approve(job.id, "amy") == "too late"
-    assert clients.calls == [("reserve", 7), ("release", 7)]
+    assert [call[0] for call in clients.calls] == ["reserve", "mail", "mail", "mail", "release"]
+
+
+async def test_a_refused_transfer_is_refunded(snippet, clients):
+    module = snippet("jobs/transfer.py")
+    async with JobsHarness(module.jobs) as h:
+        await h.run(await module.transfer.enqueue("amy", "closed", 5))
+    assert clients.calls == [("withdraw", "amy", 5), ("deposit", "amy", 5)]
+
+
+async def test_a_subscription_is_cancelled_by_its_customer(snippet, clients):
+    module = snippet("jobs/subscription.py")
+    async with JobsHarness(module.jobs) as h:
+        await module.subscribe("amy")
+        await h.advance(70 * DAY)
+        await module.unsubscribe("amy")
+        await h.advance(70 * DAY)
+    assert clients.calls == [("withdraw", "amy", 900)] * 3
+
+
+async def test_a_payday_sums_the_results_of_its_children(snippet, clients):
+    module = snippet("jobs/payday.py")
+    async with JobsHarness(module.jobs) as h:
+        await h.run(handle := await module.payday.enqueue(["amy", "cy"]))
+        assert await handle.result() == 500
 
 
 async def test_a_saga_refunds_what_it_cannot_ship(snippet, clients):

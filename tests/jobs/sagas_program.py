@@ -26,7 +26,7 @@ def register(jobs, recorder):
 
     def reach(moment):
         job = current_job()
-        if (job.queue, job.attempt) == (f"{moment}-{last_call[job.id]}", 1):
+        if (job.queue, job.attempt) == (f"{moment}-{last_call.get(job.id)}", 1):
             die()
 
     def call(name):

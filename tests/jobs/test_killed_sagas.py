@@ -44,7 +44,8 @@ async def test_a_saga_killed_at_each_point_is_all_done_all_undone_or_unresolved(
                 # The killed run may have made the call of `d`, and a lost connection in the next does not tell.
                 is_unknown = handle.queue in ("after-record-c", "before-call-d", "after-call-d")
                 end = "succeeded" if not fails else "unresolved" if is_unknown else "compensated"
-                assert await end_of(handle) == (end, 2), handle.queue
+                attempts = 2 if handle.queue == f"after-record-{calls[-1]}" else 1  # since the last record
+                assert await end_of(handle) == (end, attempts), handle.queue
 
         for handle in handles:
             made = [(line.what, line.id) for line in workers.recorder.lines() if line.id.startswith(handle.id)]

@@ -41,7 +41,7 @@ async def test_an_order_killed_at_each_point_of_its_wait_continues_once(request,
                     assert await jobs.signal(handle.id, "approval", True) is not was_sent, handle.queue
             await jobs.work(*POINTS, **times())
             for handle in handles:
-                attempts = 1 if handle.queue == "approved-after-suspend" else 2
+                attempts = 2 if handle.queue.endswith(("after-ship", "after-release")) else 1  # since the last record
                 assert await end_of(handle) == ("succeeded", attempts), handle.queue
 
         for handle in handles:

@@ -77,7 +77,7 @@ async def test_a_plain_handler_records_steps_in_its_own_thread(jobs, bank):
         assert job.step_sync("thread", threading.get_ident) == threading.get_ident()
 
     job = await run(jobs, handler)
-    assert (job.state, job.attempt, bank.steps) == ("succeeded", 2, ["a"])
+    assert (job.state, job.fence, bank.steps) == ("succeeded", 2, ["a"])
 
 
 async def test_a_failed_step_may_be_tried_again_in_the_same_run(jobs, bank):

@@ -37,7 +37,7 @@ async def test_a_step_beside_a_failed_one_is_recorded_before_the_retry_and_no_ot
     handle = await task.enqueue()
     await sim.jobs.work("default")
     await sim.advance(30)
-    assert (await sim.state(handle), done) == (("succeeded", 2), [("a", 1), ("b", 2)])
+    assert (await sim.state(handle), done) == (("succeeded", 1), [("a", 1), ("b", 2)])
 
 
 @pytest.mark.parametrize(("in_thread", "state"), [(False, "retrying"), (True, "timeout")])

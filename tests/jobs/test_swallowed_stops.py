@@ -29,7 +29,9 @@ async def until_slow_mail(folder, handles):
 async def check_all_sent(jobs, folder, handles):
     await jobs.run("default", until_idle=True)
     records = [await each.get() for each in handles]
-    assert {(job.state, job.attempt, job.interruptions > 0) for job in records} == {("succeeded", 1, True)}
+    assert {(job.state, job.attempt) for job in records} == {("succeeded", 1)}
+    for job in records:
+        assert {run.outcome for run in await jobs.read.attempts(job.id)} == {"given_back"}
     assert sent_in(folder) == {f"{each.id} {mail}" for each in handles for mail in range(MAILS)}
 
 

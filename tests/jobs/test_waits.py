@@ -115,7 +115,7 @@ async def test_a_month_of_sleeps_ends_on_time_whatever_signals_and_failures_come
         for day in range(30):
             job.sleep_sync(f"day-{day}", began + (day + 1) * DAY - harness.clock.now())
             job.step_sync(f"mail-{day}", calls.append, harness.clock.now() - began)
-            if (day, job.attempt) == (10, 1):
+            if (day, harness.clock.now() - began) == (10, 11 * DAY):
                 raise ConnectionError
         calls.append(job.wait_for_sync("other", int))
 
@@ -123,7 +123,7 @@ async def test_a_month_of_sleeps_ends_on_time_whatever_signals_and_failures_come
     await harness.advance(HOUR)
     await jobs.signal(handle.id, "other", 7)
     await harness.advance(HOUR)
-    assert len(await jobs.read.attempts(handle.id)) == 1
+    assert len(await jobs.read.attempts(handle.id)) == 2  # each signal wakes its job
     with pytest.raises(NotWaitingError, match="sleeps"):
         await jobs.signal(handle.id, "day-0")
     assert (await harness.run(handle, 31 * DAY)).state == "succeeded"

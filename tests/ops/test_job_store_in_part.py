@@ -49,7 +49,7 @@ async def test_parts_that_are_late_are_named():
 
 
 async def test_a_store_of_which_no_part_is_read_has_no_answer():
-    calls = dict.fromkeys(("queues", "faults", "page", "breakers", "workers", "live_workers"), refuse)
+    calls = dict.fromkeys(("queues", "faults", "page", "breakers", "workers", "live_workers", "audit"), refuse)
     assert await overview_with(**calls) == ("no answer", [("no answer", "job store: no access")])
 
 

@@ -6,6 +6,7 @@ from typing import assert_type
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 
+from acemq import RetryPolicy
 from acemq.jobs import JobContext, JobHandle, Jobs, Rate
 
 
@@ -39,6 +40,8 @@ async def steps(job: JobContext) -> None:
     assert_type(await job.step("a", charge, 1, name="amy"), float)
     assert_type(await job.step("b", render, 1), str)
     assert_type(job.step_sync("c", render, 1), str)
+    assert_type(await job.step("f", charge, 1, retry=RetryPolicy.none()), float)
+    assert_type(job.step_sync("g", render, 1, retry=RetryPolicy.none()), str)
 
     await job.step("d", charge, "1")  # type: ignore[call-overload]  # pyright: ignore[reportCallIssue, reportArgumentType]
-    job.step_sync("e", render)  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
+    job.step_sync("e", render)  # type: ignore[call-overload]  # pyright: ignore[reportCallIssue]

@@ -89,12 +89,15 @@ def edit_job(
 def signal_job(
     store: StoreAccess,
     id: JobId,
-    name: Annotated[str, typer.Argument(metavar="NAME", help="Name of the wait, which `acemq jobs show` prints.")],
+    name: Annotated[str, typer.Argument(metavar="NAME", help="Name of the signal, which `acemq jobs show` prints.")],
     value: Annotated[str | None, typer.Argument(metavar="[JSON]", help="Value of the signal. Default: null.")] = None,
+    signal_id: Annotated[
+        str | None, typer.Option("--id", help="Tells it from an earlier signal with the same value.")
+    ] = None,
     by: By = None,
 ) -> None:
     """Send a signal to a job that waits for it, or will. It ends with 1 if the job or the wait has ended."""
-    is_first, text = store.run(lambda jobs: ops.signal(jobs, id, name, value, by=operator(by)))
+    is_first, text = store.run(lambda jobs: ops.signal(jobs, id, name, value, by=operator(by), id=signal_id))
     store.acted(text, int(is_first))
 
 

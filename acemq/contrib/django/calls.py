@@ -63,13 +63,15 @@ def get_job(job: object, *, backend: str = DEFAULT_BACKEND) -> JobRecord | None:
     return project.run(lambda jobs: jobs.get(job_id)) if _is_id(job_id) else None
 
 
-def signal_job(job_id: str, name: str, value: object = None, *, backend: str = DEFAULT_BACKEND) -> bool:
+def signal_job(
+    job_id: str, name: str, value: object = None, *, id: str | None = None, backend: str = DEFAULT_BACKEND
+) -> bool:
     """Send a value to a wait of a job, as `Jobs.signal` does, on Django's connection.
 
     Within `transaction.atomic()`, the signal counts once that commits. A refusal leaves the transaction usable.
     """
     project, job_id = _find(job_id, backend)
-    return project.signal(job_id, name, value)
+    return project.signal(job_id, name, value, id)
 
 
 async def asignal_job(job_id: str, name: str, value: object = None, *, backend: str = DEFAULT_BACKEND) -> bool:

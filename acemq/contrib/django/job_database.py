@@ -61,6 +61,10 @@ class DjangoJobDatabase:
         self._layout = TableLayout(self._tables)
         self._single = cache(partial(SingleInsert, channel=self._channel))
 
+    @property
+    def is_in_transaction(self) -> bool:
+        return not self._database.get_autocommit()
+
     def insert(self, jobs: Sequence[NewJob], max_payload: int) -> list[Inserted]:
         """Store jobs in the open transaction, or commit them."""
         check_new_jobs(jobs, max_payload)

@@ -18,6 +18,7 @@ from acemq.contrib.django.history import History, read_history
 from acemq.contrib.django.store import DjangoJobStore
 from acemq.errors import ConfigurationError
 from acemq.jobs import BlockingJobs, ConfiguredTask, JobHandle, Jobs
+from acemq.jobs.enqueueing import IDS_OF_STEP
 from acemq.jobs.jobs import JobsOptions, runtime_of
 from acemq.jobs.limits import check_list
 
@@ -110,15 +111,16 @@ class Project:
 
     def insert(self, task: ConfiguredTask[..., Any], /, *args: object, **kwargs: object) -> JobHandle:
         """Store a job. The caller then calls `wrote`."""
-        if self._uses_django:
+        # A step enqueues its jobs once, unless they belong to a transaction that it would repeat.
+        if self._uses_django and (IDS_OF_STEP.get() is None or self.store.database.is_in_transaction):
             return task.enqueue_in_sync(cast("Any", self.store.database), *args, **kwargs)
         return self._blocking.enqueue(task, *args, **kwargs)
 
-    def signal(self, job_id: str, name: str, value: object) -> bool:
+    def signal(self, job_id: str, name: str, value: object, id: str | None = None) -> bool:
         if self._uses_django:
-            is_first = self.jobs.signal_in_sync(cast("Any", self.store.database), job_id, name, value)
+            is_first = self.jobs.signal_in_sync(cast("Any", self.store.database), job_id, name, value, id=id)
         else:
-            is_first = self._blocking.signal(job_id, name, value)
+            is_first = self._blocking.signal(job_id, name, value, id=id)
         self.wrote()
         return is_first
 

@@ -27,7 +27,15 @@ if TYPE_CHECKING:
     from acemq.contrib.django.job_database import DjangoJobDatabase
 
 _OF_DATABASES = JobStoreCapabilities(
-    durable=True, shared=True, transactional=True, push=False, expiry=True, debounce=True, signals=True, groups=True
+    durable=True,
+    shared=True,
+    transactional=True,
+    push=False,
+    expiry=True,
+    debounce=True,
+    signals=True,
+    workflows=True,
+    groups=True,
 )
 
 

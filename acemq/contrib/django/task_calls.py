@@ -26,7 +26,7 @@ from acemq.jobs.context import run_of
 from acemq.jobs.values import FencedId
 from acemq.jobs.worker.children.soft_timeouts import call_interruptibly
 from acemq.jobs.worker.failures import decide
-from acemq.jobs.worker.waits import is_suspension
+from acemq.jobs.worker.job_run import JobRun
 
 log = logging.getLogger("acemq")
 
@@ -81,8 +81,11 @@ class _Call:
         """`value`: what the function has returned or raised. An error of a receiver is logged, and changes nothing."""
         if getattr(run_of(job), "is_over", False):  # the worker has given up this thread, and reported the job's end
             return
-        run = FencedId(job.id, job.fence)
-        outcome = None if is_suspension(value) else decide(run, value, self.job_task, job.attempt, job.cancelled)
+        if isinstance(run := run_of(job), JobRun):
+            value = run.fault or value
+            outcome = None if run.is_suspended else run.decide(value)
+        else:
+            outcome = decide(FencedId(job.id, job.fence), value, self.job_task, job.attempt, job.cancelled)
         task_finished.send_robust(self.sender, task_result=ended(result, outcome, value))
 
 

@@ -136,14 +136,17 @@ async def _signal_form(visit: Visit) -> ActForm:
     details = await ops.details(visit.jobs, visit.fields.required("job"))
     job = details.job
     name = visit.fields.required("name")
-    kind = next((f" of type {each.type}" for each in details.waits if each.name == name and each.type), "")
+    kind = next((f" of type {each.type}" for each in details.waits if name in each.signal_names), "")
+    inputs = [FormInput("value", "Value", "json", hint=f"JSON{kind}. Empty: null.")]
+    if any(name in each.signals for each in details.waits):
+        inputs.append(FormInput("id", "Id", hint="Needed only to send a value that the job has had before."))
     return ActForm(
         heading=f"Signal {name} to {job.task}",
         lead="The job continues with this value. A signal cannot be taken back.",
         button="Send the signal",
         to=address("acts", "signal", job=job.id, name=name),
         back=address("jobs", job.id),
-        inputs=[FormInput("value", "Value", "json", hint=f"JSON{kind}. Empty: null.")],
+        inputs=inputs,
     )
 
 
@@ -152,7 +155,9 @@ async def _signal(visit: Visit) -> Response:
     name = visit.fields.required("name")
     value = visit.fields.text("value") or ""
     with blaming("value"):
-        _, text = await ops.signal(visit.jobs, id, name, value.strip() or None, by=visit.actor)
+        _, text = await ops.signal(
+            visit.jobs, id, name, value.strip() or None, by=visit.actor, id=visit.fields.text("id") or None
+        )
     return visit.done(address("jobs", id), text)
 
 

@@ -10,6 +10,7 @@ from acemq._util.checks import check_count
 from acemq.core.clock import Duration, check_duration
 from acemq.errors import ConfigurationError, UnknownQueueError
 from acemq.jobs.admin.history import JobEvent, history_of
+from acemq.jobs.admin.steps import JobStep, last_progress, steps_of
 from acemq.jobs.lag import Lag, lag_of
 from acemq.jobs.limits import NAME_LIMIT, actor_of, check_choice, check_id, check_instant, check_job_name, check_text
 from acemq.jobs.records import readable, revealed
@@ -17,6 +18,7 @@ from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.saga_log import SagaProgress, is_saga, progress_of
 from acemq.jobs.signals import JobWait, open_waits
 from acemq.jobs.stores.rules import PAGE_LIMIT
+from acemq.jobs.stores.signals import signals_for
 from acemq.jobs.values import (
     Actor,
     AttemptRecord,
@@ -31,6 +33,7 @@ from acemq.jobs.values import (
     Page,
     Place,
     Point,
+    Progress,
     WorkerRecord,
 )
 
@@ -96,12 +99,34 @@ class JobReader:
             return None
         return progress_of(job, await store.steps(job_id), await store.attempts(job_id))
 
+    async def steps(self, job_id: str) -> list[JobStep]:
+        """Return the recorded steps of a job with their results, in the order of their names."""
+        if (job := await self._runtime.get(job_id)) is None:
+            return []
+        return steps_of(await self._runtime.store.steps(job_id), self._runtime.codecs, is_saga=is_saga(job))
+
     async def waits(self, job_id: str) -> list[JobWait]:
-        """Return what a job waits for, the oldest wait first. Empty: it is not suspended, or unknown."""
+        """Return what a job waits for, the oldest wait first. Empty: it has no open wait, has ended, or is unknown."""
         job = await self._runtime.get(job_id)
-        if job and job.view is JobView.SUSPENDED:
-            return open_waits(await self._runtime.store.steps(job_id))
-        return []
+        if job is None or job.finished_at:
+            return []
+        store = self._runtime.store
+        waits = open_waits(entries := await store.steps(job_id))
+        if job.view is JobView.SUSPENDED or not waits:
+            return waits
+        # The job is due or runs, so a wait may have an end that is not recorded yet.
+        now = await store.now()
+        unanswered = (each for each in waits if each.signals or not signals_for(each.name, entries))
+        return [each for each in unanswered if each.until is None or each.until > now]
+
+    async def progress(self, job_id: str) -> Progress | None:
+        """Return the last report of `job.progress`. Unlike the job's record, it has the one just before a wait."""
+        if (job := await self._runtime.get(job_id)) is None:
+            return None
+        of_run = Progress(job.progress, job.progress_note)
+        if of_run != Progress() and job.view is not JobView.SUSPENDED:
+            return of_run
+        return last_progress(await self._runtime.store.steps(job_id)) or (None if of_run == Progress() else of_run)
 
     async def explain(self, job_id: str) -> list[JobEvent]:
         """Return what has happened to a job, in the order of time. Empty: the store does not have the job."""

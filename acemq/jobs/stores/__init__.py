@@ -14,6 +14,7 @@ from acemq.jobs.stores.port import (
     StartingFetches,
     TransactionalJobWriter,
     TransactionalSignals,
+    WorkflowStore,
 )
 
 __all__ = [
@@ -30,4 +31,5 @@ __all__ = [
     "StartingFetches",
     "TransactionalJobWriter",
     "TransactionalSignals",
+    "WorkflowStore",
 ]

@@ -406,6 +406,18 @@ class SignalReceiver(Protocol):
         ...
 
 
+class WorkflowStore(Protocol):
+    """The method of stores with the capability `workflows`. Two of their other methods do more, too.
+
+    `signal` writes what `accept` of `acemq.jobs.stores.signals` returns, and wakes a suspended job for any name.
+    If `is_progress(name)`, `record_step` also sets the job's `attempt` to 1, and its `interruptions` to 0.
+    """
+
+    async def key_holder(self, task: str, key: str) -> str | None:
+        """Return the id of the job that has this dedupe key."""
+        ...
+
+
 class TransactionalSignals(Protocol):
     """Methods of stores with the capabilities `signals` and `transactional`."""
 

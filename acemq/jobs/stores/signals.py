@@ -1,16 +1,19 @@
 """The stored form of waits and signals, and the rule by which every store accepts a signal.
 
 All of them are recorded steps of their job, so they need no table and are deleted with it. A wait has one entry for its
-beginning and one for its end. Its signals are numbered from 1, and the worker takes the first that it can decode.
-A timeout takes the next number too. Only one write gets a name, so a signal and a timeout never both count.
+beginning and one for its end. The signals of one name are numbered from 1, and each has a receipt.
+
+A *single* wait has the name of its signal, and is its only reader. Its timeout takes the next number. Only one write
+gets a name, so a signal and that timeout never both count. Any other wait lists its signals, and reads them as a
+queue: a signal that comes after its timeout stays for the next wait.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from datetime import datetime
+from datetime import UTC, datetime
 from itertools import count, takewhile
-from typing import Any
+from typing import Any, NamedTuple, TypeAlias
 
 import msgspec
 
@@ -18,38 +21,84 @@ from acemq._util.json_schema import find_misfit
 from acemq.errors import JobRefusedError, NotWaitingError
 from acemq.jobs.values import EncodedResult, JobState, Signal
 
+Entries: TypeAlias = Mapping[str, EncodedResult]
+"""The recorded steps of a job, by name."""
+
 MAX_SIGNALS_PER_JOB = 1_000
 PREFIX = "acemq."
-"""Begins the name of each entry."""
+"""Begins the name of each entry that is not the result of a step."""
 
 # The name of the wait follows each of these prefixes.
-BEGAN = f"{PREFIX}wait "
-ENDED = f"{PREFIX}waited "
-_SIGNAL = f"{PREFIX}signal "
+_OF_WAIT = f"{PREFIX}wait"
+BEGAN = f"{_OF_WAIT} "
+ENDED = f"{_OF_WAIT}ed "
+LEFT = f"{_OF_WAIT}-left "
+"""The handler has cancelled the wait, as the loser of a race."""
+RENEWED = f"{_OF_WAIT}-again "
+"""The timeout of the wait has made the job dead. After a requeue, the wait begins anew."""
+
+SIGNAL = f"{PREFIX}signal "
+_RECEIPT = f"{PREFIX}receipt "
+ENQUEUED = f"{PREFIX}enqueued "
+"""Has the ids of the jobs that a step is about to enqueue."""
 
 TIMED_OUT = EncodedResult("", "timeout")
-"""The value that is stored in place of a signal when a wait times out."""
+"""The value that is stored in place of a signal when a single wait times out."""
+WAKE_TASK = "acemq.wake"
+"""The task that wakes a job after the jobs for which it waits. Every worker runs it."""
 
 
-class StoredWait(msgspec.Struct, frozen=True):
+class SignalType(msgspec.Struct, frozen=True):
+    name: str
+    schema: dict[str, Any]
+    """The JSON Schema by which a sender checks its value."""
+
+
+class StoredWait(msgspec.Struct, frozen=True, omit_defaults=True):
     """The entry for the beginning of a wait. It is plain JSON, so that programs without the job's codec can read it."""
 
     since: datetime
     until: datetime | None
     type: str | None = None
-    """Name of the signal's type. `None`: the job sleeps."""
+    """Name of the signal's type. `None`: the wait takes no signal."""
     schema: dict[str, Any] = {}
-    """JSON Schema of that type."""
+    """JSON Schema of that type, if the wait is single."""
     saga_step: str | None = None
+    signals: dict[str, SignalType] = {}
+    """The signals that the wait reads as a queue."""
+    jobs: int | None = None
+    """The number of jobs for which it waits."""
 
     @classmethod
     def of(cls, entry: EncodedResult) -> StoredWait:
         return msgspec.json.decode(entry.payload, type=cls)
 
+    @property
+    def is_single(self) -> bool:
+        return self.type is not None and not self.signals
 
-def is_step_or_wait(name: str) -> bool:
-    """Whether a recorded step counts toward the limit of steps."""
-    return not name.startswith((ENDED, _SIGNAL))
+
+class SignalReceipt(msgspec.Struct, frozen=True):
+    """Orders the signals of all names. A signal without a receipt is from an older version, and has the defaults."""
+
+    at: datetime = datetime.min.replace(tzinfo=UTC)
+    position: int = 0
+    id: str | None = None
+
+
+class AcceptedSignal(NamedTuple):
+    """The two entries that a store writes for a signal, together, unless another write has taken `entry`."""
+
+    entry: str
+    receipt_entry: str
+    receipt: EncodedResult
+    counts: bool
+    """The result of `signal`."""
+
+
+def is_progress(name: str) -> bool:
+    """Whether an entry gives its job new attempts. A step that fails after each enqueue must not run for ever."""
+    return not name.startswith(ENQUEUED)
 
 
 def as_entry(value: object) -> EncodedResult:
@@ -57,60 +106,150 @@ def as_entry(value: object) -> EncodedResult:
 
 
 def signal_entry(name: str, number: int | str) -> str:
-    """Return the name of a signal's entry. No name of a wait has a line break."""
-    return f"{_SIGNAL}{name}\n{number}"
+    """Return the name of a signal's entry. No name of a signal has a line break."""
+    return f"{SIGNAL}{name}\n{number}"
 
 
 def name_and_number(entry: str) -> tuple[str, int]:
-    name, _, number = entry.removeprefix(_SIGNAL).partition("\n")
+    name, _, number = entry.removeprefix(SIGNAL).partition("\n")
     return name, int(number)
 
 
-def signals_for(name: str, steps: Mapping[str, EncodedResult]) -> list[EncodedResult]:
+def signals_for(name: str, steps: Entries) -> list[EncodedResult]:
     """Return the stored signals of one name, the oldest first."""
     return [steps[each] for each in takewhile(steps.__contains__, (signal_entry(name, number) for number in count(1)))]
 
 
-def entry_for(signal: Signal, state: JobState | None, steps: Mapping[str, EncodedResult]) -> str | None:
-    """Return the name under which a store is to keep a signal. `None`: the job needs it no more.
+def receipt_of(entry: str, steps: Entries) -> SignalReceipt:
+    found = steps.get(_receipt_entry(entry))
+    return SignalReceipt() if found is None else msgspec.json.decode(found.payload, type=SignalReceipt)
 
-    `state` and `steps` are those of its job. Only the entries of the signal's wait need their payloads.
-    Raises `NotWaitingError` and `JobRefusedError`.
+
+def _receipt_entry(entry: str) -> str:
+    return _RECEIPT + entry.removeprefix(SIGNAL)
+
+
+def begun_waits(steps: Entries) -> dict[str, StoredWait]:
+    return {name.removeprefix(BEGAN): StoredWait.of(entry) for name, entry in steps.items() if name.startswith(BEGAN)}
+
+
+def is_open(wait: str, steps: Entries) -> bool:
+    return not any(prefix + wait in steps for prefix in (ENDED, LEFT, RENEWED))
+
+
+# The rule
+
+
+def prefixes_to_read(signal: Signal) -> tuple[str, str, str]:
+    """Return how the names begin of the entries whose payloads `accept` needs. It only counts the other signals."""
+    own = signal_entry(signal.name, "")
+    return _OF_WAIT, own, _receipt_entry(own)
+
+
+def accept(signal: Signal, state: JobState | None, steps: Entries, now: datetime) -> AcceptedSignal | None:
+    """Return what a store is to write for a signal. `None`: the job needs it no more.
+
+    `state` and `steps` are those of its job. Raises `NotWaitingError` and `JobRefusedError`.
     """
+    if (entry := entry_for(signal, state, steps, now)) is None:
+        return None
+    receipt = SignalReceipt(now, _count_signals(steps) + 1, signal.id)
+    counts = is_first(signal, entry) or _is_queued(signal, steps)
+    return AcceptedSignal(entry, _receipt_entry(entry), as_entry(receipt), counts)
+
+
+def entry_for(signal: Signal, state: JobState | None, steps: Entries, now: datetime | None = None) -> str | None:
+    """Return the name under which a signal is to be kept. A store without the capability `workflows` needs no more."""
     name = signal.name
     job_id = signal.job_id
     if state is None:
         raise NotWaitingError(job_id, name, "is not in the store; check its id. Ended jobs are deleted after a time")
     earlier = signals_for(name, steps)
-    if TIMED_OUT in earlier and signal.value != TIMED_OUT:
-        raise NotWaitingError(job_id, name, "has reached the timeout of that wait, which no requeue undoes")
+    is_queued = _is_queued(signal, steps)
+    if not is_queued and signal.value != TIMED_OUT and _has_timed_out(name, steps, now):
+        raise NotWaitingError(job_id, name, "has reached the timeout of that wait")
     if state in (JobState.SUCCEEDED, JobState.DEAD):
         how = "is dead; requeue it first" if state is JobState.DEAD else "has succeeded already"
-        is_repeat = bool(earlier)
+        is_repeat = _is_repeat(signal, steps) if is_queued else bool(earlier)
         raise NotWaitingError(
             job_id, name, how + (". It has had this signal" if is_repeat else ""), is_repeat=is_repeat
         )
     entry = signal_entry(name, len(earlier) + 1)
     if signal.value == TIMED_OUT:
         return entry if len(earlier) == signal.seen else None
-    if BEGAN + name in steps:
-        _check_type(signal, StoredWait.of(steps[BEGAN + name]))
-    if ENDED + name in steps or signal.value in earlier:
+    types = _types_of_queue(name, steps) if is_queued else _types_of_namesake(signal, steps)
+    _check_type(signal, types)
+    if _is_repeat(signal, steps) or (not is_queued and ENDED + name in steps):
         return None
-    is_awaited = BEGAN + name in steps and not earlier  # signals that the job never reads must not keep this one out
-    if not is_awaited and sum(each.startswith(_SIGNAL) for each in steps) >= MAX_SIGNALS_PER_JOB:
+    # Signals that the job never reads must not keep out the one that it needs.
+    is_awaited = (bool(types) or name.startswith(PREFIX)) and not earlier
+    if not is_awaited and _count_signals(steps) >= MAX_SIGNALS_PER_JOB:
         rule = f"is one too many: job {job_id} has {MAX_SIGNALS_PER_JOB:,}; send only those that it waits for"
         raise JobRefusedError("signal", name, rule)
     return entry
 
 
 def is_first(signal: Signal, entry: str) -> bool:
-    """Return the result of `signal` for a store that has written this entry."""
+    """Whether the signal with this entry is the one that a single wait takes."""
     return entry == signal_entry(signal.name, signal.seen + 1)
 
 
-def _check_type(signal: Signal, wait: StoredWait) -> None:
-    if wait.type is None:
-        raise NotWaitingError(signal.job_id, signal.name, "sleeps under that name, and only the time ends a sleep")
-    if signal.plain is not msgspec.UNSET and (misfit := find_misfit(signal.plain, wait.schema)):
-        raise JobRefusedError("signal", signal.name, f"is not of type {wait.type}: {misfit}; send a value that fits")
+def _is_queued(signal: Signal, steps: Entries) -> bool:
+    """Whether the job reads this name as a queue. Before any wait has said so, an id does."""
+    waits = begun_waits(steps)
+    if RENEWED + signal.name in steps or any(signal.name in wait.signals for wait in waits.values()):
+        return True
+    return signal.id is not None and signal.name not in waits
+
+
+def _is_repeat(signal: Signal, steps: Entries) -> bool:
+    earlier = signals_for(signal.name, steps)
+    if signal.id is None:
+        return signal.value in earlier
+    entries = (signal_entry(signal.name, number + 1) for number in range(len(earlier)))
+    return any(receipt_of(entry, steps).id == signal.id for entry in entries)
+
+
+def _has_timed_out(name: str, steps: Entries, now: datetime | None) -> bool:
+    """Whether a single wait has timed out, even if no worker has noticed it yet."""
+    if earlier := signals_for(name, steps):
+        return TIMED_OUT in earlier
+    if now is None or BEGAN + name not in steps:
+        return False
+    wait = StoredWait.of(steps[BEGAN + name])
+    return wait.is_single and wait.until is not None and now > wait.until
+
+
+def _count_signals(steps: Entries) -> int:
+    return sum(each.startswith(SIGNAL) for each in steps)
+
+
+def _types_of_queue(name: str, steps: Entries) -> list[SignalType]:
+    return [
+        wait.signals[name] for key, wait in begun_waits(steps).items() if name in wait.signals and is_open(key, steps)
+    ]
+
+
+def _types_of_namesake(signal: Signal, steps: Entries) -> list[SignalType]:
+    """Return the type of the wait that has the signal's name, if it has begun. Refuses a wait that is not single."""
+    if BEGAN + signal.name not in steps:
+        return []
+    wait = StoredWait.of(steps[BEGAN + signal.name])
+    if wait.signals:
+        why = f"waits under that name for other signals; send {' or '.join(map(repr, wait.signals))}"
+    elif wait.jobs is not None:
+        why = "waits for jobs under that name, and takes no signal there"
+    elif wait.type is None:
+        why = "sleeps under that name, and only the time ends a sleep"
+    else:
+        return [SignalType(wait.type, wait.schema)]
+    raise NotWaitingError(signal.job_id, signal.name, why)
+
+
+def _check_type(signal: Signal, types: list[SignalType]) -> None:
+    if signal.plain is msgspec.UNSET:
+        return
+    misfits = [find_misfit(signal.plain, each.schema) for each in types]
+    if misfits and all(misfits):
+        rule = f"is not of type {types[0].name}: {misfits[0]}; send a value that fits"
+        raise JobRefusedError("signal", signal.name, rule)

@@ -13,6 +13,7 @@ from typing import Literal, TypeAlias
 import msgspec
 from msgspec.structs import replace
 
+from acemq.jobs.stores.signals import WAKE_TASK
 from acemq.jobs.values import (
     BreakerReport,
     BreakerState,
@@ -249,7 +250,9 @@ def view_of(
     if job.queue in around.paused:
         return JobView.PAUSED, None
     is_served = any(
-        job.queue in worker.queues and job.task in worker.tasks and job.node in ("", worker.node)
+        job.queue in worker.queues
+        and (job.task in worker.tasks or job.task == WAKE_TASK)
+        and job.node in ("", worker.node)
         for worker in around.live_workers
     )
     return JobView.READY if is_served else JobView.UNSERVED, None

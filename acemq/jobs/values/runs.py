@@ -182,6 +182,8 @@ class Signal(msgspec.Struct, frozen=True, kw_only=True):
     """A timeout says here how many signals of this name its worker has read."""
     actor: Actor | None = None
     """If given, the audit records a signal that is stored."""
+    id: str | None = None
+    """Tells a repeated call from a new signal. Without it, the value does."""
 
 
 class KeptResult(msgspec.Struct, frozen=True):

@@ -11,10 +11,12 @@ from typing import Any
 from acemq.jobs.context import Middleware
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.store_calls import Outages
+from acemq.jobs.task import Task
 from acemq.jobs.values import WorkerRecord
 from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.options import WorkerSettings
 from acemq.jobs.worker.threads import HandlerThreads
+from acemq.jobs.worker.workflow.child_jobs import make_wake_task
 
 
 class WorkerContext:
@@ -53,6 +55,10 @@ class WorkerContext:
     @cached_property
     def id(self) -> str:
         return self.describe().id
+
+    @cached_property
+    def wake_task(self) -> Task[..., Any]:
+        return make_wake_task(self)
 
     @property
     def loop_ends(self) -> bool:

@@ -34,6 +34,7 @@ from acemq.errors import StoreError, StoreUnavailableError
 from acemq.jobs.ids import new_job_id
 from acemq.jobs.store_calls import try_again
 from acemq.jobs.stores import StartingFetches
+from acemq.jobs.stores.signals import WAKE_TASK
 from acemq.jobs.values import Fetched, FetchedJob, JobFetchRequest, Start, WorkerRecord
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.heartbeats import Heartbeats
@@ -123,7 +124,7 @@ class JobFetcher:
             worker=worker.id,
             node=worker.node,
             queues=worker.queues,
-            tasks=self._runnable_tasks(),
+            tasks=self._runnable_tasks() | {WAKE_TASK},
             most=min(self._room, MAX_JOBS_PER_FETCH),
             lease=self._settings.fetch_lease,
             rotation=self._rotation,

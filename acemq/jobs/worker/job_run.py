@@ -10,7 +10,7 @@ from concurrent.futures import Future
 from contextlib import contextmanager, suppress
 from contextvars import Context
 from datetime import datetime, timedelta
-from functools import partial
+from functools import partial, wraps
 from hashlib import sha256
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, cast
@@ -23,7 +23,7 @@ from acemq._util.inspection import implements
 from acemq.core.ack import Ack
 from acemq.core.clock import Timer, check_duration, sleep
 from acemq.core.dependencies import is_success
-from acemq.core.telemetry import within_span
+from acemq.core.telemetry import JOB_RETRYING, JOB_SIGNAL_UNREAD, Diagnostic, within_span
 from acemq.errors import CapabilityError, FatalError, LeaseLostError, StoreError
 from acemq.jobs.context import CURRENT_JOB, CancelReason, JobContext
 from acemq.jobs.limits import KEY_LIMIT
@@ -34,6 +34,7 @@ from acemq.jobs.store_calls import try_again
 from acemq.jobs.stores import TransactionalJobWriter
 from acemq.jobs.stores.port import AliasClaims
 from acemq.jobs.stores.rules import storable
+from acemq.jobs.stores.signals import name_and_number
 from acemq.jobs.task import JobIdempotency, Task
 from acemq.jobs.values import (
     Bury,
@@ -43,6 +44,7 @@ from acemq.jobs.values import (
     JobOutcome,
     KeptResult,
     Progress,
+    Retry,
     Snooze,
     Succeed,
     TaskResult,
@@ -51,9 +53,11 @@ from acemq.jobs.worker.children.child import NotStartedError
 from acemq.jobs.worker.children.context import refuse_finish_in, refuse_steps
 from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.context import WorkerContext
-from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned
-from acemq.jobs.worker.steps import RecordedSteps
-from acemq.jobs.worker.waits import Suspended, is_suspension, until_suspended
+from acemq.jobs.worker.duplicates import Duplicate
+from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned, GivenUp, decide
+from acemq.jobs.worker.workflow.branches import Branches
+from acemq.jobs.worker.workflow.turns import Suspended, is_suspension
+from acemq.jobs.worker.workflow.workflow import Workflow
 
 if TYPE_CHECKING:
     from opentelemetry.trace import Span
@@ -101,7 +105,13 @@ class JobRun:
     """The results of the steps that a saga has completed."""
     problem = ""
     """Why the suspended job cannot continue until a person acts."""
-    _steps: RecordedSteps | None = None
+    has_new_attempts = False
+    """The run has recorded progress, after which the store counts it as the first attempt."""
+    given_up: tuple[GivenUp, ...] = ()
+    taken_signals: set[str] | None = None
+    """The entries of the signals that the job has read, if it has waits."""
+    branches: Branches | None = None
+    _workflow: Workflow | None = None
     transaction: _Transaction | None = None
     """The handler's own transaction, in which it has recorded the end of the job."""
     span: Span | None = None
@@ -149,8 +159,8 @@ class JobRun:
             return
         self._stop_timer()
         self.cancelled_at = self._worker.clock.monotonic()
-        if self._steps is not None:
-            self._steps.hurry()
+        if self._workflow is not None:
+            self._workflow.journal.hurry()
         if reason is not CancelReason.SHUTDOWN:  # the drain has a time limit of its own
             grace = self._worker.settings.stop_grace.total_seconds()
             self._timer = self._worker.clock.call_later(grace, partial(self._end, Abandoned()))
@@ -164,9 +174,10 @@ class JobRun:
         self.is_over = True
         self._stop_timer()
         self._task = None  # its context refers to the run, and would keep the arguments in memory
-        if self._steps is not None:
-            self._steps.abandon()
-            self._steps = None  # they refer to the run, too
+        if self._workflow is not None:
+            self._workflow.turns.close()
+            self._workflow.steps.abandon()
+            self._workflow = None  # they refer to the run, too
         if self._thread is not None:
             self._worker.threads.abandon(self._thread, self.job.task)
         if self._left is not None:
@@ -200,22 +211,16 @@ class JobRun:
             if not self._worker.loop.is_closed():
                 self._end(await self._after_rest(error))
         else:
-            is_all = self._steps is None and self.cancelled is None
+            is_all = self._workflow is None and self.cancelled is None
             self._end(result if is_all else await self._after_rest(result))
 
     async def _after_rest(self, result: object) -> object:
         """Wait for the work that outlasts the handler. Return its result, or the outcome of its waits."""
-        if (steps := self._steps) is not None:
-            await steps.close()
+        if self._workflow is not None:
+            result = await self._workflow.close(result)
         # After a stop, the end of the process ends the threads.
         if self.cancelled not in (None, CancelReason.SHUTDOWN):
             await self.wait_for_threads()
-        if steps is None:
-            return result
-        self.problem = steps.waits.problem
-        has_failed = isinstance(result, BaseException) and not is_suspension(result)
-        if steps.waits.is_suspended and not has_failed:
-            return steps.waits.outcome()
         return result
 
     def follow(self, end: Future[None]) -> None:
@@ -233,8 +238,29 @@ class JobRun:
                     await asyncio.wait((asyncio.wrap_future(end), self._left), return_when="FIRST_COMPLETED")
 
     @property
-    def _is_suspended(self) -> bool:
-        return self._steps is not None and self._steps.waits.is_suspended
+    def is_suspended(self) -> bool:
+        return self._workflow is not None and self._workflow.turns.snooze is not None
+
+    @property
+    def fault(self) -> Exception | None:
+        """The error of acemq's own that ends this run, such as a record that does not fit the code."""
+        return None if (steps := self._workflow) is None else steps.turns.fault
+
+    @property
+    def has_executor_calls(self) -> bool:
+        return bool(self._executor_calls)
+
+    @property
+    def attempt(self) -> int:
+        """The number by which the store counts this run."""
+        return 1 if self.has_new_attempts else self.job.attempt + 1
+
+    def decide(self, result: object) -> JobOutcome | None:
+        """Return what becomes of the job. A step that has used up its own retries gets none of the task's."""
+        outcome = decide(self.job.job, result, self.task, self.attempt, self.cancelled)
+        if isinstance(outcome, Retry) and any(each.is_in(result) for each in self.given_up):
+            return Bury(job=outcome.job, reason=outcome.reason, failure=outcome.failure)
+        return outcome
 
     async def _read_results(self) -> bool:
         try:
@@ -274,7 +300,7 @@ class JobRun:
         first = (context,) if task.arguments.takes_context else ()
         dependencies = task.arguments.dependencies
         if task.is_async and dependencies is None:
-            value = await until_suspended(task.function(*first, **self.arguments))
+            value = await self.until_suspended(task.function, *first, **self.arguments)
         elif task.is_async and dependencies is not None:
             value = await dependencies.run(self._call_async, first, [context], self._succeeded)
         elif task.defaults.process and self._worker.children is not None:
@@ -291,7 +317,7 @@ class JobRun:
             run = partial(dependencies.run_in_thread, call, first, [context], self._succeeded, loop)
             value = await self._call_in_thread(run)
         if task.result_codec is not None and not (
-            isinstance(value, Ack | BaseException | JobOutcome) or self._is_suspended
+            isinstance(value, Ack | BaseException | JobOutcome) or self.is_suspended
         ):
             self.result = task.kept(value)
         return value
@@ -299,13 +325,36 @@ class JobRun:
     # For dependencies and middlewares, a wait is no failure. A rollback would lose the writes of recorded steps.
 
     def _call_async(self, /, *first: object, **dependencies: object) -> Awaitable[object]:
-        return until_suspended(self.task.function(*first, **self.arguments, **dependencies))
+        return self.until_suspended(self.task.function, *first, **self.arguments, **dependencies)
+
+    async def until_suspended(
+        self, function: Callable[..., Awaitable[object]], /, *args: object, **kwargs: object
+    ) -> object:
+        """Call a handler or the step of a saga. Returns its result, or `None` if a wait has ended it."""
+        self.branches = branches = Branches(function, self._worker.loop)
+        try:
+            return await function(*args, **kwargs)
+        except BaseException as error:
+            if not (self.is_suspended and is_suspension(error)):
+                raise
+            return None
+        finally:
+            self.branches = None
+            if self._workflow is not None:
+                self._workflow.turns.end_call(branches)
+                self._raise_fault()
 
     def _call_plain(self, /, *first: object, **dependencies: object) -> object:
         try:
             return self.task.function(*first, **self.arguments, **dependencies)
         except Suspended:
             return None
+        finally:
+            self._raise_fault()
+
+    def _raise_fault(self) -> None:
+        if (fault := self.fault) is not None:
+            raise fault
 
     def _succeeded(self, _: JobContext, result: object) -> bool:
         """Whether dependencies may commit. A result counts after a cancel, but not when another run may have begun."""
@@ -346,7 +395,9 @@ class JobRun:
                 self._thread = None
             del thread  # The thread's error would otherwise keep itself alive, as its traceback has this frame.
         # A plain decorator around an `async def` has not done the work yet.
-        return await result if inspect.isawaitable(result) else result
+        if inspect.isawaitable(result):
+            return await self.until_suspended(wraps(self.task.function)(lambda: result))
+        return result
 
     async def _claim(self, idempotency: JobIdempotency) -> Succeed | Snooze | None:
         """Claim the idempotency key. Returns the outcome if the handler is not to run."""
@@ -357,24 +408,25 @@ class JobRun:
             return None
         try:
             self.claim = await try_again(partial(self._claim_in_store, key), self._worker.clock)
-            if self.claim.answer == "duplicate" and await self._is_begun_saga():
-                self.is_cancel_requested = True
-                return None
-            if self.claim.answer == "duplicate" and self.claim.job_id is not None:
-                await self._share_result_of(self.claim.job_id)
-        except StoreError:  # A failure of the store is not a failure of the job.
-            return Snooze(job=job, delay=BUSY_DELAY)
-        match self.claim.answer:
-            case "duplicate":
-                return Succeed(job=job, duplicate_of=self.claim.job_id)
-            case "in_progress":
-                note = (
-                    f"job {self.claim.job_id} has its idempotency key; if that is dead, inspect and requeue or purge it"
-                )
-                return Snooze(job=job, delay=BUSY_DELAY, note=note)
-            case "claimed":
+            if self.claim.answer == "claimed":
                 self.completed = CompletedKey(key, check_duration("retention", idempotency.retention))
                 return None
+            return await self._as_duplicate(self.claim)
+        except StoreError:  # A failure of the store is not a failure of the job.
+            return Snooze(job=job, delay=BUSY_DELAY)
+
+    async def _as_duplicate(self, claim: JobClaim) -> Succeed | Snooze | None:
+        if claim.answer == "duplicate" and await self._is_begun_saga():
+            self.is_cancel_requested = True
+            return None
+        duplicate = Duplicate(self._worker.store, self.job, claim.job_id)
+        refused = await duplicate.pass_on_signals()
+        if claim.answer == "in_progress":
+            return await duplicate.wait_for_original()
+        if claim.job_id is not None:
+            await self._share_result_of(claim.job_id)
+        self.report_unread(refused)
+        return Succeed(job=self.job.job, duplicate_of=claim.job_id)
 
     async def _is_begun_saga(self) -> bool:
         return self.task.defaults.is_saga and has_begun(await self._worker.store.attempts(self.job.job.id))
@@ -395,11 +447,11 @@ class JobRun:
     # Methods for the context and the heartbeats
 
     @property
-    def steps(self) -> RecordedSteps:
+    def steps(self) -> Workflow:
         if self.task.defaults.process:
             refuse_steps(self.task.name)
         # Atomic, as two threads of a handler may ask at once.
-        steps = self._steps or vars(self).setdefault("_steps", RecordedSteps(self, self._worker))
+        steps = self._workflow or vars(self).setdefault("_workflow", Workflow(self, self._worker))
         if steps is None:
             raise self._lost()
         return steps
@@ -429,6 +481,20 @@ class JobRun:
             if not self._worker.has_progress.is_set():
                 with suppress(RuntimeError):  # the event loop has ended
                     self._worker.loop.call_soon_threadsafe(self._worker.has_progress.set)
+
+    def report_step_retry(self, step: str, delay: timedelta, error: Exception) -> None:
+        text = f"step {step!r} runs again in {delay.total_seconds():.1f} s after {type(error).__qualname__}"
+        self._warn(JOB_RETRYING, text, self._worker.runtime.report.shown(error))
+
+    def report_unread(self, signals: Sequence[str]) -> None:
+        if names := sorted({name_and_number(entry)[0] for entry in signals}):
+            shown = ", ".join(map(repr, names[:10]))
+            self._warn(JOB_SIGNAL_UNREAD, f"the job has ended without reading {len(signals)} of its signals: {shown}")
+
+    def _warn(self, name: str, text: str, error: BaseException | None = None) -> None:
+        job = self.job
+        text = f"{text} [task={job.task} fence={job.job.fence}]"
+        self._worker.runtime.report(Diagnostic(name, "warning", text, job.queue, None, job.job.id, self.attempt, error))
 
     @property
     def is_finishing(self) -> bool:
@@ -467,7 +533,7 @@ class JobRun:
             raise CapabilityError(f"the {store.name} job store", "transactions of the caller", call)
         if self.is_over:
             raise self._lost()
-        if self._is_suspended:
+        if self.is_suspended or self.fault is not None:
             raise Suspended(f"{call}() comes after a wait that has not ended")
         self._is_writing_end = True
         try:

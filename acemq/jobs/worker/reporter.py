@@ -65,7 +65,7 @@ class JobReporter:
             case Bury(reason=reason):
                 job = run.job
                 why = self._named(outcome.failure) if outcome.failure else ""
-                death = Death(job.job, job.task, job.queue, job.attempt + 1, reason, why)
+                death = Death(job.job, job.task, job.queue, run.attempt, reason, why)
                 self._deaths.report(death, self._error(run), ends_run=True)
                 run.error = None
             case Retry():
@@ -215,7 +215,7 @@ class JobReporter:
     def _event(self, name: str, level: Level, text: str, run: JobRun) -> None:
         job = run.job
         message = f"{text} [task={job.task} fence={job.job.fence}]"
-        self._report(Diagnostic(name, level, message, job.queue, None, job.job.id, job.attempt + 1, self._error(run)))
+        self._report(Diagnostic(name, level, message, job.queue, None, job.job.id, run.attempt, self._error(run)))
         run.error = None  # its traceback refers to the run, and would keep the arguments in memory
 
 

@@ -19,6 +19,7 @@ from acemq.jobs.context import CancelReason
 from acemq.jobs.headers import expiry_of, timeout_of
 from acemq.jobs.limits import LONGEST_DELAY
 from acemq.jobs.stores.deaths import deaths_of
+from acemq.jobs.stores.signals import WAKE_TASK
 from acemq.jobs.values import (
     Bury,
     DeadReason,
@@ -33,10 +34,11 @@ from acemq.jobs.values import (
 )
 from acemq.jobs.worker.breakers import BreakerReports, counts_as_failure
 from acemq.jobs.worker.context import WorkerContext
-from acemq.jobs.worker.failures import Abandoned, decide, describe, timeout_error
+from acemq.jobs.worker.failures import Abandoned, describe, timeout_error
 from acemq.jobs.worker.job_run import JobRun, OnEnd
 from acemq.jobs.worker.reporter import JobReporter
 from acemq.jobs.worker.settler import Ended, JobSettler
+from acemq.jobs.worker.workflow.inbox import unread_signals
 
 log = logging.getLogger("acemq")
 
@@ -94,7 +96,7 @@ class Runs:
 
     def prepare(self, job: FetchedJob, leased_at: float, fetched_at: datetime) -> JobRun:
         """Decode the arguments of a job, or find out why it cannot run."""
-        task = self._tasks[job.task]
+        task = self._worker.wake_task if job.task == WAKE_TASK else self._tasks[job.task]
         run = JobRun(self._worker, job, task, leased_at, self._on_end)
         if job.headers:
             self._apply_options(run, fetched_at)
@@ -188,7 +190,7 @@ class Runs:
         elif self._worker.loop_ends:
             run.cancelled = run.cancelled or CancelReason.SHUTDOWN
         try:
-            outcome = decide(run.job.job, result, run.task, run.job.attempt + 1, run.cancelled)
+            outcome = run.decide(result)
         except Exception as error:  # Without an outcome, heartbeats would keep the job running for ever.
             run.error = error
             return _dead(run, DeadReason.FATAL, error)
@@ -242,6 +244,13 @@ class Runs:
             self._call_store(self._report_as_stored(run, outcome))
         else:
             self._reporter.settled(run, outcome)
+        if run.taken_signals is not None and isinstance(outcome, Succeed) and (written or run.transaction is not None):
+            self._call_store(self._report_unread_signals(run, run.taken_signals))
+
+    async def _report_unread_signals(self, run: JobRun, taken: set[str]) -> None:
+        """The read comes after the end of the job, from which on the store refuses signals."""
+        with suppress(StoreError):
+            run.report_unread(unread_signals(await self._store.steps(run.job.job.id), taken))
 
     def _may_be_dead(self, run: JobRun, outcome: JobOutcome) -> bool:
         """Whether the store may have buried the job for its age or its interruptions, and not announced that."""

@@ -1,7 +1,7 @@
 """One run of a saga's job. It reads the saga's log, and continues behind the last entry, forward or backward.
 
 The store would bury a job at a limit of attempts or age, also a half done one. So the job has neither limit, and this
-module counts the attempts of each step.
+module applies them to each step.
 """
 
 from __future__ import annotations
@@ -11,15 +11,14 @@ import copy
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import asynccontextmanager, nullcontext
 from datetime import datetime, timedelta
-from functools import partial
 from typing import Any, TypeAlias
 
 import msgspec
 from msgspec.structs import replace
 
 from acemq.core.ack import Ack, Verdict
-from acemq.core.clock import Clock
-from acemq.core.reasons import contains_error, flatten_errors, reason_text
+from acemq.core.clock import Clock, Timer
+from acemq.core.reasons import contains_error, reason_text
 from acemq.core.telemetry import SAGA_COMPENSATING, SAGA_UNRESOLVED, Diagnostic, SagaSpans
 from acemq.core.telemetry.diagnostics import Level
 from acemq.errors import (
@@ -32,23 +31,24 @@ from acemq.errors import (
 )
 from acemq.jobs.context import within_step
 from acemq.jobs.deaths import error_line
-from acemq.jobs.enqueueing import JobHandle
 from acemq.jobs.headers import timeout_of
 from acemq.jobs.limits import ERROR_LIMIT, cut
 from acemq.jobs.runtime import JobRuntime
-from acemq.jobs.saga_log import IN_STEP, LogEntry, SagaStepState, has_begun, log_of
+from acemq.jobs.saga_log import BEGAN_STEP, IN_STEP, LogEntry, SagaStepState, has_begun, log_of
 from acemq.jobs.stores.half_done import HALF_DONE_FAULT
 from acemq.jobs.stores.rules import PAGE_LIMIT
+from acemq.jobs.stores.signals import as_entry, begun_waits
 from acemq.jobs.task import Task
 from acemq.jobs.values import AttemptRecord, Bury, DeadReason, EncodedResult, FailureText, Retry, Snooze
-from acemq.jobs.worker.failures import decide, describe
+from acemq.jobs.worker.failures import decide, describe, has_timeout
 from acemq.jobs.worker.job_run import JobRun
-from acemq.jobs.worker.step_codec import StepCodec
-from acemq.jobs.worker.waits import until_suspended
+from acemq.jobs.worker.workflow.journal import Journal
+from acemq.jobs.worker.workflow.step_codec import StepCodec, are_handles
 from acemq.patterns.saga import StepDefinition
 
 SPARE_RUNS = 5
 """Runs of a step beyond its attempts. Only a run that has ended without the step's outcome leads to one."""
+_SHORTEST_EXTENSION_SECONDS = 0.01
 _FAILED = "failed: "
 _UNKNOWN = "has an unknown outcome: "
 
@@ -77,33 +77,34 @@ class SagaJobRun:
         self._plan = plan
         self._run = run
         self._subject = subject
-        self._steps = run.steps
+        self._workflow = run.steps
+        self._journal = run.steps.journal
+        self._store = runtime.store
         self._clock = runtime.clock
         self._report = runtime.report
         self._spans = SagaSpans.of(None)
         self._job = run.job.job
-        self._attempt = run.job.attempt + 1
         self._log: list[LogEntry] = []
         self._results: dict[str, object] = {}
         """The results of the steps that are done, in their order."""
         self._cause: FailureText | None = None
         """Why the saga is being undone."""
-        self._earlier_runs: Sequence[AttemptRecord] | None = None
 
     async def run(self) -> object:
         """Return the outcome of the job, or the result of the last step if all are done."""
-        self._restore(await self._steps.read(self._plan.name))
+        self._restore(await self._journal.read())
         if self._tries > (self._plan.rules.defaults.retry.max_attempts or 1) + SPARE_RUNS:
             return self._dead(DeadReason.EXHAUSTED, f"{self._tries - 1} runs in a row have ended at the same step")
         if self._cause is None:
             if await self._has_expired():
                 return self._dead(DeadReason.EXPIRED, "no worker has started it before its expiry")
+            await self._check_begun_step()
             if later := await self._go_forward():
                 return later
         if self._cause is not None:
             return await self._go_back(self._cause)
         result = self._results[self._plan.steps[-1].name]
-        return None if isinstance(result, JobHandle) else result
+        return None if are_handles(result) else result
 
     # The log
 
@@ -125,19 +126,42 @@ class SagaJobRun:
                 "deploy a version that begins with the recorded steps, then requeue"
             )
 
+    async def _check_begun_step(self) -> None:
+        """The step after the recorded ones may have had its effect. Under another name, it would have it again."""
+        place = len(self._results)
+        begun = self._recorded_plan()[place : place + 1] if await self._last_run() else []
+        # Older versions have recorded no plan, but the step of each wait.
+        waiting = {wait.saga_step for wait in begun_waits(self._journal.entries).values()} - self._results.keys()
+        for step in (*begun, *filter(None, waiting)):
+            self._check_place(step, place)
+
+    def _recorded_plan(self) -> list[str]:
+        notes = self._journal.notes("", "plan")
+        return msgspec.json.decode(notes[-1].data.payload, type=list[str]) if notes else []
+
+    async def _record_plan_with(self, step: str) -> None:
+        """One record says which step begins after each other one, so a step needs no record of its own beginning."""
+        place = len(self._results)
+        if self._recorded_plan()[place : place + 1] != [step]:
+            self._journal.note("plan", "", as_entry([each.name for each in self._plan.steps]))
+            await self._journal.flush()
+
     async def _record(self, state: SagaStepState, step: str, value: object = None) -> object:
-        entry = LogEntry(len(self._log) + 1, state, step, self._attempt)
+        attempt = 1 if self._store.capabilities.workflows else self._run.attempt
+        entry = LogEntry(len(self._log) + 1, state, step, attempt)
         codec = self._plan.codecs[step] if state == "done" else self._plan.note_codec
-        value = await self._steps.record(entry.name, value, codec)
+        value = await self._workflow.steps.record(entry.name, value, codec, flush=True)
         self._log.append(entry)
-        await self._steps.waits.store_ends()
         return value
 
     @property
     def _tries(self) -> int:
-        """Counted runs since the last entry, with this one. A requeue counts the attempts anew."""
+        """Counted runs since the last entry, with this one. A requeue counts the attempts anew.
+
+        Older versions, and stores without the capability `workflows`, count attempts for the whole life of the job.
+        """
         since = self._log[-1].attempt if self._log else 1
-        return self._attempt - since + 1 if since <= self._attempt else self._attempt
+        return self._run.attempt - since + 1 if since <= self._run.attempt else self._run.attempt
 
     # Forward
 
@@ -148,6 +172,7 @@ class SagaJobRun:
         for step in self._plan.steps[len(self._results) :]:
             is_in_doubt, was_waiting = _doubt_after(last_run, step)
             last_run = None
+            await self._record_plan_with(step.name)
             # A step that has begun runs again in any case: it may have had its effect, or a signal.
             if not (is_in_doubt or was_waiting) and (why := self._why_stop(deadline, was_cancelled)):
                 await self._stop(step, f"{why} before")
@@ -175,40 +200,34 @@ class SagaJobRun:
         async def now() -> datetime:
             return self._clock.now()
 
-        began: datetime = await self._steps.run("0. began", now)
+        began: datetime = await self._workflow.run(BEGAN_STEP, now, None)
         return began + timeout
 
     async def _has_expired(self) -> bool:
         expires_at = self._run.expires_at
         is_late = expires_at is not None and self._clock.now() > expires_at
-        return is_late and not self._log and not has_begun(await self._read_earlier_runs())
+        return is_late and not self._log and not has_begun(await self._journal.earlier_runs())
 
     async def _was_cancelled(self) -> bool:
         """Whether the job was ever cancelled. After a requeue, only the audit has that."""
-        acts = await self._steps.ask(self._plan.name, lambda store: store.audit(None, PAGE_LIMIT, self._job.id))
+        acts = await self._journal.ask(lambda store: store.audit(None, PAGE_LIMIT, self._job.id))
         return any(act.action == "cancel" for act in acts.rows)
 
     async def _last_run(self) -> AttemptRecord | None:
         """Return the last run that may have called a step or an undo function."""
-        return next((run for run in reversed(await self._read_earlier_runs()) if has_begun([run])), None)
-
-    async def _read_earlier_runs(self) -> Sequence[AttemptRecord]:
-        if self._job.fence == 1:
-            return ()
-        if self._earlier_runs is None:
-            self._earlier_runs = await self._steps.ask(self._plan.name, lambda store: store.attempts(self._job.id))
-        return self._earlier_runs
+        return next((run for run in reversed(await self._journal.earlier_runs()) if has_begun([run])), None)
 
     async def _after_wait(
         self, step: StepDefinition, wait: Snooze, deadline: datetime | None, *, is_in_doubt: bool
     ) -> Snooze | None:
-        # A step that has reached a wait has repeated all that came before it. A snooze tells nothing of that.
-        if is_in_doubt := is_in_doubt and not wait.suspends:
+        # A step that has reached a wait has repeated all that came before it. A snooze or a retry has not.
+        has_repeated = wait.suspends and not self._workflow.waits.has_step_to_retry
+        if is_in_doubt := is_in_doubt and not has_repeated:
             wait = replace(wait, note=_about(step.name, f"{_UNKNOWN}it has put the job off"))
         if not (why := self._why_stop(deadline, await self._was_cancelled())):
             left = wait.delay if deadline is None else max(deadline - self._clock.now(), timedelta())
             return replace(wait, delay=min(wait.delay, left))
-        if not await self._steps.waits.refuse_signals(wait):
+        if not await self._workflow.waits.give_up():
             return replace(wait, delay=timedelta())
         # Only a step with an undo function is taken to have done more than wait.
         await self._stop(step, f"{why} during the wait of", is_unknown=is_in_doubt or step.undo is not None)
@@ -219,16 +238,18 @@ class SagaJobRun:
     ) -> Retry | None:
         self._run.error = error
         outcome = decide(self._job, error, self._plan.rules, self._tries, None)
+        given_up = [each for each in self._run.given_up if each.is_in(error)]
+        is_in_doubt = is_in_doubt or any(each.has_timed_out for each in given_up)
         if contains_error(error, WaitTimeoutError):
             is_unknown = step.undo is not None
         else:  # a fatal error is the step's own answer, which ends the doubt about earlier attempts too
             is_fatal = isinstance(outcome, Bury) and outcome.reason is DeadReason.FATAL
-            is_unknown = any(map(_is_timeout, flatten_errors(error))) or (is_in_doubt and not is_fatal)
+            is_unknown = has_timeout(error) or (is_in_doubt and not is_fatal)
         failure = describe(self._plan.rules, f"failed {step.name}", error)
         failure = _with_text(failure, _about(step.name, _UNKNOWN if is_unknown else _FAILED) + failure.text)
         is_in_time = isinstance(outcome, Retry) and (deadline is None or self._clock.now() + outcome.delay < deadline)
         # The worker may not have heard of a cancel yet, for which the store would bury the job instead of a retry.
-        if isinstance(outcome, Retry) and is_in_time and not await self._was_cancelled():
+        if isinstance(outcome, Retry) and is_in_time and not given_up and not await self._was_cancelled():
             return replace(outcome, failure=failure)
         await self._turn("failed", step, failure, is_unknown=is_unknown)
         return None
@@ -253,14 +274,12 @@ class SagaJobRun:
         if cause.fault == HALF_DONE_FAULT and states[ended_at] != "unresolved":
             await self._record("unresolved", ended_at)
         # An undo function that has used its attempts gets new ones only by a requeue, which follows a death.
-        last_death = str(
-            max((run.fence for run in await self._read_earlier_runs() if run.outcome == "dead"), default=0)
-        )
+        last_death = str(await self._journal.last_death())
         failed: list[str] = []
         for step in reversed(self._plan.steps[: len(self._results)]):
             if step.undo is None or states[step.name] == "undone":
                 continue
-            if states[step.name] == "unresolved" and (await self._last_note(step.name)).get("after") == last_death:
+            if states[step.name] == "unresolved" and self._last_note(step.name).get("after") == last_death:
                 failed.append(step.name)
                 continue
             match await self._undo(step, step.undo):
@@ -269,6 +288,7 @@ class SagaJobRun:
                 case BaseException() as error:
                     self._run.error = error
                     failed.append(step.name)
+                    await self._workflow.waits.renew_after(error)
                     note = _note_of(describe(self._plan.rules, "", error))
                     await self._record("unresolved", step.name, {**note, "after": last_death})
                     text = f"step {step.name!r} of saga {self._plan.name!r} is not undone"
@@ -276,18 +296,18 @@ class SagaJobRun:
                 case (_,):
                     await self._record("undone", step.name)
         if failed or cause.fault == HALF_DONE_FAULT:
-            return await self._unresolved(cause, failed)
+            return self._unresolved(cause, failed)
         return Bury(job=self._job, reason=DeadReason.COMPENSATED, failure=cause)
 
-    async def _last_note(self, step: str) -> Mapping[str, str]:
+    def _last_note(self, step: str) -> Mapping[str, str]:
         entry = next(each for each in reversed(self._log) if each.step == step)
-        return self._plan.note_codec.decode((await self._steps.read(step))[entry.name]) or {}
+        return self._plan.note_codec.decode(self._journal.entries[entry.name]) or {}
 
-    async def _unresolved(self, cause: FailureText, failed: Sequence[str]) -> Bury:
+    def _unresolved(self, cause: FailureText, failed: Sequence[str]) -> Bury:
         """Return the end of a saga whose undo functions have `failed`, or whose last step may have had its effect."""
         failure = _with_text(cause, f"{cause.text}; the steps before it are undone")
         if failed:
-            note = await self._last_note(failed[-1])
+            note = self._last_note(failed[-1])
             failure = FailureText(error_type=note["error_type"], text=note["text"])
             if self._run.error is not None:  # An error of this run still has its traceback.
                 failure = describe(self._plan.rules, "", self._run.error)
@@ -313,7 +333,7 @@ class SagaJobRun:
                 end = await self._call("undo", step.name, undo, limit, result)
         if isinstance(end, BaseException) and not step.has_own_retries:
             retry = decide(self._job, end, self._plan.rules, self._tries, None)
-            if isinstance(retry, Retry):
+            if isinstance(retry, Retry) and not any(each.is_in(end) for each in self._run.given_up):
                 self._run.error = end
                 text = _about(f"{step.name}/undo", _FAILED) + retry.failure.text
                 return replace(retry, failure=_with_text(retry.failure, text))
@@ -325,31 +345,34 @@ class SagaJobRun:
         self, what: str, step: str, function: Callable[..., Awaitable[object]], limit: timedelta, *results: object
     ) -> _End:
         """Call a step or an undo function. Raises if the run itself is to end."""
-        self._steps.check_may_begin()
+        self._journal.check_may_begin()
         # Copies: a change by a step would otherwise reach the next one only if no crash came between them.
         subject = copy.deepcopy(self._subject)
         self._run.step_results = _Copies(self._results)
         name = step if what == "step" else f"{step}/undo"
-        waits = self._steps.waits
+        workflow = self._workflow
+        reached = workflow.names.reached()
         span = nullcontext() if self._spans is None else self._spans.span(what, step, self._report)
         try:
-            with within_step(name, function, of_saga=True), span, self._steps.freeing_names():
-                async with _limited(self._clock, limit):
-                    result = await until_suspended(function(subject, *results))
+            with within_step(name, function, of_saga=True), span, workflow.steps.enqueueing_once(name):
+                async with _limited(self._clock, limit, self._journal):
+                    result = await self._run.until_suspended(function, subject, *results)
         except (KeyboardInterrupt, GeneratorExit):
             raise
         except BaseException as error:
+            if self._run.fault is not None:  # It is no failure of the step, so nothing is undone.
+                raise
             if isinstance(error, HandlerTimeoutError):
                 await self._run.wait_for_threads()
             if self._run.cancelled is not None:  # The cancellation counts even if the function has caught it.
                 raise JobStoppedError(self._run.cancelled) from error
             if isinstance(error, asyncio.CancelledError) and (task := asyncio.current_task()) and task.cancelling():
                 raise
-            waits.give_up()
+            workflow.turns.take_snooze()
+            workflow.names.go_back_to(reached)
+            self._journal.forget_failures()
             return error
-        if waits.is_suspended:
-            wait = waits.outcome()
-            waits.give_up()
+        if (wait := workflow.turns.take_snooze()) is not None:
             return replace(wait, note=cut(_about(name, wait.note), ERROR_LIMIT))
         if not isinstance(result, Ack) or result.verdict is Verdict.ACCEPT:
             return (None if isinstance(result, Ack) else result,)
@@ -364,7 +387,7 @@ class SagaJobRun:
 
     def _tell(self, name: str, level: Level, text: str, error: BaseException | None) -> None:
         shown = None if error is None else self._report.shown(error)
-        self._report(Diagnostic(name, level, text, self._run.job.queue, None, self._job.id, self._attempt, shown))
+        self._report(Diagnostic(name, level, text, self._run.job.queue, None, self._job.id, self._run.attempt, shown))
 
 
 class _Copies(Mapping[str, object]):
@@ -377,7 +400,7 @@ class _Copies(Mapping[str, object]):
         if step not in self._results:
             raise KeyError(f"step {step!r} has no result; the completed steps are {list(self._results)}")
         result = self._results[step]
-        return result if result.__class__ is JobHandle else copy.deepcopy(result)
+        return copy.copy(result) if are_handles(result) else copy.deepcopy(result)
 
     def __iter__(self) -> Iterator[str]:
         return iter(self._results)
@@ -401,15 +424,6 @@ def _doubt_after(run: AttemptRecord | None, step: StepDefinition) -> tuple[bool,
     return not text.startswith(_about(step.name, _FAILED)), False
 
 
-def _is_timeout(error: BaseException) -> bool:
-    """Recognise a timeout by its name, as the timeouts of clients have no common base.
-
-    A client that cannot connect has sent nothing.
-    """
-    names = [kind.__name__ for kind in type(error).__mro__]
-    return any("Timeout" in name for name in names) and "Connect" not in names[0]
-
-
 def _with_text(failure: FailureText, text: str) -> FailureText:
     return replace(failure, text=cut(text, ERROR_LIMIT))
 
@@ -419,12 +433,23 @@ def _note_of(failure: FailureText) -> dict[str, str]:
 
 
 @asynccontextmanager
-async def _limited(clock: Clock, limit: timedelta) -> AsyncGenerator[None]:
-    """A time limit by the worker's clock, which a test may move."""
+async def _limited(clock: Clock, limit: timedelta, journal: Journal) -> AsyncGenerator[None]:
+    """A time limit by the worker's clock, which a test may move. It stands still during calls of the store."""
     timeout = asyncio.timeout(None)
+    granted = journal.seconds_in_store()
+    timer: Timer
+
+    def expire() -> None:
+        nonlocal timer, granted
+        if (more := journal.seconds_in_store() - granted) > 0:
+            granted = journal.seconds_in_store()
+            timer = clock.call_later(max(more, _SHORTEST_EXTENSION_SECONDS), expire)
+        else:
+            timeout.reschedule(0)
+
     try:
         async with timeout:
-            timer = clock.call_later(limit.total_seconds(), partial(timeout.reschedule, 0))
+            timer = clock.call_later(limit.total_seconds(), expire)
             try:
                 yield
             finally:

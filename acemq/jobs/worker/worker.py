@@ -37,6 +37,7 @@ from acemq.jobs.worker.options import WorkerSettings
 from acemq.jobs.worker.reporter import JobReporter
 from acemq.jobs.worker.runs import Runs
 from acemq.jobs.worker.ticker import Ticker
+from acemq.jobs.worker.workflow.branches import follow_new_tasks
 
 log = logging.getLogger("acemq")
 
@@ -130,9 +131,11 @@ class Worker(Closable):
         await self._heartbeats.send()
         self._loop_watch.begin()
         restore_loop = follow_executor_calls(self._context.loop)
+        restore_tasks = follow_new_tasks(self._context.loop)
         self._start_loops()
         self._life = asyncio.create_task(self._live(), name="acemq worker")
         self._life.add_done_callback(lambda _: restore_loop())
+        self._life.add_done_callback(lambda _: restore_tasks())
         self._context.life = self._life
         self._reporter.worker_started(self.id, self.queues)
 

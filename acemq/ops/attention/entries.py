@@ -16,6 +16,7 @@ What: TypeAlias = Literal[
     "dead letters",
     "retired",
     "half done",
+    "stalled",
     "dead jobs",
     "failing",
     "late",
@@ -28,7 +29,7 @@ What: TypeAlias = Literal[
     "unknown",
 ]
 """The kinds of entry, in the order of the attention list."""
-STOPPED: frozenset[What] = frozenset({"no answer", "halted", "dead letters", "retired", "half done"})
+STOPPED: frozenset[What] = frozenset({"no answer", "halted", "dead letters", "retired", "half done", "stalled"})
 
 
 class NextStep(msgspec.Struct, frozen=True):

@@ -21,6 +21,7 @@ from acemq.jobs.worker.options import WorkerSettings
 from acemq.ops.attention.entries import Entry, Findings, NextStep
 from acemq.ops.attention.failing_jobs import failing_entries, newest_retrying
 from acemq.ops.attention.schedules import CONCURRENT_READS, ScheduleCheck, check_schedule
+from acemq.ops.attention.stalled_jobs import stalled_findings
 from acemq.ops.sources import read_parts
 from acemq.ops.wording import counted, quoted
 
@@ -63,6 +64,7 @@ async def job_findings(jobs: Jobs, check_schedules: ScheduleCheck) -> Findings:
             "retrying jobs": retries(),
             "schedules": schedules(),
             "sagas": saga_findings(jobs, now),
+            "stalled jobs": stalled_findings(store, now),
             "circuit breakers": breakers,
         }
     )

@@ -1,8 +1,6 @@
-from approval import DAY, jobs
-from clients import mailer
+from approval import jobs
 
 from acemq import NotWaitingError
-from acemq.jobs import JobSnooze
 
 
 # [signal]
@@ -13,12 +11,3 @@ async def approve(job_id: str, approver: str) -> str:
         if not error.is_repeat:  # a repeat was received before the job ended
             return "too late"
     return "approved"
-
-
-# [remind]
-@jobs.task("order.remind.v1")
-async def remind(job_id: str) -> JobSnooze | None:
-    if not await jobs.read.waits(job_id):
-        return None
-    await mailer.send("sales@example.org", f"Please approve {job_id}")
-    return JobSnooze(DAY)

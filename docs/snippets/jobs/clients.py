@@ -24,6 +24,21 @@ class Payments:
         calls.append(("refund", order_id, payment_id))
 
 
+class Bank:
+    class RefusedError(Exception): ...
+
+    async def withdraw(self, account: str, cents: int) -> None:
+        calls.append(("withdraw", account, cents))
+
+    async def deposit(self, account: str, cents: int) -> None:
+        if account == "closed":
+            raise self.RefusedError(account)
+        calls.append(("deposit", account, cents))
+
+    async def pay_out(self, seller: str) -> int:
+        return 100 * len(seller)
+
+
 class Warehouse:
     async def reserve(self, order_id: int) -> None:
         calls.append(("reserve", order_id))
@@ -65,4 +80,5 @@ class Crawler:
 
 
 mailer, phone, payments, warehouse = Mailer(), Phone(), Payments(), Warehouse()
+bank = Bank()
 books, catalog, pdf, crawler = Books(), Catalog(), Pdf(), Crawler()

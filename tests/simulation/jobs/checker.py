@@ -72,7 +72,7 @@ def _outcomes_of_run(scenario, history, start, end):
     again = {"pending"} | cancelled | ({"expired"} if _may_expire(scenario, history, end) else set())
 
     def retried(last_reason):
-        return again if start.attempt < task.attempts else {last_reason} | cancelled
+        return again if history.counted_attempt(start) < task.attempts else {last_reason} | cancelled
 
     if end.call == "recover":
         return retried("exhausted") if task.retry_after_crash else {"zombie"} | cancelled
@@ -197,7 +197,7 @@ def attempts_are_counted_and_on_time(scenario, history):
                 if change.call == "recover" and not _has_lost_worker(history, before, change):
                     yield f"{label} is taken from the live worker {before.process} at {change.at:.3f}"
                 run = history.run_of(label, before.fence)
-                used, since, wait = before.attempt, change.at, 0
+                used, since, wait = history.counted_attempt(before), change.at, 0
                 if change.call == "recover":
                     continue
                 if run is None:

@@ -187,6 +187,8 @@ class History:
     saga_calls: list[SagaCall] = field(default_factory=list)
     waits: list[Wait] = field(default_factory=list)
     signals: list[Signalled] = field(default_factory=list)
+    progress: set[tuple[str, int]] = field(default_factory=set)
+    """Label and fencing token of each run of which the store has a record."""
     turns: list[Turn] = field(default_factory=list)
     hooks: list[Hook] = field(default_factory=list)
     incidents: list[Incident] = field(default_factory=list)
@@ -220,6 +222,10 @@ class History:
 
     def starts(self):
         return [change for change in self.changes if change.state == "running"]
+
+    def counted_attempt(self, start):
+        """A run that records something counts as the first."""
+        return 1 if (start.label, start.fence) in self.progress else start.attempt
 
     def start_of(self, label, fence):
         return next(each for each in self.starts() if (each.label, each.fence) == (label, fence))

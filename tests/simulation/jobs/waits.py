@@ -6,7 +6,7 @@ from itertools import pairwise
 from math import inf
 
 from acemq import WaitTimeoutError
-from acemq.jobs.worker.waits import Suspended
+from acemq.jobs.worker.workflow.turns import Suspended
 from tests.simulation.jobs import scenario as times
 from tests.simulation.jobs.history import DELAYS, ENDED, Wait
 from tests.simulation.jobs.world import label_of, seconds_of
@@ -84,7 +84,8 @@ def _wrong_outcomes(history, kind, notes, signals, deadline):
     for signal in signals:
         earlier = [each.value for each in firsts if each.at < signal.at]
         has_ended = history.state_of(signal.label, signal.at) in ENDED
-        if signal.result == "refused" and not (has_ended or earlier == ["timeout"]):
+        is_late = not earlier and signal.store_time + _steps_back(history) > deadline
+        if signal.result == "refused" and not (has_ended or is_late or earlier == ["timeout"]):
             yield f"refuses the signal {signal.value} at {signal.at:.3f} without a reason"
         elif signal.result == "later" and not earlier:
             yield f"takes the signal {signal.value} at {signal.at:.3f} for a repeated one"
@@ -98,7 +99,7 @@ def _wrong_wakes(scenario, history, notes, signals, deadline):
             continue
         if any(call.is_undo and call.fence == note.fence for call in history.saga_calls_of(note.label)):
             continue  # its saga has given up the wait
-        if end.attempt != history.start_of(note.label, note.fence).attempt - 1:
+        if end.attempt != history.counted_attempt(history.start_of(note.label, note.fence)) - 1:
             yield f"costs an attempt at {end.at:.3f}"
         following = next((each for each in history.changes_of(note.label) if each.at > end.at), None)
         if first and (following is None or first.at < following.at):

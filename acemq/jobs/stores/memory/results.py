@@ -7,6 +7,7 @@ from datetime import datetime
 from itertools import islice
 
 from acemq.jobs.stores.memory.data import JobData
+from acemq.jobs.stores.signals import is_progress
 from acemq.jobs.values import EncodedResult, FencedId, TaskResult
 
 
@@ -27,6 +28,9 @@ class MemoryResults:
         if row is None:
             return False
         row.recorded_steps = {name: result} | (row.recorded_steps or {})
+        if is_progress(name):
+            row.attempt = 1
+            row.interruptions = 0
         return True
 
     async def steps(self, job_id: str) -> dict[str, EncodedResult]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from acemq.jobs.stores.memory.controls import Controls
-from acemq.jobs.stores.signals import BEGAN, entry_for, is_first
+from acemq.jobs.stores.signals import accept
 from acemq.jobs.values import JobView, Signal
 
 
@@ -16,14 +16,17 @@ class MemorySignals(Controls):
         now = self._data.now()
         row = data.find(signal.job_id)
         steps = (row.recorded_steps if row else None) or {}
-        entry = entry_for(signal, row.state if row else None, steps)
-        if row is None or entry is None:
+        accepted = accept(signal, row.state if row else None, steps, now)
+        if row is None or accepted is None:
             return False
-        row.recorded_steps = steps | {entry: signal.value}
+        row.recorded_steps = steps | {accepted.entry: signal.value, accepted.receipt_entry: accepted.receipt}
         if signal.actor is not None:
             self._write_audit(signal.actor, "signal", row.id, now, affected=(row.id,), detail=signal.name)
-        if row.waiting is JobView.SUSPENDED and BEGAN + signal.name in steps:
+        if row.waiting is JobView.SUSPENDED:
             row.eligible_since = now
             data.pend(row, min(row.due_at, now), row.waiting)
             data.changes.notify((row.queue,))
-        return is_first(signal, entry)
+        return accepted.counts
+
+    async def key_holder(self, task: str, key: str) -> str | None:
+        return self._data.holder_of_dedupe_key(task, key, self._data.now())

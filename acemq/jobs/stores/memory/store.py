@@ -42,6 +42,7 @@ class MemoryJobStore(MemorySchedules, WorkerOperations, MemoryReading, MemorySig
             expiry=True,
             debounce=True,
             signals=True,
+            workflows=True,
             groups=True,
             max_active=max_active,
         )

@@ -23,7 +23,7 @@ from acemq.jobs.stores.redis.runner import RedisJobRunner
 from acemq.jobs.stores.redis.schedules import RedisSchedules
 from acemq.jobs.stores.rules import check_new_jobs
 from acemq.jobs.stores.shared_calls import SharedInserts
-from acemq.jobs.stores.signals import BEGAN, ENDED, entry_for, is_first, signal_entry
+from acemq.jobs.stores.signals import SIGNAL, accept, is_progress, prefixes_to_read, signal_entry
 from acemq.jobs.values import (
     BreakerReport,
     BreakerState,
@@ -83,7 +83,7 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
         clock: Clock | None = None,
         **options: Unpack[RedisKeyOptions],
     ) -> None:
-        """`max_active`: most jobs that have not ended; beyond it `insert` raises `StoreFullError`.
+        """`max_active`: most unfinished jobs that are not suspended; beyond it `insert` raises `StoreFullError`.
         All groups share it, so set it above the largest backlog of one group.
 
         `prefix`: all keys begin with `{prefix:jobs}`. Default: `acemq`.
@@ -104,6 +104,7 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
             expiry=True,
             debounce=True,
             signals=True,
+            workflows=True,
             groups=True,
             max_active=max_active,
         )
@@ -237,22 +238,27 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
         return JobClaim(*await self._runner.step("claim", names=[task, *aliases], key=key, job=job))
 
     async def record_step(self, job: FencedId, name: str, result: EncodedResult) -> bool:
-        return bool(await self._runner.step("record_step", job=job, name=name, result=result))
+        return bool(
+            await self._runner.step("record_step", job=job, name=name, result=result, is_progress=is_progress(name))
+        )
 
     async def signal(self, signal: Signal) -> bool:
-        wait = {"id": signal.job_id, "began": BEGAN + signal.name}
-        signals = {"own_signals": signal_entry(signal.name, ""), "signals": signal_entry("", "").rstrip("\n")}
+        wanted = {"id": signal.job_id, "prefixes": prefixes_to_read(signal), "signals": SIGNAL}
+        sent = {"id": signal.job_id, "value": signal.value, "actor": signal.actor, "detail": signal.name}
         while True:
-            state, found, count = await self._runner.step("read_wait", ended=ENDED + signal.name, **wait, **signals)
+            state, found, count, now = await self._runner.step("read_waits", **wanted)
             steps = {name: from_lua(EncodedResult, result) for name, result in found}
-            # The rule only counts the signals of other waits, so they stay in Redis.
-            others = count - sum(name.startswith(signals["signals"]) for name in steps)
+            # The rule only counts the signals of other names, so they stay in Redis.
+            others = count - sum(name.startswith(SIGNAL) for name in steps)
             steps |= {signal_entry("\n", number): signal.value for number in range(others)}
-            if (entry := entry_for(signal, JobState(state) if state else None, steps)) is None:
+            if (accepted := accept(signal, JobState(state) if state else None, steps, to_datetime(now))) is None:
                 return False
-            written = {"entry": entry, "value": signal.value, "actor": signal.actor, "detail": signal.name}
-            if await self._runner.step("signal", **wait, **written):
-                return is_first(signal, entry)
+            if await self._runner.step("signal", **sent, **accepted._asdict()):
+                return accepted.counts
+
+    async def key_holder(self, task: str, key: str) -> str | None:
+        found: list[str] = await self._runner.step("key_holder", task=task, dedupe_key=key)
+        return found[0] if found else None
 
     # Ends of runs
 

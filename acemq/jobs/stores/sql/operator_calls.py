@@ -109,6 +109,9 @@ class SqlOperatorCalls(Generic[AnyRunner]):
     async def state_of_job(self, job_id: str) -> JobState | None:
         return await self._runner.read(partial(reading.state, job_id=job_id))
 
+    async def key_holder(self, task: str, key: str) -> str | None:
+        return await self._runner.read(partial(reading.key_holder, task=task, key=key))
+
     async def attempts(self, job_id: str) -> list[AttemptRecord]:
         return await self._runner.read(partial(reading.attempts, job_id=job_id))
 

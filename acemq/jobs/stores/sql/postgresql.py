@@ -16,7 +16,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers.sql.errors import error_code
 from acemq.errors import JobRefusedError, NotWaitingError
-from acemq.jobs.stores.signals import BEGAN, entry_for
+from acemq.jobs.stores.signals import PREFIX, accept, prefixes_to_read
 from acemq.jobs.stores.sql.bookmarks import Bookmarks, Floors
 from acemq.jobs.stores.sql.database import JobDatabase
 from acemq.jobs.stores.sql.ending import STRIPES
@@ -239,14 +239,18 @@ class FastSteps:
         return await self._inserting.fetch(self._steps, ids)
 
     async def wake(self, now: int | None, signal: Signal) -> str | None:
-        """Store the signal for which a job is suspended, and return the job's queue."""
-        began = BEGAN + signal.name
-        if not (rows := await self._inserting.fetch(self._wait, signal.job_id, began)):
+        """Store a signal that counts for a suspended job, and return the job's queue."""
+        rows = await self._inserting.fetch(self._wait, now, signal.job_id, PREFIX, list(prefixes_to_read(signal)))
+        if not rows:
             return None
+        steps = {row["name"]: to_encoded(row) for row in rows}
         try:
-            entry = entry_for(signal, JobState.PENDING, {began: to_encoded(rows[0])})
-            values = (signal.job_id, entry, signal.value.payload, signal.value.content_type, self._channel)
-            woken = await self._inserting.fetch(self._wake, now, *values)
+            accepted = accept(signal, JobState.PENDING, steps, to_time(rows[0]["now"]))
+            if accepted is None or not accepted.counts:
+                return None
+            value = (accepted.entry, signal.value.payload, signal.value.content_type)
+            receipt = (accepted.receipt_entry, accepted.receipt.payload, accepted.receipt.content_type)
+            woken = await self._inserting.fetch(self._wake, now, signal.job_id, *value, self._channel, *receipt)
         except (JobRefusedError, NotWaitingError):  # the general step may know a better reason
             return None
         except Exception as error:

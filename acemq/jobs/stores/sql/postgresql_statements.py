@@ -234,7 +234,10 @@ It leaves out jobs with a lock or with dependants. What follows their end needs 
 
 STEPS = "SELECT * FROM {steps} WHERE job_id = ANY ($1::text[])"
 
-WAIT = "SELECT payload, content_type FROM {steps} WHERE job_id = $1 AND name = $2"
+WAIT = f"""
+SELECT name, CASE WHEN name ^@ ANY ($4::text[]) THEN payload ELSE '' END AS payload, content_type, {_NOW} AS now
+FROM {{steps}} WHERE job_id = $2 AND name ^@ $3::text"""
+"""Returns the entries of a job that begin with `$3`. Only those that begin with one of `$4` have their payloads."""
 
 WAKE = f"""
 WITH job AS MATERIALIZED (
@@ -242,8 +245,10 @@ WITH job AS MATERIALIZED (
     AND set_config('lock_timeout', '20ms', true) IS NOT NULL FOR UPDATE SKIP LOCKED),
 stored AS (
   INSERT INTO {{steps}} (job_id, name, payload, content_type) SELECT id, $3, $4, $5 FROM job
-  ON CONFLICT DO NOTHING RETURNING job_id)
+  ON CONFLICT DO NOTHING RETURNING job_id),
+receipt AS (
+  INSERT INTO {{steps}} (job_id, name, payload, content_type) SELECT job_id, $7, $8, $9 FROM stored)
 UPDATE {{jobs}} SET due_at = least(due_at, {_NOW}), eligible_since = least(due_at, {_NOW}), waiting = 0
 WHERE id = (SELECT job_id FROM stored)
 RETURNING queue, CASE WHEN $6::text IS NOT NULL THEN pg_notify($6, queue)::text END"""
-"""Stores the first signal for a suspended job. Enqueues share its connection, so it waits for no caller's signal."""
+"""Stores a signal for a suspended job. Enqueues share its connection, so it waits for no caller's signal."""

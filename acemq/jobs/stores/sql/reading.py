@@ -70,6 +70,12 @@ def state(tx: JobTransaction, job_id: str) -> JobState | None:
     return None if found is None else _ALL_STATES.get(found, JobState.PENDING)
 
 
+def key_holder(tx: JobTransaction, task: str, key: str) -> str | None:
+    t = tx.tables.dedupe_keys
+    row = tx.first(sa.select(t.c.job_id).where(t.c.task == task, t.c.dedupe_key == key, tx.has_expired(t).is_not(True)))
+    return None if row is None else str(row["job_id"])
+
+
 def attempts(tx: JobTransaction, job_id: str) -> list[AttemptRecord]:
     return attempts_of_each(tx, [job_id])[0]
 

@@ -9,6 +9,7 @@ from typing import NamedTuple
 import sqlalchemy as sa
 from msgspec.structs import asdict
 
+from acemq.jobs.stores.signals import is_progress
 from acemq.jobs.stores.sql.rows import RUNNING, Row, sorted_ids
 from acemq.jobs.stores.sql.transaction import JobTransaction, chunks
 from acemq.jobs.values import EncodedResult, FencedId, TaskResult
@@ -36,12 +37,16 @@ def read_results(tx: JobTransaction, ids: Sequence[str]) -> dict[str, TaskResult
 def record_steps(tx: JobTransaction, steps: Sequence[NewStep], *, skip_locked: bool) -> list[bool]:
     """Return for each step whether its run has the job. With `skip_locked`, it is false for a locked job too."""
     j = tx.tables.jobs
-    running = sa.select(j.c.id, j.c.fence, j.c.state).where(tx.by_id(j, sorted_ids([each.job.id for each in steps])))
+    columns = j.c["id", "fence", "state", "attempt", "interruptions"]
+    running = sa.select(*columns).where(tx.by_id(j, sorted_ids([each.job.id for each in steps])))
     # The lock keeps recovery away until the commit, so that the next run reads these steps.
     rows = tx.lock(tx.through_key(running), skip=True) if skip_locked else tx.lock(running)
     runs = {FencedId(row["id"], row["fence"]) for row in rows if row["state"] == RUNNING}
     new = [{"job_id": job.id, "name": name, **asdict(result)} for job, name, result in steps if job in runs]
     tx.insert_missing(tx.tables.steps, new)
+    have_failed = {row["id"] for row in rows if row["attempt"] > 1 or row["interruptions"]}
+    if renewed := have_failed.intersection(job.id for job, name, _ in steps if job in runs and is_progress(name)):
+        tx.change(sa.update(j).where(tx.by_id(j, renewed)).values(attempt=1, interruptions=0))
     return [each.job in runs for each in steps]
 
 

@@ -10,11 +10,11 @@ import sqlalchemy as sa
 from msgspec.structs import asdict
 from sqlalchemy.exc import IntegrityError
 
-from acemq.jobs.stores.signals import BEGAN, PREFIX, entry_for, is_first, signal_entry
+from acemq.jobs.stores.signals import PREFIX, accept, prefixes_to_read
 from acemq.jobs.stores.sql import reading
 from acemq.jobs.stores.sql.audit import write_audit
 from acemq.jobs.stores.sql.results import to_encoded
-from acemq.jobs.stores.sql.rows import Values
+from acemq.jobs.stores.sql.rows import Values, to_time
 from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.tables import MYSQL
 from acemq.jobs.stores.sql.transaction import JobTransaction
@@ -26,25 +26,26 @@ def send(tx: JobTransaction, signal: Signal) -> bool:
     job_id = signal.job_id
     state = reading.state(tx, job_id)
     steps = _read_entries(tx, signal)
-    while (entry := entry_for(signal, state, steps)) is not None:
+    while (accepted := accept(signal, state, steps, to_time(tx.now))) is not None:
         with latest_rows(tx.connection):
-            if not _insert(tx, {"job_id": job_id, "name": entry, **asdict(signal.value)}):
-                # The row is read with a lock, because the snapshot of a caller lacks it.
-                for row in tx.lock(sa.select(t).where(t.c.job_id == job_id, t.c.name == entry)):
-                    steps[entry] = to_encoded(row)
+            if not _insert(tx, {"job_id": job_id, "name": accepted.entry, **asdict(signal.value)}):
+                # The rows are read with a lock, because the snapshot of a caller lacks them.
+                is_taken = t.c.name.in_((accepted.entry, accepted.receipt_entry))
+                for row in tx.lock(sa.select(t).where(t.c.job_id == job_id, is_taken)):
+                    steps[row["name"]] = to_encoded(row)
                 continue
+            _insert(tx, {"job_id": job_id, "name": accepted.receipt_entry, **asdict(accepted.receipt)})
         if signal.actor is not None:
             write_audit(tx, signal.actor, "signal", job_id, affected=[job_id], detail=signal.name)
         tx.followups["signal"].add(f"{job_id} {signal.name}")
-        return is_first(signal, entry)
+        return accepted.counts
     return False
 
 
 def _read_entries(tx: JobTransaction, signal: Signal) -> dict[str, EncodedResult]:
-    """Return the entries of all waits of the job. Only those of this signal's wait have their payloads."""
+    """Return the entries of the job's waits and signals. Only those that the rule reads have their payloads."""
     c = tx.tables.steps.c
-    name = signal.name
-    is_own = (c.name == BEGAN + name) | c.name.between(signal_entry(name, 0), signal_entry(name, "A"))
+    is_own = sa.or_(*(c.name.between(prefix, prefix + "~") for prefix in prefixes_to_read(signal)))
     found = sa.select(c.name, sa.case((is_own, c.payload), else_="").label("payload"), c.content_type)
     rows = tx.all(found.where(c.job_id == signal.job_id, c.name.between(PREFIX, PREFIX + "~")))
     return {row["name"]: to_encoded(row) for row in rows}

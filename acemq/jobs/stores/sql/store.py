@@ -146,6 +146,7 @@ class DbJobStore(SqlOperatorCalls[Runner]):
             expiry=True,
             debounce=True,
             signals=True,
+            workflows=True,
             groups=True,
         )
 

@@ -6,7 +6,6 @@ from collections.abc import Collection, Iterable
 
 import sqlalchemy as sa
 
-from acemq.jobs.stores.signals import BEGAN
 from acemq.jobs.stores.sql.rows import PENDING, SUSPENDED, sorted_ids
 from acemq.jobs.stores.sql.transaction import JobTransaction, chunks
 
@@ -23,7 +22,7 @@ def with_one_of(tx: JobTransaction, steps: Collection[tuple[str, str]]) -> set[s
 
 
 def wake(tx: JobTransaction, signals: Iterable[str]) -> set[str]:
-    """Make the suspended jobs due that wait for these signals, each given as `{job id} {name}`.
+    """Make the suspended jobs due that have got these signals, each given as `{job id} {name}`.
 
     Returns the signals whose job another transaction has locked.
     """
@@ -32,8 +31,8 @@ def wake(tx: JobTransaction, signals: Iterable[str]) -> set[str]:
     ids = sorted_ids([job for job, _ in named.values()])
     chosen = sa.select(*j.c["id", "state", "waiting", "queue"]).where(tx.by_id(j, ids))
     rows = {row["id"]: row for row in tx.lock(tx.through_key(chosen), skip=True)}
-    asleep = {job for job, row in rows.items() if (row["state"], row["waiting"]) == (PENDING, SUSPENDED)}
-    if woken := with_one_of(tx, [(job, BEGAN + name) for job, name in named.values() if job in asleep]):
+    woken = {job for job, row in rows.items() if (row["state"], row["waiting"]) == (PENDING, SUSPENDED)}
+    if woken:
         due = sa.case((j.c.due_at < tx.now, j.c.due_at), else_=sa.literal(tx.now, sa.BigInteger))
         tx.change(sa.update(j).where(tx.by_id(j, woken)).values(due_at=due, eligible_since=due, waiting=0))
         tx.wakes.update(rows[job]["queue"] for job in woken)

@@ -34,6 +34,7 @@ class ChildRun:
 
     cancelled: CancelReason | None = None
     """The worker kills the process instead."""
+    has_new_attempts = False
     step_results: Mapping[str, Any] = MappingProxyType({})
 
     def __init__(self, call: RunTask, arguments: Mapping[str, object], channel: Channel) -> None:

@@ -8,17 +8,30 @@ from typing import Any, cast
 import pytest
 
 from acemq.errors import JobRefusedError, NotWaitingError
-from acemq.jobs.stores import JobStore, SignalReceiver, TransactionalSignals
+from acemq.jobs.stores import JobStore, SignalReceiver, TransactionalSignals, WorkflowStore
 from acemq.jobs.stores.signals import (
     BEGAN,
+    ENQUEUED,
     MAX_SIGNALS_PER_JOB,
     TIMED_OUT,
     StoredWait,
     as_entry,
+    receipt_of,
     signal_entry,
     signals_for,
 )
-from acemq.jobs.values import GROUP_HEADER, DeadReason, FencedId, JobEdit, JobView, Requeue, Signal, Snooze
+from acemq.jobs.values import (
+    GROUP_HEADER,
+    DeadReason,
+    Dedupe,
+    FencedId,
+    GiveBack,
+    JobEdit,
+    JobView,
+    Requeue,
+    Signal,
+    Snooze,
+)
 from acemq.testing.conformance.jobs.bench import DAY, HOUR, OPERATOR, START, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.jobs.runner import job_scenario
@@ -68,14 +81,13 @@ class SignalScenarios(JobStoreHooks):
         records = [(each.outcome, each.counted, each.text) for each in await bench.store.attempts(run.id)]
         assert records == [("snoozed", False, "waits for ok"), ("snoozed", False, "not yet")]
 
-    @job_scenario("J-241", "a signal wakes only the job that waits for it, and counts once", "signals")
+    @job_scenario("J-241", "a signal wakes only its own job, and counts once", "signals")
     async def test_j241_wakes(self, bench: Bench) -> None:
         store = bench.store
         run = await _suspend(store, await _begin_wait(bench, headers={GROUP_HEADER: "a"}))
         await store.edit(JobEdit(id=run.id, revision=1, run_at=START + 2 * MONTH), OPERATOR)
         await _suspend(store, await _begin_wait(bench))
         await bench.forward(2 * DAY)
-        assert await _send(store, run, name="another")
         empty = await bench.request()
         assert not empty.jobs
         assert [await _send(store, run, each, actor=OPERATOR) for each in (1, 1, 2)] == [True, False, False]
@@ -189,3 +201,39 @@ class SignalScenarios(JobStoreHooks):
                 assert await bench.fetch_ids(10) == [run.id] * commits
         finally:
             await engine.dispose()
+
+    @job_scenario("J-249", "signals of any name wake their job, keep their order, and count once by id", "workflows")
+    async def test_j249_queue(self, bench: Bench) -> None:
+        store = bench.store
+        run = await _suspend(store, await _begin_wait(bench))
+        sent = [await _send(store, run, name=name, id=id) for name, id in ("b1", "a1", "b1", "b2")]
+        assert (sent, await bench.fetch_ids(10)) == ([True, True, False, True], [run.id])
+        steps = await store.steps(run.id)
+        receipts = [receipt_of(signal_entry(*each), steps) for each in (("b", 1), ("a", 1), ("b", 2))]
+        assert [(each.at, each.position) for each in receipts] == [(START, 1), (START, 2), (START, 3)]
+
+        async def send(store: JobStore, place: int) -> bool:
+            return await _send(store, run, name="c", id=str(place // 2))
+
+        assert sorted(await bench.at_once(4, send)) == [False, False, True, True]
+        assert len(signals_for("c", await store.steps(run.id))) == 2
+
+    @job_scenario("J-262", "a record of progress counts attempts and interruptions anew", "workflows")
+    async def test_j262_progress(self, bench: Bench) -> None:
+        await bench.add()
+        await bench.settle(GiveBack(job=await bench.run_one()))
+        await bench.fail(lost := await bench.run_one(), HOUR)
+        await bench.forward(HOUR)
+        run = await bench.run_one()
+        for by, name, counts in ((lost, "a", (2, 1)), (run, ENQUEUED + "a", (2, 1)), (run, "a", (1, 0))):
+            await bench.store.record_step(by, name, WAIT)
+            job = await bench.get(run)
+            assert (job.attempt, job.interruptions) == counts
+
+    @job_scenario("J-263", "a job is found by its dedupe key for as long as it has it", "workflows")
+    async def test_j263_key(self, bench: Bench) -> None:
+        store = cast("WorkflowStore", bench.store)
+        (job_id,) = await bench.add(dedupe=Dedupe("k", HOUR))
+        assert [await store.key_holder(*each) for each in (("t", "k"), ("t", "K"), ("u", "k"))] == [job_id, None, None]
+        await bench.forward(2 * HOUR)
+        assert await store.key_holder("t", "k") is None

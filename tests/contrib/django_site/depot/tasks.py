@@ -100,6 +100,16 @@ def count(job: JobContext, label: str) -> None:
     job.step_sync("pack", pack.func, f"{label} at attempt {job.attempt}")
 
 
+@get_jobs().task("depot.dispatch")
+def dispatch(job: JobContext) -> None:
+    def start():
+        pack.enqueue("dispatched")
+        if job.attempt == 1:
+            raise ConnectionError
+
+    job.step_sync("start", start)
+
+
 def no_task():
     Parcel.objects.create(label="no task")
 

@@ -31,7 +31,7 @@ from depot import tasks
 from depot.api import InvalidTask, errors, signals, task
 from depot.api import tasks as api
 from depot.models import Parcel, labels
-from depot.tasks import MINUTE, Damaged, book, count, echo, fail, flaky, give, look_around, pack, pack_async
+from depot.tasks import MINUTE, Damaged, book, count, dispatch, echo, fail, flaky, give, look_around, pack, pack_async
 
 JUNE = datetime(2031, 6, 1, tzinfo=UTC)
 
@@ -336,6 +336,12 @@ class Harness(TestCase):
             assert [each.arguments for each in harness.enqueued(count)] == [{"label": "False"}]
             harness.run()
         assert sorted(labels()) == ["False", "False at attempt 1"]
+
+    def test_a_step_that_runs_again_enqueues_its_task_once(self):
+        with TaskHarness() as harness:
+            enqueue(dispatch)
+            harness.advance(MINUTE)
+        assert labels() == ["dispatched"]
 
     def test_a_schedule_follows_the_time_zone_of_the_project(self):
         midnight = datetime(2032, 1, 1, tzinfo=ZoneInfo(settings.TIME_ZONE))

@@ -5,6 +5,7 @@ from datetime import timedelta
 
 import msgspec
 import pytest
+from msgspec.structs import replace
 
 import acemq
 from acemq import (
@@ -21,7 +22,7 @@ from acemq import (
     StoreUnavailableError,
     Tls,
 )
-from acemq.jobs.values import CompletedKey, Dedupe, EncodedResult, KeptResult, Rate, Succeed, Until
+from acemq.jobs.values import CompletedKey, Dedupe, EncodedResult, KeptResult, Rate, Signal, Snooze, Succeed, Until
 from acemq.testing.conformance.jobs.bench import DAY, HOUR, OPERATOR, SECOND
 from tests.cli.test_jobs import run
 from tests.jobs.cluster import end_of
@@ -275,3 +276,15 @@ async def test_a_filter_may_name_a_time_in_the_far_future(redis_url):
         far = await store.now() + 365 * 365 * DAY
         pages = [await store.page(Place.ACTIVE, JobFilter(**{end: far}), None, 9) for end in ("until", "since")]
         assert [len(page.rows) for page in pages] == [1, 0]
+
+
+async def test_suspended_jobs_leave_room_for_new_ones(redis_server, opened):
+    bench = await opened(redis_server.url)
+    bench.store.capabilities = replace(bench.store.capabilities, max_active=1)
+    (asleep,) = await bench.add()
+    await bench.settle(Snooze(job=await bench.run_one(), delay=timedelta(days=1), suspends=True))
+    await bench.add()
+    await bench.succeed(await bench.run_one())
+    await bench.store.signal(Signal(job_id=asleep, name="a", value=EncodedResult("1", "application/json")))
+    with pytest.raises(StoreFullError):
+        await bench.add()

@@ -68,9 +68,17 @@ local function index_member(job, change)
   end
 end
 
+-- `waiting` is `busy`, a view that older versions know. They leave `suspended_by` as it is, so it names its run.
+local function is_suspended(job)
+  return job.waiting == 'busy' and job.suspended_by == job.fence
+end
+
 local function index_pending(job, route, change)
   local subqueue, entry = route.subqueues[job.node][job.priority], stamp[job.due_at] .. stamp[job.created_at] .. job.id
   change(subqueue.jobs, entry)
+  if is_suspended(job) then
+    change(index.suspended, entry)
+  end
   if route.queue.has_groups and job.due_at <= now then
     change(index['turns:' .. job.queue], turn_entry(subqueue, job, entry))
   end
@@ -147,8 +155,10 @@ local function count_active(more)
   counts.active = counts.active + more
 end
 
+-- Suspended jobs are no backlog. The entries that an older version leaves behind count only until they are due.
 local function check_room(max_active)
-  if Store:edit('counts').active > max_active then
+  local beyond = Store:edit('counts').active - max_active
+  if beyond > 0 and beyond > index.suspended:count({ first = stamp[now + 1], before = LAST_BYTE }) then
     refuse('full', { limit = max_active })
   end
 end
@@ -276,7 +286,7 @@ local function is_half_done(job)
   return string.find(job.task, '^saga%.')
     and not (job.reason == 'expired' or job.reason == 'dependency')
     and not string.find(job.error_type or '', '^compensated: ')
-    and (job.attempt > 0 or job.interruptions > 0 or job.requeued_by or job.suspended_by)
+    and (job.attempt > 0 or job.interruptions > 0 or job.requeued_by or job.attempts)
     and not (job.max_attempts or job.max_age)
 end
 

@@ -2,6 +2,7 @@
 
 local MAX_EXAMINED_PER_STEP = 1000
 local MAX_POINTS_PER_STEP = 2000
+local WAKE_TASK = 'acemq.wake' -- every worker runs it
 
 -- What is shown has fields that are not stored.
 local function copy(record)
@@ -31,16 +32,12 @@ local function is_served(job)
       served_by[id] = { node = record.node, queues = set_of(record.queues), tasks = set_of(record.tasks) }
     end
     local worker = served_by[id]
-    if worker.queues[job.queue] and worker.tasks[job.task] and (job.node == '' or job.node == worker.node) then
+    local has_task = worker.tasks[job.task] or job.task == WAKE_TASK
+    if worker.queues[job.queue] and has_task and (job.node == '' or job.node == worker.node) then
       return true
     end
   end
   return false
-end
-
--- `waiting` is `busy`, a view that older versions know. They leave `suspended_by` as it is, so it names its run.
-local function is_suspended(job)
-  return job.waiting == 'busy' and job.suspended_by == job.fence
 end
 
 -- Return why a pending job does not run yet, and until when. Follows `view_of` of `acemq.jobs.stores.transitions`.

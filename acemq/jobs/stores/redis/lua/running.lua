@@ -99,6 +99,10 @@ function steps.record_step(request)
   local job = Job.fenced(request.job, 'running')
   if job then
     add_step(job, request.name, request.result)
+    if request.is_progress then
+      job.attempt, job.interruptions = 1, 0
+      Jobs:put(job.id, job)
+    end
   end
   return job ~= nil
 end

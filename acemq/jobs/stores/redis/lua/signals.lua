@@ -1,14 +1,14 @@
 -- Stores signals as recorded steps. The caller applies the rules of `acemq.jobs.stores.signals` between the two steps.
 
--- Returns the state of the job, the steps of one wait, and the number of all its signals.
-function steps.read_wait(request)
+-- Returns the state of the job, its steps with these prefixes, the number of all its signals, and the time.
+function steps.read_waits(request)
   local job, recorded, found = Jobs:get(request.id), index['steps:' .. request.id], {}
-  for _, beginning in ipairs({ request.began .. '\0', request.ended .. '\0', request.own_signals }) do
-    for _, entry in ipairs(recorded:after(beginning, -1, beginning .. LAST_BYTE)) do
+  for _, prefix in ipairs(request.prefixes) do
+    for _, entry in ipairs(recorded:after(prefix, -1, prefix .. LAST_BYTE)) do
       append(found, show_step(entry))
     end
   end
-  return { job and job.state or false, found, recorded:count(beginning_with(request.signals)) }
+  return { job and job.state or false, found, recorded:count(beginning_with(request.signals)), now }
 end
 
 -- False: the job has ended since the caller's read, or another write has taken the entry.
@@ -17,7 +17,8 @@ function steps.signal(request)
   if not (is_active(job) and add_step(job, request.entry, request.value)) then
     return false
   end
-  if is_suspended(job) and has_step(job, request.began) then
+  add_step(job, request.receipt_entry, request.receipt)
+  if is_suspended(job) then
     Job.pend(job, min(job.due_at, now), job.waiting)
     job.eligible_since = now
   end
@@ -25,4 +26,8 @@ function steps.signal(request)
     audit(request, 'signal', job.id, { job.id })
   end
   return true
+end
+
+function steps.key_holder(request)
+  return { Job.holder_of_key(request) }
 end

@@ -1,0 +1,74 @@
+"""The steps and the progress of a workflow, as programs and operators read them."""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from datetime import datetime
+from typing import Any, Literal
+
+import msgspec
+
+from acemq.core.codec import Codecs, Reader
+from acemq.errors import DecodeError
+from acemq.jobs.arguments import from_stored
+from acemq.jobs.notes import StepRetry, notes_of
+from acemq.jobs.saga_log import BEGAN_STEP, log_of
+from acemq.jobs.stores.signals import PREFIX, Entries
+from acemq.jobs.values import EncodedResult, Progress
+
+
+class JobStep(msgspec.Struct, frozen=True):
+    """A step of a job that has a record."""
+
+    name: str
+    state: Literal["done", "failed", "cancelled", "retrying"]
+    """`failed` and `cancelled`: the handler has gone on without its result."""
+    result: object = None
+    """The result in JSON types. `None` also if the codec of this `Jobs` cannot read it."""
+    error_type: str | None = None
+    retry_at: datetime | None = None
+
+    def __str__(self) -> str:
+        if self.state == "done":
+            return self.name
+        return f"{self.name} ({': '.join(filter(None, (self.state, self.error_type)))})"
+
+
+class _Result(msgspec.Struct):
+    result: Any = None
+
+
+def steps_of(entries: Entries, codecs: Codecs, *, is_saga: bool) -> list[JobStep]:
+    steps: dict[str, JobStep] = {}
+    for note in notes_of(entries):
+        if note.kind == "retry":
+            until = msgspec.json.decode(note.data.payload, type=StepRetry).until
+            steps[note.name] = JobStep(note.name, "retrying", error_type=note.error_type, retry_at=until)
+        elif note.kind in ("failed", "cancelled"):
+            steps[note.name] = JobStep(note.name, note.kind, error_type=note.error_type)
+    results = {name: entry for name, entry in entries.items() if not name.startswith(PREFIX)}
+    if is_saga:
+        results.pop(BEGAN_STEP, None)
+        for each in log_of(entries):
+            entry = results.pop(each.name)
+            if each.state == "done":
+                results[each.step] = entry
+    reader: Reader[_Result] = Reader(codecs, _Result)
+    steps |= {name: JobStep(name, "done", _plain(entry, reader)) for name, entry in results.items()}
+    return [steps[name] for name in sorted(steps, key=_with_padded_numbers)]
+
+
+def last_progress(entries: Entries) -> Progress | None:
+    notes = [note for note in notes_of(entries) if note.kind == "progress"]
+    return msgspec.json.decode(notes[-1].data.payload, type=Progress) if notes else None
+
+
+def _plain(entry: EncodedResult, reader: Reader[_Result]) -> object:
+    with suppress(DecodeError):
+        return reader.read(*from_stored(entry.payload, entry.content_type)).result
+    return None
+
+
+def _with_padded_numbers(name: str) -> str:
+    return re.sub(r"[0-9]+", lambda number: number[0].zfill(20), name)

@@ -1,0 +1,72 @@
+"""What a workflow records beside the results of its steps: its notes, and how its waits have ended.
+
+Both are plain JSON, so that programs without the job's codec can read them.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime
+from operator import attrgetter
+from typing import Literal, TypeAlias
+
+import msgspec
+
+from acemq.jobs.stores.signals import ENDED, PREFIX, TIMED_OUT, Entries, signal_entry
+from acemq.jobs.values import EncodedResult
+
+NOTES = f"{PREFIX}notes "
+"""Begins the name of an entry with a list of notes. The number of the first one follows."""
+
+NoteKind: TypeAlias = Literal["seen", "failed", "cancelled", "retry", "progress", "plan"]
+"""
+- `seen`: one of several branches has got the entry `name`. For the end of a wait, `data` is that entry.
+- `failed`: the step `name` has raised the error in `data`, and the handler has gone on.
+- `cancelled`: the handler has cancelled the step `name`. `data` has the seconds since the start of that run.
+- `retry`: the step `name` has failed, and runs again by its own policy. `data` is a `StepRetry`.
+- `progress`: `data` is the last `Progress` before a suspension.
+- `plan`: `data` has the names of the steps with which a saga goes on.
+"""
+
+
+class Note(msgspec.Struct, frozen=True, omit_defaults=True):
+    number: int
+    """Orders the notes of a job. A replay gives the outcomes to its branches in this order."""
+    kind: NoteKind
+    name: str
+    data: EncodedResult = EncodedResult("", "")
+    error_type: str | None = None
+
+
+class StepRetry(msgspec.Struct, frozen=True):
+    fence: int
+    failed_at: datetime
+    until: datetime
+    is_timeout: bool
+
+
+class WaitEnd(msgspec.Struct, frozen=True, omit_defaults=True):
+    signal: str | None = None
+    """The entry of the signal that the wait has taken."""
+    has_timed_out: bool = False
+    dead_job: tuple[str, str, str] | None = None
+    """Id, reason and error of the first awaited job that is dead."""
+
+
+def notes_of(entries: Entries) -> list[Note]:
+    lists = (entry.payload for name, entry in entries.items() if name.startswith(NOTES))
+    notes = [note for each in lists for note in msgspec.json.decode(each, type=list[Note])]
+    return sorted(notes, key=attrgetter("number"))
+
+
+def end_of_wait(wait: str, entries: Entries) -> WaitEnd:
+    """A single wait stores only the number of its signal, and a sleep nothing. Older versions read these forms."""
+    stored: WaitEnd | int | None = msgspec.json.decode(entries[ENDED + wait].payload, type=WaitEnd | int | None)
+    if isinstance(stored, int):
+        signal = signal_entry(wait, stored)
+        return WaitEnd(signal, has_timed_out=entries[signal] == TIMED_OUT)
+    return stored or WaitEnd()
+
+
+def name_of_wait(key: str) -> str:
+    """Return the name that the program has given a wait. The key of a renewed wait also has a number."""
+    return key.partition("\n")[0]

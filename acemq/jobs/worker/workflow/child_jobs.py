@@ -1,0 +1,208 @@
+"""The jobs that a step enqueues, and the wait for their ends."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from collections.abc import Generator, Sequence
+from contextlib import contextmanager, suppress
+from datetime import datetime, timedelta
+from functools import partial
+from hashlib import blake2b
+from typing import TYPE_CHECKING, Any, cast
+
+import msgspec
+from msgspec.structs import replace
+
+from acemq._util.inspection import implements
+from acemq.errors import JobRefusedError, NotWaitingError, StoreFullError, UnreadableResultError
+from acemq.jobs.deaths import error_line
+from acemq.jobs.enqueueing import IDS_OF_STEP, Enqueuer, JobHandle
+from acemq.jobs.ids import derived_job_id
+from acemq.jobs.limits import JOB_RETRY, TIMEOUT
+from acemq.jobs.notes import WaitEnd
+from acemq.jobs.results import ResultCodec
+from acemq.jobs.stores import JobStateReader, JobStore, SignalReceiver
+from acemq.jobs.stores.signals import ENQUEUED, PREFIX, WAKE_TASK, as_entry, receipt_of, signal_entry, signals_for
+from acemq.jobs.task import Task, TaskOptions
+from acemq.jobs.values import EncodedResult, JobRecord, JobState, NewJob, Signal
+from acemq.jobs.worker.workflow.journal import Journal
+
+if TYPE_CHECKING:
+    from acemq.jobs.worker.context import WorkerContext
+    from acemq.jobs.worker.job_run import JobRun
+
+MAX_IDS_PER_ENTRY = 800
+LONGEST_INTERVAL = timedelta(hours=12)
+"""How often a waiting job collects the ends so far. The retention must not delete an early child before that."""
+_SHORTEST_INTERVAL = timedelta(seconds=5)
+_RESULT = f"{PREFIX}result "
+_NO_RESULT = EncodedResult("", "none")
+
+
+class ChildIds:
+    """Gives each call that a step enqueues the same id in each run of the step. The id is recorded before the job.
+
+    A call is known by its task and arguments. By its position, a run that enqueues in another order would lose jobs.
+    """
+
+    def __init__(self, step: str, worker: WorkerContext, journal: Journal) -> None:
+        self._step, self._worker, self._journal = step, worker, journal
+        self._counts = Counter[str]()
+        self._ids: dict[str, str] | None = None
+        self._is_over = False
+
+    @contextmanager
+    def in_force(self) -> Generator[None]:
+        token = IDS_OF_STEP.set(self._with_ids)
+        try:
+            yield
+        finally:
+            self._is_over = True  # A task that the step has started keeps the context.
+            IDS_OF_STEP.reset(token)
+
+    async def _with_ids(self, jobs: Sequence[NewJob]) -> Sequence[NewJob]:
+        loop = self._worker.loop
+        if self._is_over:
+            return jobs
+        if asyncio.get_running_loop() is not loop:
+            return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(self._with_ids(jobs), loop))
+        prefix = f"{ENQUEUED}{_digest(self._step)} "
+        if self._ids is None:
+            found = (entry for name, entry in self._journal.entries.items() if name.startswith(prefix))
+            self._ids = dict(pair for entry in found for pair in msgspec.json.decode(entry.payload))
+        changed: dict[str, NewJob] = {}
+        new: list[tuple[str, str]] = []
+        for job in jobs:
+            after = tuple(changed[each].id if each in changed else each for each in job.after)
+            if (key := self._key_of(job, after)) not in self._ids:
+                new.append((key, job.id))
+            changed[job.id] = replace(job, id=self._ids.get(key, job.id), after=after)
+        parts = [new[first : first + MAX_IDS_PER_ENTRY] for first in range(0, len(new), MAX_IDS_PER_ENTRY)]
+        await self._journal.write_all({prefix + part[0][1]: as_entry(part) for part in parts})
+        return list(changed.values())
+
+    def _key_of(self, job: NewJob, after: tuple[str, ...]) -> str:
+        arguments: object = job.payload
+        if job.content_type != "application/json" and (task := self._worker.runtime.tasks.get(job.task)):
+            arguments = task.arguments.decode(job.payload, job.content_type)  # An encrypted payload is never the same.
+        call = _digest(job.task, arguments, job.queue, job.lock, job.group, job.dedupe and job.dedupe.key, after)
+        self._counts[call] += 1
+        return f"{call} {self._counts[call]}"
+
+
+class AwaitedJobs:
+    """Copies the results of jobs into the journal. A job of `WAKE_TASK` with `after=` signals when all have ended."""
+
+    def __init__(
+        self, wait: str, handles: Sequence[JobHandle], run: JobRun, worker: WorkerContext, journal: Journal
+    ) -> None:
+        self._wait, self._handles, self._run, self._worker, self._journal = wait, handles, run, worker, journal
+        self._signal = f"{PREFIX}jobs {_digest(wait)}"
+        self._wakes = 0
+        self.end: WaitEnd | None = None
+        keeps = filter(None, (self._keep_of(task) for task in {each.task for each in handles}))
+        self.interval = max(min((LONGEST_INTERVAL, *(keep / 2 for keep in keeps))), _SHORTEST_INTERVAL)
+
+    def _keep_of(self, name: str) -> timedelta | None:
+        task = self._worker.runtime.tasks.get(name)
+        return None if task is None else task.defaults.keep_result
+
+    def _left(self) -> list[str]:
+        return list(dict.fromkeys(each.id for each in self._handles if _RESULT + each.id not in self._journal.entries))
+
+    @property
+    def ended_at(self) -> datetime | None:
+        return receipt_of(signal_entry(self._signal, self._wakes), self._journal.entries).at if self._wakes else None
+
+    async def collect(self, now: datetime, since: datetime) -> None:
+        """Record the jobs that have succeeded, and set `end` if no job is unfinished."""
+        self._wakes = len(signals_for(self._signal, self._journal.entries))
+        await self._copy_results(self._left())
+        ended: list[JobRecord] = []
+        for job_id in (left := self._left()):
+            if (job := await self._journal.ask(partial(self._read_if_ended, job_id))) is not None:
+                ended.append(job)
+            elif now - since < LONGEST_INTERVAL:  # The others cost a read each, and will not be deleted so soon.
+                break
+        await self._record_successes([job for job in ended if job.state is JobState.SUCCEEDED], now)
+        if len(ended) < len(left):
+            self.end = None
+        elif dead := next((job for job in ended if job.state is JobState.DEAD), None):
+            self.end = WaitEnd(dead_job=(dead.id, str(dead.reason), error_line(dead.error_type, dead.last_error)))
+        else:
+            self.end = WaitEnd()
+
+    async def _read_if_ended(self, job_id: str, store: JobStore) -> JobRecord | None:
+        ends = (JobState.SUCCEEDED, JobState.DEAD)
+        if implements(store, JobStateReader) and await store.state_of_job(job_id) not in (None, *ends):
+            return None
+        if (job := await store.get(job_id)) is None:
+            raise UnreadableResultError(
+                f"wait {self._wait!r}: job {job_id} is not in the store, so its end is unknown; "
+                "wait for jobs before they are deleted"
+            )
+        return job if job.state in ends else None
+
+    async def _copy_results(self, ids: Sequence[str]) -> None:
+        if ids:
+            kept = await self._journal.ask(lambda store: store.results(ids))
+            await self._journal.write_all({_RESULT + job_id: each.value for job_id, each in kept.items()})
+
+    async def _record_successes(self, jobs: Sequence[JobRecord], now: datetime) -> None:
+        await self._copy_results([job.id for job in jobs])  # They may have ended since the first read.
+        without = [job for job in jobs if _RESULT + job.id not in self._journal.entries]
+        for job in without:
+            if (keep := self._keep_of(job.task)) and job.finished_at and job.finished_at + keep <= now:
+                raise UnreadableResultError(
+                    f"wait {self._wait!r}: the result of job {job.id} is no longer kept; "
+                    f"give task {job.task!r} a longer keep_result="
+                )
+        await self._journal.write_all({_RESULT + job.id: _NO_RESULT for job in without})
+
+    async def ask_for_wake(self) -> str:
+        """Store the job that will wake this one, unless it exists. Returns the name of its signal."""
+        parent = self._run.job
+        # After a wake, a dead job may be requeued, and then needs another one.
+        job_id = derived_job_id(f"{parent.job.id} {self._signal} {self._wakes}", parent.created_at)
+        task = self._worker.wake_task.options(queue=parent.queue, priority=parent.priority)
+        job = task.call(parent.job.id, self._signal, self._wakes).job(job_id, {})
+        job = replace(job, after=tuple(self._left()), after_end=True)
+        if len(signals_for(self._signal, self._journal.entries)) > self._wakes:  # It has come since `collect`.
+            self.interval = timedelta()
+        try:
+            await self._journal.ask(lambda store: store.insert([job], repeated=True))
+        except StoreFullError:
+            self.interval = _SHORTEST_INTERVAL
+        return self._signal
+
+    def results(self) -> list[object]:
+        if left := self._left():
+            raise UnreadableResultError(
+                f"wait {self._wait!r} has ended without job {left[0]}; enqueue the jobs in a step that returns them"
+            )
+        return [self._result_of(handle) for handle in self._handles]
+
+    def _result_of(self, handle: JobHandle) -> object:
+        if (entry := self._journal.entries[_RESULT + handle.id]) == _NO_RESULT:
+            return None
+        task = self._worker.runtime.tasks.get(handle.task)
+        codec = (task and task.result_codec) or ResultCodec(Any, self._worker.runtime.codecs)
+        return codec.decode(entry, f"the result of job {handle.id}")
+
+
+def make_wake_task(worker: WorkerContext) -> Task[..., Any]:
+    async def wake(job_id: str, signal: str, number: int) -> None:
+        with suppress(NotWaitingError, JobRefusedError):  # The job has ended, or looks by itself after its interval.
+            await cast("SignalReceiver", worker.store).signal(
+                Signal(job_id=job_id, name=signal, value=as_entry(number))
+            )
+
+    options = TaskOptions(
+        queue="default", priority=0, retry=JOB_RETRY, max_age=None, timeout=TIMEOUT, retry_after_crash=True
+    )
+    return Task(WAKE_TASK, wake, options, Enqueuer(worker.runtime))
+
+
+def _digest(*parts: object) -> str:
+    return blake2b(msgspec.json.encode(parts, enc_hook=repr), digest_size=12).hexdigest()

@@ -1,0 +1,65 @@
+"""The signals of a job: which ones its waits have taken, and which one comes next."""
+
+from __future__ import annotations
+
+from collections.abc import Container
+from contextlib import suppress
+from functools import cached_property
+
+from acemq.errors import UnreadableResultError
+from acemq.jobs.notes import end_of_wait
+from acemq.jobs.results import ResultCodec
+from acemq.jobs.round_trip import are_equal
+from acemq.jobs.stores.signals import ENDED, PREFIX, SIGNAL, TIMED_OUT, Entries, receipt_of, signal_entry, signals_for
+from acemq.jobs.values import EncodedResult
+
+
+class Inbox:
+    def __init__(self, entries: Entries) -> None:
+        self._entries = entries
+        self.refusals: dict[str, str] = {}
+        """Says for a name why one of its signals was passed over."""
+
+    @cached_property
+    def taken(self) -> set[str]:
+        """The entries of the signals that no wait can take any more."""
+        waits = (name.removeprefix(ENDED) for name in self._entries if name.startswith(ENDED))
+        return {signal for wait in waits if (signal := end_of_wait(wait, self._entries).signal)}
+
+    def oldest(self, name: str, codec: ResultCodec, *, is_single: bool) -> str | None:
+        """Return the entry of the oldest unread signal that decodes. A single wait also takes its stored timeout."""
+        signals = signals_for(name, self._entries)
+        for number, signal in enumerate(signals, 1):
+            entry = signal_entry(name, number)
+            if signal == TIMED_OUT and is_single:
+                return entry
+            if signal == TIMED_OUT or entry in self.taken:
+                continue
+            try:
+                value = codec.decode(signal, f"signal {name!r}")
+            except UnreadableResultError as error:
+                why = f"has passed over a signal {name!r} that does not fit its type: {error.__cause__}; send another"
+                self.refusals[name] = why
+                continue
+            if not self._is_repeat(entry, value, signals[: number - 1], codec):
+                return entry
+            self.taken.add(entry)
+        return None
+
+    def _is_repeat(self, entry: str, value: object, earlier: list[EncodedResult], codec: ResultCodec) -> bool:
+        """A store compares the encoded values, and an encrypting codec writes another text each time."""
+        receipt = receipt_of(entry, self._entries)
+        if receipt.id is not None or not receipt.position or self._entries[entry].content_type == "application/json":
+            return False
+        for each in earlier:
+            with suppress(UnreadableResultError):
+                if each != TIMED_OUT and are_equal(value, codec.decode(each, "")):
+                    return True
+        return False
+
+
+def unread_signals(entries: Entries, taken: Container[str] = ()) -> list[str]:
+    """Return the entries of the program's signals that are not among these, the oldest first."""
+    sent = (name for name in entries if name.startswith(SIGNAL) and not name.startswith(SIGNAL + PREFIX))
+    unread = [name for name in sent if name not in taken and entries[name] != TIMED_OUT]
+    return sorted(unread, key=lambda name: (receipt_of(name, entries).position, name))

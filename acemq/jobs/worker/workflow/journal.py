@@ -1,0 +1,243 @@
+"""The records of a job, as one run reads and writes them."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from datetime import datetime
+from functools import partial
+from typing import TYPE_CHECKING, TypeVar
+
+import msgspec
+
+from acemq.core.clock import Timer, sleep
+from acemq.errors import JobStoppedError, LeaseLostError, StoreUnavailableError
+from acemq.jobs.notes import NOTES, Note, NoteKind, notes_of
+from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.signals import Entries, as_entry, is_progress
+from acemq.jobs.values import MAX_RESULT_BYTES, AttemptRecord, EncodedResult
+
+if TYPE_CHECKING:
+    from acemq.jobs.worker.context import WorkerContext
+    from acemq.jobs.worker.job_run import JobRun
+
+log = logging.getLogger("acemq")
+
+T = TypeVar("T")
+
+MAX_WRITES_AT_ONCE = 100
+_RETRY_SECONDS = 1.0
+_NO_DATA = EncodedResult("", "")
+
+
+class Journal:
+    """`write` stores an entry at once. `note` and `write_later` leave that to the next `flush`."""
+
+    def __init__(self, run: JobRun, worker: WorkerContext) -> None:
+        self._run = run
+        self._worker = worker
+        self.job = run.job.job
+        self.entries: dict[str, EncodedResult] = {}
+        """The stored entries, and those of `write_later`."""
+        self.is_read = self.job.fence == 1  # the first run has nothing to read
+        self.read_at = worker.clock.monotonic()
+        self._notes: defaultdict[str, list[Note]] = defaultdict(list)
+        self._last_number = 0
+        self._new_notes: list[Note] = []
+        self._packed_notes: dict[str, EncodedResult] = {}
+        """A write that was cancelled may have arrived, so the next flush must repeat the same entries."""
+        self._later: dict[str, EncodedResult] = {}
+        self._earlier_runs: Sequence[AttemptRecord] | None = () if self.is_read else None
+        self._is_lost = False
+        self._reading = asyncio.Lock()
+        self._flushing = asyncio.Lock()
+        self._calls: dict[asyncio.Timeout, Timer | None] = {}
+        """The time limit of each call of the store, and the timer that ends it."""
+        self._calling_since = 0.0
+        self._called_seconds = 0.0
+
+    # Reading
+
+    async def read(self) -> Entries:
+        if not self.is_read:
+            async with self._reading:
+                if not self.is_read:
+                    await self.read_signals()
+                    self._restore_notes()
+                    self.is_read = True
+        return self.entries
+
+    async def read_signals(self) -> None:
+        """Read the entries again. During a run, other processes add only signals."""
+        self.entries.update(await self.ask(lambda store: store.steps(self.job.id)))
+        self.read_at = self._worker.clock.monotonic()
+
+    def _restore_notes(self) -> None:
+        for note in notes_of(self.entries):
+            self._notes[note.name].append(note)
+            self._last_number = note.number
+            if note.kind == "seen":  # A crash may have come between the two parts of a flush.
+                self.write_later(note.name, note.data)
+
+    def notes(self, name: str, *kinds: NoteKind) -> list[Note]:
+        return [note for note in self._notes.get(name, ()) if note.kind in kinds]
+
+    async def earlier_runs(self) -> Sequence[AttemptRecord]:
+        if self._earlier_runs is None:
+            self._earlier_runs = await self.ask(lambda store: store.attempts(self.job.id))
+        return self._earlier_runs
+
+    async def last_death(self) -> int:
+        """Return the fencing token of the last run that has made the job dead, or 0."""
+        return max((run.fence for run in await self.earlier_runs() if run.outcome == "dead"), default=0)
+
+    async def now(self) -> datetime:
+        return await self.ask(lambda store: store.now())
+
+    # Writing
+
+    async def write(self, name: str, entry: EncodedResult) -> None:
+        if not await self.ask(lambda store: store.record_step(self.job, name, entry)):
+            self._is_lost = True
+        self.check_not_lost()
+        self.entries[name] = entry
+        if is_progress(name) and self._worker.store.capabilities.workflows:
+            self._run.has_new_attempts = True
+
+    async def write_all(self, entries: Entries) -> None:
+        """Store entries in any order. A database takes those that come together in one transaction."""
+        names = list(entries)
+        for first in range(0, len(names), MAX_WRITES_AT_ONCE):
+            writes = (self.write(name, entries[name]) for name in names[first : first + MAX_WRITES_AT_ONCE])
+            for error in await asyncio.gather(*writes, return_exceptions=True):
+                if error is not None:
+                    raise error
+
+    def write_later(self, name: str, entry: EncodedResult) -> None:
+        if name not in self.entries:
+            self.entries[name] = self._later[name] = entry
+
+    def is_stored(self, name: str) -> bool:
+        return name in self.entries and name not in self._later
+
+    def note(self, kind: NoteKind, name: str, data: EncodedResult = _NO_DATA, error_type: str | None = None) -> None:
+        self._last_number += 1
+        note = Note(self._last_number, kind, name, data, error_type)
+        self._notes[name].append(note)
+        self._new_notes.append(note)
+
+    def note_seen(self, name: str) -> None:
+        if not self.notes(name, "seen"):
+            self.note("seen", name, self._later.get(name, _NO_DATA))
+
+    @property
+    def new_failures(self) -> list[Note]:
+        return [note for note in self._new_notes if note.kind in ("failed", "cancelled")]
+
+    def forget_failures(self) -> None:
+        """Drop the failures on which the handler has not acted, so that their steps run again."""
+        for note in self.new_failures:
+            self._new_notes.remove(note)
+            self._notes[note.name].remove(note)
+
+    @property
+    def is_flushed(self) -> bool:
+        return not (self._new_notes or self._packed_notes or self._later)
+
+    async def flush(self) -> None:
+        """Store what the handler has seen. The notes come first and in order, so a crash leaves no gap."""
+        async with self._flushing:
+            later = self._later.copy()
+            self._packed_notes |= {f"{NOTES}{each[0].number}": as_entry(each) for each in _in_parts(self._new_notes)}
+            self._new_notes = []
+            for name, entry in self._packed_notes.copy().items():
+                await self.write(name, entry)
+                del self._packed_notes[name]
+            await self.write_all(later)
+            for name in later:
+                del self._later[name]
+
+    # Calls of the store
+
+    async def ask(self, call: Callable[[JobStore], Awaitable[T]]) -> T:
+        """Make a call of the store. A slow one must not make the handler seem to ignore its cancellation."""
+        limit = asyncio.timeout(None)
+        self._count_time()
+        self._calls[limit] = None
+        try:
+            async with limit:
+                if self._run.cancelled is not None:
+                    self.hurry()
+                return await self._repeat(call)
+        except TimeoutError:
+            if self._run.cancelled is None:
+                raise
+            raise JobStoppedError(self._run.cancelled) from None
+        finally:
+            self._count_time()
+            if (timer := self._calls.pop(limit)) is not None:
+                timer.cancel()
+
+    async def _repeat(self, call: Callable[[JobStore], Awaitable[T]]) -> T:
+        """Repeat a call of the store until the run is cancelled. To give up earlier would repeat a finished step."""
+        has_failed = False
+        while True:
+            self.check_not_lost()
+            try:
+                return await call(self._worker.store)
+            except StoreUnavailableError as error:
+                if not error.transient:
+                    raise
+                if has_failed and self._run.cancelled is not None:
+                    raise JobStoppedError(self._run.cancelled) from error
+                if not has_failed:
+                    has_failed = True
+                    log.warning("a step of job %s waits for the job store: %s", self.job.id, error)
+            await sleep(self._worker.clock, _RETRY_SECONDS)
+
+    def hurry(self) -> None:
+        """Give calls of the store half of the time that the cancelled run has left. Its handler needs the rest."""
+        clock = self._worker.clock
+        grace = self._worker.settings.stop_grace.total_seconds()
+        seconds = max(self._run.cancelled_at + grace - clock.monotonic(), 0) / 2
+        for limit, timer in self._calls.items():
+            self._calls[limit] = timer or clock.call_later(seconds, partial(limit.reschedule, 0))
+
+    def seconds_in_store(self) -> float:
+        """Return for how long this run has waited for the store."""
+        self._count_time()
+        return self._called_seconds
+
+    def _count_time(self) -> None:
+        now = self._worker.clock.monotonic()
+        if self._calls:
+            self._called_seconds += now - self._calling_since
+        self._calling_since = now
+
+    def check_not_lost(self) -> None:
+        if self._is_lost or self._run.is_over:
+            raise LeaseLostError(f"job {self.job.id}", self.job.fence)
+
+    def check_may_begin(self) -> None:
+        """Raise if the run is cancelled or has lost its job."""
+        self.check_not_lost()
+        if self._run.cancelled is not None:
+            raise JobStoppedError(self._run.cancelled)
+
+
+def _in_parts(notes: Sequence[Note]) -> Iterator[list[Note]]:
+    """Split notes into lists that are no larger than a result."""
+    part: list[Note] = []
+    size = 0
+    for note in notes:
+        length = len(msgspec.json.encode(note)) + 1
+        if part and size + length >= MAX_RESULT_BYTES:
+            yield part
+            part = []
+            size = 0
+        part.append(note)
+        size += length
+    if part:
+        yield part

@@ -1,0 +1,56 @@
+"""The names of the steps and waits that a run has come to."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from acemq.errors import FatalError
+from acemq.jobs.notes import name_of_wait
+from acemq.jobs.stores.signals import BEGAN, PREFIX, Entries
+
+MAX_STEPS_PER_JOB = 1_000
+
+
+class Names:
+    """A wait has the name of the entry for its beginning."""
+
+    def __init__(self, entries: Entries) -> None:
+        self._entries = entries
+        self._calls = Counter[str]()
+        self._taken: set[str] = set()
+
+    def take(self, name: str, what: str) -> int:
+        """Return the number of earlier calls with this name. They have failed, or the name would not be free."""
+        if name in self._taken:
+            advice = ", and name the signal with signal=" if name.startswith(BEGAN) else ""
+            raise FatalError(f"{what} occurs twice in this run; in a loop, add the item's id to the name{advice}")
+        self._taken.add(name)
+        self._calls[name] += 1
+        return self._calls[name] - 1
+
+    def free(self, name: str) -> None:
+        self._taken.discard(name)
+
+    def reached(self) -> set[str]:
+        return set(self._calls)
+
+    def go_back_to(self, reached: set[str]) -> None:
+        """Forget the later names, for a function that may run again in this run."""
+        self._taken &= reached
+        self._calls = Counter({name: self._calls[name] for name in reached})
+
+    def not_reached(self) -> list[str]:
+        """Return the entries of the recorded steps and waits that this run has not come to."""
+        return [
+            name
+            for name in self._entries.keys() - self._calls.keys()
+            if not name.startswith(PREFIX) or (name.startswith(BEGAN) and name_of_wait(name) not in self._calls)
+        ]
+
+    def check_room(self, what: str) -> None:
+        room = MAX_STEPS_PER_JOB - len(self._calls)
+        if len(self._entries) > room and len(self.not_reached()) > room:
+            raise FatalError(
+                f"{what}: a job has at most {MAX_STEPS_PER_JOB:,} steps and waits; "
+                "split it into jobs, or poll by returning JobSnooze"
+            )

@@ -1,0 +1,386 @@
+"""The waits of one run, and which one ends first. `acemq.jobs.stores.signals` has their stored form."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, datetime, timedelta
+from functools import partial
+from itertools import product
+from math import inf
+from operator import attrgetter
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
+
+import msgspec
+
+from acemq._util.inspection import implements, type_name
+from acemq.core.clock import utc_timestamp
+from acemq.core.codec.pydantic_types import for_msgspec
+from acemq.core.reasons import flatten_errors
+from acemq.errors import (
+    ConfigurationError,
+    FatalError,
+    HandlerTypeError,
+    JobFailedError,
+    UnreadableResultError,
+    WaitTimeoutError,
+)
+from acemq.jobs.context import WaitRequest
+from acemq.jobs.limits import ERROR_LIMIT, LONGEST_DELAY, check_span, cut
+from acemq.jobs.notes import WaitEnd, end_of_wait, name_of_wait
+from acemq.jobs.results import ResultCodec
+from acemq.jobs.signals import STALLED, STALLED_WAITS, is_stalled
+from acemq.jobs.stores import ActRecorder, SignalReceiver
+from acemq.jobs.stores.signals import (
+    BEGAN,
+    ENDED,
+    LEFT,
+    RENEWED,
+    TIMED_OUT,
+    SignalType,
+    StoredWait,
+    as_entry,
+    begun_waits,
+    name_and_number,
+    receipt_of,
+    signal_entry,
+    signals_for,
+)
+from acemq.jobs.values import MAX_RESULT_BYTES, Acted, Actor, Signal, Snooze
+from acemq.jobs.worker.context import WorkerContext
+from acemq.jobs.worker.workflow.child_jobs import AwaitedJobs
+from acemq.jobs.worker.workflow.inbox import Inbox
+from acemq.jobs.worker.workflow.journal import Journal
+from acemq.jobs.worker.workflow.names import Names
+
+if TYPE_CHECKING:
+    from acemq.jobs.worker.job_run import JobRun
+
+RENAMED_DELAY = timedelta(minutes=1)
+"""How often a job tries again whose recorded waits do not fit the code. A rollback then repairs it."""
+LOOK_SECONDS = 1.0
+"""How often waits look for their ends while steps run beside them."""
+
+
+@dataclass(eq=False)
+class Wait:
+    """A wait that the handler has reached."""
+
+    request: WaitRequest
+    key: str
+    """The name of its entries. It is empty for the pause before the retry of a step, which has none."""
+    stored: StoredWait | None
+    """`None` until it has begun."""
+    codecs: Mapping[str, ResultCodec] = field(default_factory=dict[str, ResultCodec])
+    """The codec of each signal that it takes."""
+    jobs: AwaitedJobs | None = None
+    has_looked: bool = False
+
+    @property
+    def until(self) -> datetime | None:
+        return self.stored.until if self.stored else None
+
+    @property
+    def is_single(self) -> bool:
+        is_stored_so = self.stored is None or self.stored.is_single
+        return self.request.is_single and self.key == self.request.name and is_stored_so
+
+    def __str__(self) -> str:
+        name = self.request.name
+        if not self.key:
+            what = f"waits to retry step {name!r}"
+        elif self.jobs is not None:
+            what = f"waits for jobs in {name!r}"
+        elif self.codecs:
+            what = f"waits for signal {' or '.join(map(repr, self.codecs))}"
+        else:
+            what = f"sleeps in {name!r}"
+        return what if self.until is None else f"{what} until {utc_timestamp(self.until)}"
+
+
+class Due(NamedTuple):
+    at: tuple[datetime, float]
+    """The time of the store, and the position among the signals of that instant."""
+    wait: Wait
+    end: WaitEnd
+
+
+class Waits:
+    def __init__(self, run: JobRun, worker: WorkerContext, journal: Journal, names: Names) -> None:
+        self._run, self._worker, self._journal, self._names = run, worker, journal, names
+        self._entries = journal.entries
+        self.inbox = Inbox(journal.entries)
+        self._now = datetime.min.replace(tzinfo=UTC)
+        """The time of the store at the last look that has needed it."""
+        self._now_at = 0.0
+        self._looked_at = -inf
+        self._suspended: Sequence[Wait] = ()
+
+    # One wait
+
+    def reach(self, request: WaitRequest) -> Wait:
+        """Return the wait for a call of the handler. Raises if the call is wrong, or does not fit the record."""
+        name = request.name
+        self._check_store(request)
+        try:
+            codecs = {each: ResultCodec(kind, self._worker.runtime.codecs) for each, kind in request.signals.items()}
+        except HandlerTypeError as error:
+            raise FatalError(f"wait {name!r} cannot decode its signal: {error}") from error
+        jobs = None if request.jobs is None else AwaitedJobs(name, request.jobs, self._run, self._worker, self._journal)
+        key = self._key_of(name)
+        if BEGAN + key not in self._entries:
+            self._names.check_room(f"wait {name!r}")
+            return Wait(request, key, None, codecs, jobs)
+        _check_same(request, stored := StoredWait.of(self._entries[BEGAN + key]))
+        return Wait(request, key, stored, codecs, jobs)
+
+    def _check_store(self, request: WaitRequest) -> None:
+        store = self._worker.store
+        if not store.capabilities.signals:
+            raise FatalError(f"wait {request.name!r}: the {store.name} job store has no signals; use JobSnooze")
+        if not store.capabilities.workflows and (request.jobs or (request.signals and not request.is_single)):
+            raise FatalError(
+                f"wait {request.name!r}: the {store.name} job store lacks the capability `workflows`; "
+                "use wait_for() without signal="
+            )
+
+    def _key_of(self, name: str) -> str:
+        key = name
+        renewals = 0
+        while self._run.job.is_requeued and RENEWED + key in self._entries:
+            renewals += 1
+            key = f"{name}\n{renewals}"
+        return key
+
+    def end(self, wait: Wait, end: WaitEnd) -> None:
+        stored: WaitEnd | int | None = end if end != WaitEnd() else None
+        if end.signal is not None:
+            self.inbox.taken.add(end.signal)
+            if wait.is_single:
+                _, stored = name_and_number(end.signal)
+        self._journal.write_later(ENDED + wait.key, as_entry(stored))
+
+    def leave(self, wait: Wait) -> None:
+        """Tell operators and senders that the handler no longer waits here."""
+        if wait.key and wait.stored is not None:
+            self._journal.write_later(LEFT + wait.key, as_entry(None))
+
+    def outcome_of(self, wait: Wait) -> object:
+        """Return the result of a wait that has ended, or the error that the handler is to get."""
+        name = wait.request.name
+        end = end_of_wait(wait.key, self._entries)
+        if end.has_timed_out:
+            return WaitTimeoutError(name)
+        if end.dead_job is not None:
+            return JobFailedError(*end.dead_job)
+        if wait.jobs is not None:
+            return wait.jobs.results()
+        if end.signal is None:
+            return None
+        signal, _ = name_and_number(end.signal)
+        if signal not in wait.codecs:
+            raise UnreadableResultError(f"wait {name!r} has taken a signal {signal!r}; deploy a version that reads it")
+        return signal, wait.codecs[signal].decode(self._entries[end.signal], f"signal {signal!r}")
+
+    async def renew_after(self, error: BaseException) -> None:
+        """Let a requeue begin those waits anew whose timeouts have left the handler before it has acted on them."""
+        for each in flatten_errors(error):
+            if isinstance(each, WaitTimeoutError) and self._worker.store.capabilities.workflows:
+                key = self._key_of(each.name)
+                if BEGAN + key in self._entries and not self._journal.is_stored(ENDED + key):
+                    await self._journal.write(RENEWED + key, as_entry(None))
+
+    # All open waits
+
+    async def first_due(self, waits: Sequence[Wait]) -> Due | None:
+        """Begin the new waits, and return the one whose end has come first."""
+        is_stale = self._worker.clock.monotonic() - self._looked_at >= LOOK_SECONDS
+        if is_stale or not all(wait.has_looked for wait in waits):
+            await self._look(waits, is_stale=is_stale)
+        while True:
+            due = min(filter(None, map(self._due, waits)), key=attrgetter("at"), default=None)
+            if due is None or due.end.signal is not None or not due.wait.is_single:
+                return due
+            await self._time_out(due.wait)
+            await self._journal.read_signals()
+
+    async def _look(self, waits: Sequence[Wait], *, is_stale: bool) -> None:
+        journal = self._journal
+        clock = self._worker.clock
+        new = [wait for wait in waits if wait.stored is None]
+        if new and self._not_reached(new[0]):
+            new = []
+        if new:
+            journal.check_may_begin()
+            await journal.flush()
+        if new or any(wait.until or wait.jobs for wait in waits):
+            self._now = await journal.now()
+            self._now_at = clock.monotonic()
+        begun = {wait: self._beginning_of(wait) for wait in new}
+        await journal.write_all({BEGAN + wait.key: as_entry(stored) for wait, stored in begun.items()})
+        for wait, stored in begun.items():
+            wait.stored = stored
+        # A signal that this misses wakes the job again, but it must not lose against a time that has passed.
+        may_miss = new or clock.monotonic() - journal.read_at >= LOOK_SECONDS or any(map(self._is_late, waits))
+        if may_miss and any(wait.codecs for wait in waits):
+            await journal.read_signals()
+        for wait in waits:
+            if wait.stored is not None:
+                if wait.jobs is not None and (is_stale or not wait.has_looked):
+                    await wait.jobs.collect(self._now, wait.stored.since)
+                wait.has_looked = True
+        self._looked_at = clock.monotonic()
+
+    def _not_reached(self, new: Wait) -> str | None:
+        """Return a recorded wait that this run has not come to. The new one may stand in its place."""
+        others = {name: self._entries[name] for name in self._names.not_reached() if name.startswith(BEGAN)}
+        saga_step = new.request.saga_step
+        return next(
+            (name_of_wait(key) for key, wait in begun_waits(others).items() if wait.saga_step == saga_step), None
+        )
+
+    def _beginning_of(self, wait: Wait) -> StoredWait:
+        request = wait.request
+        is_endless = request.limit is None and (request.signals or request.jobs is not None)
+        types = {name: SignalType(type_name(kind), _schema_of(kind)) for name, kind in request.signals.items()}
+        return StoredWait(
+            since=self._now,
+            until=None if is_endless else self._now + _check_limit(request.name, request.limit),
+            type=" or ".join(each.name for each in types.values()) or None,
+            schema=types[request.name].schema if wait.is_single else {},
+            saga_step=request.saga_step,
+            signals={} if wait.is_single else types,
+            jobs=None if request.jobs is None else len(request.jobs),
+        )
+
+    def _is_late(self, wait: Wait) -> bool:
+        return wait.until is not None and wait.until <= self._now
+
+    def _due(self, wait: Wait) -> Due | None:
+        if wait.stored is None:
+            return None
+        until = wait.until
+        found: list[Due] = []
+        for name, codec in wait.codecs.items():
+            if (entry := self.inbox.oldest(name, codec, is_single=wait.is_single)) is None:
+                continue
+            if self._entries[entry] == TIMED_OUT:
+                return Due((until or self._now, inf), wait, WaitEnd(entry, has_timed_out=True))
+            receipt = receipt_of(entry, self._entries)
+            if wait.is_single or until is None or receipt.at <= until:
+                found.append(Due((receipt.at, receipt.position), wait, WaitEnd(entry)))
+        if found:
+            return min(found, key=attrgetter("at"))
+        if wait.jobs is not None and wait.jobs.end is not None:
+            return Due((wait.jobs.ended_at or self._now, inf), wait, wait.jobs.end)
+        if until is not None and until <= self._now:
+            return Due((until, inf), wait, WaitEnd(has_timed_out=bool(wait.codecs or wait.jobs)))
+        return None
+
+    async def _time_out(self, wait: Wait) -> bool:
+        """Store the timeout of a single wait. `False`: a signal has come first."""
+        seen = len(signals_for(wait.key, self._entries))
+        timeout = Signal(job_id=self._journal.job.id, name=wait.key, value=TIMED_OUT, seen=seen)
+        return await self._journal.ask(lambda store: cast("SignalReceiver", store).signal(timeout))
+
+    # Suspension
+
+    async def prepare_suspension(self, waits: Sequence[Wait]) -> Snooze:
+        """Store what the next run needs, and return the outcome of this one."""
+        self._note_progress()
+        await self._journal.flush()
+        self._suspended = begun = [wait for wait in waits if wait.stored is not None]
+        signals = {name for wait in begun for name in wait.codecs}
+        problems = [self.inbox.refusals[name] for name in sorted(signals) if name in self.inbox.refusals]
+        delays = [LONGEST_DELAY]
+        for wait in begun:
+            if wait.jobs is not None:
+                signals.add(await wait.jobs.ask_for_wake())
+                delays.append(wait.jobs.interval)
+        since_now = timedelta(seconds=self._worker.clock.monotonic() - self._now_at)
+        delays += [max(wait.until - self._now - since_now, timedelta()) for wait in begun if wait.until]
+        if new := next((wait for wait in waits if wait.stored is None), None):
+            await self._audit_stall()
+            delays.append(RENAMED_DELAY)
+            problems.append(
+                f"{STALLED} {self._not_reached(new)!r}, but its code now reaches {new.request.name!r} instead; "
+                "deploy a version with the recorded wait, and record with job.step() whatever decides on a wait"
+            )
+        self._run.problem = problems[-1] if problems else ""
+        return Snooze(
+            job=self._journal.job,
+            delay=min(delays),
+            note=cut("; ".join([*problems, *map(str, begun)]), ERROR_LIMIT),
+            suspends=True,
+            unless=tuple(signal_entry(name, len(signals_for(name, self._entries)) + 1) for name in sorted(signals)),
+        )
+
+    async def _audit_stall(self) -> None:
+        """By this record, the overview finds the job among any number of suspended ones."""
+        if implements(store := self._worker.store, ActRecorder) and not is_stalled(await self._journal.earlier_runs()):
+            acted = Acted(affected=1, sample=(self._journal.job.id,))
+            record = partial(store.record_act, Actor(by=self._worker.id), "stall", STALLED_WAITS, acted)
+            await self._journal.ask(lambda _: record(self._run.job.task))
+
+    def _note_progress(self) -> None:
+        if (progress := self._run.progress) is not None:
+            last = [note.data for note in self._journal.notes("", "progress")[-1:]]
+            if last != [as_entry(progress)]:
+                self._journal.note("progress", "", as_entry(progress))
+
+    @property
+    def has_step_to_retry(self) -> bool:
+        """Whether the last suspension is for the retry of a step."""
+        return any(not wait.key for wait in self._suspended)
+
+    async def give_up(self) -> bool:
+        """End the waits of the last suspension, so that senders learn it. `False`: a signal has come first."""
+        if not all([await self._time_out(wait) for wait in self._suspended if wait.is_single]):
+            return False
+        for wait in self._suspended:
+            self.leave(wait)
+        return True
+
+
+def _check_same(request: WaitRequest, stored: StoredWait) -> None:
+    name = request.name
+    if stored.saga_step != request.saga_step:
+        raise UnreadableResultError(
+            f"wait {name!r} belongs to step {stored.saga_step!r} already; give each wait its own name"
+        )
+    recorded = _call_of(has_signals=stored.type is not None, has_jobs=stored.jobs is not None)
+    if recorded != _call_of(has_signals=bool(request.signals), has_jobs=request.jobs is not None):
+        raise UnreadableResultError(f"{name!r} is recorded as {recorded}; deploy a version that fits")
+
+
+def _call_of(*, has_signals: bool, has_jobs: bool) -> str:
+    if has_jobs:
+        return "wait_for_jobs"
+    return "wait_for" if has_signals else "sleep"
+
+
+def _check_limit(name: str, limit: Any) -> timedelta:
+    """A time that is computed from a date may have passed."""
+    seconds = limit.total_seconds() if isinstance(limit, timedelta) else limit
+    if type(seconds) in (int, float) and seconds <= 0:
+        return timedelta()
+    try:
+        return check_span("duration", limit)
+    except ConfigurationError as error:
+        raise FatalError(f"wait {name!r}: {error}") from None
+
+
+def _schema_of(kind: Any) -> dict[str, Any]:
+    """Return the JSON Schema by which a sender checks its signal. Without one, only the worker does."""
+
+    def of_model(model: Any) -> dict[str, Any]:
+        """A model may be written with its aliases or without, and in other types than it reads."""
+        forms = product(("validation", "serialization"), (True, False))
+        schemas = [model.model_json_schema(mode=mode, by_alias=by_alias) for mode, by_alias in forms]
+        return {"anyOf": [each for place, each in enumerate(schemas) if each not in schemas[:place]]}
+
+    try:
+        schema = msgspec.json.schema(for_msgspec(kind), schema_hook=of_model)
+        return schema if len(msgspec.json.encode(schema)) <= MAX_RESULT_BYTES else {}
+    except Exception:  # the hooks of a model may raise anything
+        return {}

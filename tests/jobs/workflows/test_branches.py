@@ -1,0 +1,182 @@
+"""Branches of a handler: none is cut off, and a replay decides each race as the first run did."""
+
+import asyncio
+from datetime import timedelta
+
+import anyio
+import pytest
+
+from acemq import JobContext, Jobs, MemoryJobStore, RetryPolicy
+
+HOUR = timedelta(hours=1)
+
+
+async def turns():
+    for _ in range(100):
+        await asyncio.sleep(0)
+
+
+async def relay():
+    """Hands a token through many tasks, none of which awaits a timer."""
+    queues = [asyncio.Queue() for _ in range(2)]
+
+    async def echo():
+        for _ in range(50):
+            queues[1].put_nowait(await queues[0].get())
+
+    task = asyncio.create_task(echo())
+    for _ in range(50):
+        queues[0].put_nowait(None)
+        await queues[1].get()
+    await task
+
+
+async def rows():
+    async def stream():
+        yield await asyncio.sleep(0.05)
+
+    return [each async for each in stream()]
+
+
+@pytest.mark.parametrize("where", ["branch", "body of a group", "beside the handler", "anyio"])
+@pytest.mark.parametrize(
+    "detour", [turns, relay, rows, lambda: asyncio.gather(asyncio.wait_for(asyncio.sleep(0.05), 60))]
+)
+async def test_a_branch_that_takes_a_detour_is_not_cut_off_by_a_wait(world, start, where, detour):
+    async def ask(job):
+        await detour()
+        async with asyncio.Semaphore():
+            await asyncio.wait_for(job.step("request", world.do, "request"), 60)
+
+    async def handler(job: JobContext):
+        if where == "branch":
+            await asyncio.gather(job.wait_for("signed", None), ask(job))
+        elif where == "anyio":
+            async with anyio.create_task_group() as group:
+                group.start_soon(job.wait_for, "signed", None)
+                group.start_soon(ask, job)
+        else:
+            first, second = (job.wait_for("signed", None), ask(job))[:: 1 if "group" in where else -1]
+            async with asyncio.TaskGroup() as group:
+                group.create_task(first)
+                await second
+
+    handle = await start(handler)
+    await world.advance(1)
+    assert ((await handle.get()).view, world.calls) == ("suspended", ["request"])
+
+
+@pytest.mark.virtual_time
+async def test_a_branch_that_stays_busy_outside_of_steps_is_refused_with_its_place(world, start):
+    async def remind():
+        await asyncio.sleep(3_600)
+
+    async def handler(job: JobContext):
+        await asyncio.gather(job.wait_for("signed", None), remind())
+
+    job = await world.run(await start(handler, retry=RetryPolicy.none()))
+    assert f"outside of a step for 5 s, at {__file__}:" in job.last_error
+    assert "use job.sleep()" in job.last_error
+
+
+async def test_a_semaphore_holds_across_waits(world, start):
+    async def handler(job: JobContext):
+        room = asyncio.Semaphore(2)
+
+        async def visit(number):
+            async with room:
+                await job.step(f"enter {number}", world.do, f"{number} at {world.clock.now():%H}")
+                await job.sleep(f"stay {number}", (3, 1, 1, 1)[number] * HOUR)
+
+        await asyncio.gather(*map(visit, range(4)))
+
+    await world.result(await start(handler))
+    assert world.calls == ["0 at 00", "1 at 00", "2 at 01", "3 at 02"]
+
+
+@pytest.mark.parametrize("cancels", [False, True])
+async def test_the_winner_among_steps_stays_and_the_loser_does_not_run_again(world, start, cancels):
+    winners = []
+
+    async def quote(name, seconds):
+        await world.do(name)
+        await asyncio.sleep(seconds)
+
+    async def handler(job: JobContext):
+        tasks = [asyncio.create_task(job.step(each[0], quote, *each)) for each in (("slow", 2), ("quick", 1))]
+        done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        winners.append([task in done for task in tasks])
+        if cancels:
+            tasks[0].cancel()
+        await job.sleep("nap", HOUR)
+
+    await world.result(await start(handler))
+    assert (winners, world.calls) == ([[False, True]] * 2, ["slow", "quick"])
+
+
+async def test_a_failure_on_its_slow_way_out_of_the_handler_is_not_recorded_by_another_branch(world, start):
+    async def flaky(job):
+        if await world.do("try") and job.fence == 1:
+            raise ConnectionError
+
+    async def other(job):
+        for name in "ab":
+            await job.step(name, asyncio.sleep, 0.1)
+
+    async def handler(job: JobContext):
+        try:
+            await asyncio.gather(job.step("flaky", flaky, job), other(job))
+        finally:
+            await asyncio.sleep(0.5)
+
+    assert (await world.result(await start(handler)), world.calls) == (None, ["try"] * 2)
+
+
+async def test_a_wait_that_the_handler_has_left_holds_nothing_up(world, jobs, start):
+    async def handler(job: JobContext):
+        lost, _ = [asyncio.create_task(job.wait_for(name, None)) for name in ("lost", "forgotten")]
+        await job.sleep("first", 1)
+        lost.cancel()
+        await job.sleep("second", HOUR)
+
+    handle = await start(handler)
+    await world.advance(2)
+    assert [each.name for each in await jobs.read.waits(handle.id)] == ["forgotten", "second"]
+    await world.result(handle, HOUR)
+
+
+async def test_a_signal_reaches_its_branch_while_a_step_runs(sim):
+    @sim.jobs.task("t")
+    async def handler(job: JobContext):
+        work = asyncio.create_task(job.step("long", sim.sleep, 600))
+        await job.wait_for("stop", None)
+        work.cancel()
+
+    handle = await handler.enqueue()
+    await sim.jobs.work("default")
+    await sim.advance(3)
+    await sim.jobs.signal(handle.id, "stop")
+    await sim.advance(2)
+    assert await sim.state(handle) == ("succeeded", 1)
+
+
+async def test_many_waits_share_their_reads(world, jobs, start):
+    async def handler(job: JobContext):
+        await asyncio.gather(*(job.wait_for(f"vote {each}", bool, timeout=HOUR) for each in range(100)))
+
+    handle = await start(handler)
+    world.link.calls.clear()
+    await world.advance(1)
+    await jobs.signal(handle.id, "vote 7", True)
+    await world.advance(1)
+    assert (world.link.calls["steps"], world.link.calls["now"]) == (2, 2)
+
+
+async def test_the_background_tasks_of_a_library_are_no_branches(world, start):
+    async def handler(job: JobContext):
+        other = Jobs(MemoryJobStore())
+        other.task("idle")(world.do)
+        async with other, other.work("default"):
+            await asyncio.gather(job.sleep("a", HOUR), job.sleep("b", HOUR))
+
+    await world.result(await start(handler, retry=RetryPolicy.none()))

@@ -1,0 +1,146 @@
+"""Jobs that a step enqueues, and the wait for them."""
+
+import asyncio
+from datetime import timedelta
+from uuid import uuid4
+
+import pytest
+
+from acemq import BlockingJobs, EncryptedCodec, FatalError, JobContext, JobFailedError, JsonCodec, Keyring, Retention
+from tests.jobs.workflows.kills import open_world
+
+HOUR, DAY = timedelta(hours=1), timedelta(days=1)
+
+
+@pytest.mark.parametrize("form", ["batch", "loop", "thread"])
+async def test_a_step_that_runs_again_neither_doubles_nor_loses_a_job(world, jobs, start, form):
+    child, lists = jobs.task("child")(world.do).options(lock="one"), ["aab", "cbaa"]
+
+    async def fan_out():
+        names = lists.pop(0)
+        if form == "batch":
+            await jobs.enqueue_many(map(child.call, names))
+        else:
+            for name in names:
+                await (
+                    child.enqueue(name)
+                    if form == "loop"
+                    else asyncio.to_thread(BlockingJobs(jobs).enqueue, child, name)
+                )
+        if lists:
+            raise ConnectionError
+
+    async def handler(job: JobContext):
+        await job.step("start", fan_out)
+        await job.step("another", child.enqueue, "a")
+
+    await world.result(await start(handler))
+    assert "".join(world.calls) == "aabca"
+
+
+async def test_new_ids_give_a_failing_step_no_new_attempts(world, jobs, start):
+    child = jobs.task("child")(world.do)
+
+    async def fan_out():
+        await child.enqueue(str(uuid4()))
+        raise ConnectionError
+
+    async def handler(job: JobContext):
+        await job.step("start", fan_out)
+
+    assert ((await world.run(await start(handler), HOUR)).reason, len(world.calls)) == ("transient", 5)
+
+
+async def test_with_an_encrypting_codec_repeats_are_found_and_errors_are_hidden():
+    async with open_world(codec=EncryptedCodec(JsonCodec(), Keyring({"k": bytes(32)}, current="k"))) as world:
+        child = world.jobs.task("child")(world.do)
+
+        async def fan_out():
+            await child.enqueue("a")
+            raise ConnectionError("secret")
+
+        @world.jobs.task("t", keep_result=DAY)
+        async def handler(job: JobContext) -> list[int]:
+            for _ in range(2):
+                with pytest.raises(ConnectionError):
+                    await job.step("start", fan_out)
+            return [await job.wait_for(name, int, signal="item") for name in "ab"]
+
+        handle = await handler.enqueue()
+        for value in (1, 1, 2):
+            await world.advance(1)
+            await world.jobs.signal(handle.id, "item", value)
+        assert (await world.result(handle), world.calls) == ([1, 2], ["a"])
+        assert "secret" not in str(await world.link.steps(handle.id))
+
+
+@pytest.mark.parametrize("catches", [False, True])
+async def test_a_requeued_child_counts_unless_its_parent_has_acted_on_its_death(world, jobs, start, catches):
+    @jobs.task("child")
+    async def child(job: JobContext):
+        if job.fence == 1:
+            raise FatalError("no account")
+
+    async def handler(job: JobContext) -> object:
+        try:
+            return await job.wait_for_jobs("all", [await job.step("start", child.enqueue)])
+        except JobFailedError as error:
+            if not catches:
+                raise
+            await job.sleep("nap", DAY)
+            return error.reason
+
+    handle = await start(handler)
+    await world.advance(HOUR)
+    for job in (await jobs.dead.page()).rows:
+        await jobs.dead.requeue(job.id, by="amy")
+    assert await world.result(handle, DAY if catches else 0) == ("fatal" if catches else [None])
+
+
+async def test_the_parent_keeps_the_ends_of_children_that_are_deleted_before_the_last_one_ends(world, jobs, start):
+    child, plain = jobs.task("child", keep_result=DAY)(world.do), jobs.task("plain")(world.do)
+
+    async def handler(job: JobContext) -> list[str | None]:
+        calls = [child.options(delay=9 * DAY).call("late"), child.call("early"), plain.call("plain")]
+        return await job.wait_for_jobs("all", await job.step("start", jobs.enqueue_many, calls))
+
+    handle = await start(handler)
+    await world.advance(8 * DAY)
+    assert (await world.link.purge_expired(Retention(), 9)).done == 2
+    assert await world.result(handle) == ["late", "early", None]
+
+
+async def test_a_wait_for_jobs_can_time_out_or_be_empty(world, jobs, start):
+    child = jobs.task("child")(world.do).options(delay=DAY)
+
+    async def handler(job: JobContext):
+        assert await job.wait_for_jobs("none", await job.step("nothing", jobs.enqueue_many, [])) == []
+        await job.wait_for_jobs("all", [await job.step("start", child.enqueue, "a")], timeout=HOUR)
+
+    assert (await world.run(await start(handler), HOUR)).error_type == "WaitTimeoutError"
+
+
+async def test_a_harness_is_idle_while_a_child_waits_for_a_signal(world, jobs, start):
+    @jobs.task("child")
+    async def child(job: JobContext):
+        await job.wait_for("approval", None)
+
+    async def handler(job: JobContext):
+        await job.wait_for_jobs("all", [await job.step("start", child.enqueue)])
+
+    handle = await start(handler)
+    await world.run_until_idle()
+    assert [each.jobs for each in await jobs.read.waits(handle.id)] == [1]
+
+
+@pytest.mark.slow
+async def test_the_largest_batch_fits_into_one_step_and_one_wait(world, jobs, start):
+    child = jobs.task("child", keep_result=DAY)(world.do)
+    names = list(map(str, range(10_000)))
+
+    async def handler(job: JobContext) -> bool:
+        return (
+            await job.wait_for_jobs("all", await job.step("start", jobs.enqueue_many, map(child.call, names))) == names
+        )
+
+    assert await world.result(await start(handler), 0)

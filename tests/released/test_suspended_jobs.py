@@ -1,0 +1,31 @@
+"""Jobs and sagas that `97a44fb` has suspended continue, also if the two versions take turns."""
+
+import asyncio
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.jobs.databases import DATABASES, new_database
+from tests.released import waiting
+
+ROUNDS = [(None, ["ask a", "ask b", "charge"]), ("b", ["got b"]), ("a", ["ask c", "got a"]), ("c", ["got c"])]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("versions", ["old new old new", "new old new old"])
+@pytest.mark.parametrize("kind", [*DATABASES, "redis"])
+async def test_each_version_continues_what_the_other_has_suspended(request, releases, kind, versions):
+    async def old(url, **options):
+        command = [sys.executable, "-c", source, url, json.dumps(options)]
+        return json.loads(
+            await asyncio.to_thread(subprocess.check_output, command, cwd=releases["97a44fb"], timeout=60)
+        )
+
+    url, ids, source = new_database(request, kind), [], await asyncio.to_thread(Path(waiting.__file__).read_text)
+    for version, (signal, calls) in zip(versions.split(), ROUNDS, strict=True):
+        found = await (old if version == "old" else waiting.work)(url, starts=not ids, signal=signal, ids=ids)
+        assert (found["calls"], found["states"]) == (sorted(calls * 2), ["succeeded" if signal == "c" else "suspended"])
+        ids = found["ids"]

@@ -1,0 +1,117 @@
+"""Draws a workflow as a tree, and runs it. The name of each effect has all that its branch has seen before."""
+
+import asyncio
+from itertools import count
+from zlib import crc32
+
+from acemq import RetryPolicy
+
+LONGEST_SECONDS = 20_000
+
+
+class RefusedError(Exception): ...
+
+
+class Drawing:
+    """Branches do not share signals, and no two times are equal, so only one path is right."""
+
+    def __init__(self, random):
+        self._random, self._numbers, self._signals = random, count(), {}
+        self.tree = self._sequence(2, "s")
+        names = [name for name in self._signals for _ in range(random.randrange(4))]
+        self.signals = sorted((2 * self._seconds() + 0.5, name) for name in names)
+
+    def _seconds(self):
+        return self._random.randrange(1, LONGEST_SECONDS)
+
+    def _sequence(self, depth, queue):
+        return [self._node(depth, queue) for _ in range(self._random.randint(1 + depth // 2, 2 + depth))]
+
+    def _node(self, depth, queue):
+        random, name = self._random, f"n{next(self._numbers)}"
+        kind = random.choice(
+            [
+                "fail",
+                "retry",
+                "sleep",
+                "queue",
+                "any",
+                "race",
+                "open_race",
+                "children",
+                "turns",
+                *["gather", "group"] * depth,
+            ]
+        )
+        if kind in ("gather", "group"):
+            return kind, name, [self._sequence(depth - 1, f"{queue}.{each}") for each in range(2)], None
+        signals = [f"{name if kind == 'open_race' else queue} {each}" for each in "ab"]
+        if kind in ("queue", "any", "race", "open_race"):
+            self._signals |= dict.fromkeys(signals)
+        return kind, name, signals, self._seconds()
+
+
+class Program:
+    def __init__(self, clock, start_children):
+        self._clock, self._start_children = clock, start_children
+        self.effects = set()
+        self._caught = set()
+
+    async def effect(self, name: str) -> str:
+        self.effects.add((name, self._clock.now()))
+        return name
+
+    async def _refuse(self, name):
+        """Works once the handler has acted on its failure, so that a replay which calls it takes another path."""
+        await self.effect(f"{name} is tried")
+        if name not in self._caught:
+            raise RefusedError(name)
+
+    async def _act(self, name, seen):
+        self._caught.add(name)
+        await self.effect(f"{name} after {seen}")
+
+    async def run(self, job, nodes, seen=0):
+        for kind, name, parts, seconds in nodes:
+            try:
+                outcome = await self._run_node(job, kind, name, parts, seconds, seen)
+            except RefusedError as error:
+                outcome = error.args
+            except TimeoutError:
+                outcome = "timeout"
+            seen = crc32(repr((seen, outcome)).encode())
+            await job.step(f"{name} after {seen}", self._act, name, seen)
+        return seen
+
+    async def _run_node(self, job, kind, name, parts, seconds, seen):
+        match kind:
+            case "fail":
+                return await job.step(name, self._refuse, name)
+            case "retry":
+                return await job.step(name, self._refuse, name, retry=RetryPolicy.fixed(2, seconds))
+            case "sleep":
+                return await job.sleep(name, seconds)
+            case "queue":
+                return await job.wait_for(name, int, signal=parts[0], timeout=seconds)
+            case "any":
+                return await job.wait_for_any(name, dict.fromkeys(parts, int), timeout=seconds)
+            case "race" | "open_race":
+                waits = [job.sleep(name, seconds), *(job.wait_for(name + each, int, signal=each) for each in parts)]
+                return await _race(waits, cancels=kind == "race")
+            case "children":
+                return await job.wait_for_jobs(name, await job.step(name, self._start_children, name, seconds))
+            case "turns":
+                return [await asyncio.sleep(0) for _ in range(seconds % 30)]
+            case "gather":
+                return await asyncio.gather(*(self.run(job, each, seen) for each in parts))
+        async with asyncio.TaskGroup() as group:
+            tasks = [group.create_task(self.run(job, each, seen)) for each in parts]
+        return [task.result() for task in tasks]
+
+
+async def _race(waits, *, cancels):
+    tasks = [asyncio.create_task(each) for each in waits]
+    done, losers = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+    for task in losers if cancels else ():
+        task.cancel()
+    return [task.result() if task in done else "lost" for task in tasks]
