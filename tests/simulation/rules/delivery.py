@@ -201,7 +201,7 @@ def transactions_are_whole(scenario, history):
     """With `once`, a row and its message exist together, once, and only after a success. A relay publishes once.
 
     messages.md: "With `once`, the changes in the database are made once for each key"
-    messages.md: "An exception, or any result other than success, rolls back everything."
+    messages.md: "An exception, or any result other than success, rolls back everything in its session"
     messages.md: "Two relays do not publish the same message"
     messages.md: "An id that already exists is not written again."
     messages.md: "Messages with the same key keep the order of their commits to each destination."
