@@ -98,7 +98,7 @@ async def test_two_connections_handle_the_keys_of_an_ordered_queue_in_order(mq, 
 
     async with acemq.connect(moto_url) as other:
         here, there = await ledger(mq), await ledger(other)
-        async with here.consume(handle, prefetch=3), there.consume(handle):
+        async with here.consume(handle, prefetch=3), there.consume(handle, concurrency=4):
             await here.send_many(range(40))
             await until(lambda: len(handled) == 40, within=50)
     for key in range(4):
