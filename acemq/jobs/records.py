@@ -11,13 +11,16 @@ import msgspec
 from acemq.errors import ConfigurationError, DecodeError, EncodeError, UnknownTaskError
 from acemq.jobs.headers import REDACT_HEADER
 from acemq.jobs.task import Task
-from acemq.jobs.values import JobRecord
+from acemq.jobs.values import JobRecord, JobState
 
 REDACTED = "•••"
 
 
 def readable(record: JobRecord, tasks: Mapping[str, Task[..., Any]]) -> JobRecord:
     """Return the record with its arguments decoded, and without the values that its task redacts."""
+    if record.state is JobState.SUCCEEDED and record.progress not in (None, 100):
+        # Only heartbeats store the progress, so the last reports of a job are missing.
+        record = msgspec.structs.replace(record, progress=100, progress_note=None)
     task = tasks.get(record.task)
     arguments = _decoded(record, task)
     hidden = _hidden(record, task)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import copy
 import inspect
+import logging
+import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from functools import partial
@@ -428,6 +430,22 @@ def _check_for_process(task: str, function: Callable[..., Any]) -> None:
         raise TaskDefinitionError(
             f"task {task!r}: a child process cannot import {function.__qualname__}; "
             "for process=True, define the function at the top level of a module"
+        )
+    warn_of_steps_in_process(task, function)
+
+
+def warn_of_steps_in_process(task: str, function: Callable[..., Any]) -> None:
+    """The text of a function does not prove that it makes the call, so only a run is refused."""
+    try:
+        source = inspect.getsource(function)
+    except (OSError, TypeError):
+        return
+    if found := re.search(r"\.((step|sleep|wait_for)_sync)\(", source):
+        logging.getLogger("acemq").warning(
+            "task %r has process=True and calls %s(), but a child process cannot record steps or waits; "
+            "make each step a job of its own with after=, or leave out process=True",
+            task,
+            found[1],
         )
 
 

@@ -26,12 +26,14 @@ class JobQuery(NamedTuple):
     retrying: bool = False
     argument: str = ""
     """`NAME=VALUE`, where the name may be nested as in `order.id`, or any text."""
+    id_ending: str = ""
+    """A job whose id ends with this is selected whatever its arguments."""
 
     def selects(self, job: JobRecord) -> bool:
         """`job` is redacted already, so a search sees no more than its list shows."""
         if self.retrying and not is_retrying(job):
             return False
-        if not self.argument:
+        if not self.argument or (self.id_ending and job.id.endswith(self.id_ending)):
             return True
         job = with_plain_arguments(job)
         named = _NAMED.fullmatch(self.argument)

@@ -52,3 +52,11 @@ def test_an_open_transaction_with_a_cancel_and_a_schedule_holds_up_no_worker(dat
     manage(url := new_database(request, database), "migrate", "--run-syncdb")
     lines = shell(url, "from depot.open_views import main; main()").splitlines()
     assert [line for line in lines if not line.startswith("acemq")] == ["succeeded", "at the commit", "by a worker"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("database", ["sqlite", *SERVERS])
+def test_a_view_waits_for_the_lock_of_sqlite_and_locks_no_fetched_job(database, request):
+    call = "save_beside_a_writer" if database == "sqlite" else "cancel_and_pause_fetched_jobs"
+    migrate = "from django.core.management import call_command; call_command('migrate')"
+    shell(new_database(request, database), f"{migrate}; from depot import locks; locks.{call}()")

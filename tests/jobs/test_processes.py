@@ -462,3 +462,11 @@ async def test_dependencies_are_called_in_the_child():
         assert await result_of(book, "entry") != os.getpid()
         failed = await ended(await book.enqueue("conflict"))
     assert "the commit of book is refused (raised by the dependency 'get_ledger' in its clean-up)" in failed.last_error
+
+
+def test_the_declaration_warns_of_a_step_that_a_child_cannot_record(caplog):
+    jobs = Jobs(MemoryJobStore())
+    in_child(jobs, child_tasks.pid)
+    assert not caplog.text
+    in_child(jobs, child_tasks.fail, keep_result=None)
+    assert "has process=True and calls step_sync()" in caplog.text

@@ -155,6 +155,7 @@ async def test_variables_spans_and_progress_of_fifty_runs_stay_apart(spans, sim)
     released.set()
     await sim.advance(5)
     await until(lambda: not worker.in_flight)
+    assert {(await each.get()).progress for each in handles} == {100}
     assert {await sim.state(each) for each in handles} == {("succeeded", 1)}
 
 

@@ -103,7 +103,7 @@ def save_schedule(
         configured, arguments = project.declared.call_of(checked, args, kwargs or {})
         call = configured.call(*arguments)
     options.setdefault("zone", default_zone())
-    return project.run(lambda jobs: jobs.schedules.save(name, cron, call, by=by, **options))
+    return project.change(lambda jobs: jobs.schedules.save(name, cron, call, by=by, **options))
 
 
 def remove_schedule(name: str, *, by: str = _PROGRAM, backend: str = DEFAULT_BACKEND) -> bool:
@@ -116,7 +116,7 @@ def remove_schedule(name: str, *, by: str = _PROGRAM, backend: str = DEFAULT_BAC
             return False
         return True
 
-    return project_of(backend).run(remove)
+    return project_of(backend).change(remove)
 
 
 def call_jobs(work: Callable[[Jobs], Awaitable[T]], *, backend: str = DEFAULT_BACKEND) -> T:

@@ -26,6 +26,7 @@ from acemq.errors import ConfigurationError, DecodeError, JobRefusedError
 from acemq.jobs import ConfiguredTask
 from acemq.jobs import Task as JobTask
 from acemq.jobs.limits import LONGEST_DELAY, check_function
+from acemq.jobs.task import warn_of_steps_in_process
 
 if TYPE_CHECKING:
     from acemq.contrib.django.project import Project
@@ -86,6 +87,8 @@ class DeclaredTasks:
             job_task = project.jobs.task(name, queue=task.queue_name, priority=int(task.priority), **options)(call)
         except (ConfigurationError, JobRefusedError) as error:
             raise InvalidTask(f"{task.module_path}: {error}") from error
+        if job_task.defaults.process:
+            warn_of_steps_in_process(name, task.func)
         call.job_task = job_task
         declared = Declared(task, job_task, signature_of(task.func, follow_wrapped=False), is_atomic, call, on_death)
         self.by_name.update(dict.fromkeys((name, *job_task.defaults.aliases), declared))

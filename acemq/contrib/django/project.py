@@ -140,6 +140,12 @@ class Project:
             self.wrote()
         return result
 
+    def change(self, work: Callable[[Jobs], Awaitable[T]]) -> T:
+        """`run` for work that reads before it writes. SQLite waits for its lock only if nothing was read before."""
+        if self._uses_django and self.store.database.vendor == "sqlite":
+            self.store.database.write(lambda _: None)
+        return self.run(work)
+
     def wrote(self) -> None:
         """Note a change after which a job may be due."""
         if self.is_on("eager"):
@@ -196,6 +202,11 @@ def aliases() -> list[str]:
 def projects() -> list[Project]:
     """Return the project of each entry. Without one, that is the default project."""
     return [project_of(alias) for alias in aliases() or [DEFAULT_BACKEND]]
+
+
+def main_project() -> Project:
+    """Return the default project, or else that of the first entry with acemq's backend."""
+    return project_of(DEFAULT_BACKEND) if DEFAULT_BACKEND in aliases() else projects()[0]
 
 
 def _entries() -> Mapping[str, Mapping[str, Any]]:

@@ -9,6 +9,7 @@ from typing import TypeVar, cast
 
 from django.db import transaction
 
+from acemq._util.aio.no_loop import run_at_once
 from acemq.contrib.django.job_database import DjangoJobDatabase
 from acemq.errors import ConfigurationError
 from acemq.jobs import Jobs
@@ -77,6 +78,7 @@ class RequestStore(SqlOperatorCalls[_RequestSteps]):
 
     def __init__(self, database: DjangoJobDatabase, capabilities: JobStoreCapabilities, deaths: DeathReports) -> None:
         self._runner = _RequestSteps(database, deaths)
+        self._alias = database.alias
         self.name = database.vendor
         self.capabilities = capabilities
         self.display_address = f"DATABASES[{database.alias!r}]"
@@ -93,6 +95,11 @@ class RequestStore(SqlOperatorCalls[_RequestSteps]):
         if (result := await super().cancel(job_id, actor, note)) is CancelResult.REQUESTED:
             self._runner.after_commit(partial(cancels.follow_up_now, job_id=job_id))
         return result
+
+    async def _take_back_fetched(self, queue: str) -> None:
+        """This locks rows that workers need, so it waits for the commit of the pause."""
+        take_back = super()._take_back_fetched
+        transaction.on_commit(lambda: run_at_once(take_back(queue)), self._alias, robust=True)
 
     async def signal(self, signal: Signal) -> bool:
         return await self._runner.run(partial(signals.send, signal=signal))

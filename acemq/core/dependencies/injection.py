@@ -11,6 +11,7 @@ from contextlib import closing
 from types import CoroutineType
 from typing import Any, TypeAlias
 
+from acemq._util.aio.no_loop import run_at_once
 from acemq.core.ack import Ack, Verdict
 from acemq.core.dependencies.loop_task import LoopTask
 from acemq.core.dependencies.overrides import OVERRIDES
@@ -131,11 +132,7 @@ class Injection:
     ) -> Any:
         """The same for a plain function. Plain dependencies run in the current thread, and `async` ones on `loop`."""
         with closing(LoopTask(loop)) as task:
-            try:
-                self.run(call, first, values, succeeded, task).send(None)
-            except StopIteration as end:
-                return end.value
-        raise AssertionError("a run with a task does not suspend")
+            return run_at_once(self.run(call, first, values, succeeded, task))
 
 
 def is_success(result: object) -> bool:

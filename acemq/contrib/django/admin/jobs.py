@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from datetime import datetime
 from functools import partial
 
@@ -14,14 +15,18 @@ from acemq._util.urls import without_secrets
 from acemq.contrib.django.admin.lists import PAGE_ROWS, BackendFilter, Listing, OneOfFilter, StoreFilter, listed_project
 from acemq.contrib.django.admin.store_admin import AdminAct, RecordTable, StoreAdmin, ask, shown
 from acemq.contrib.django.models import StoredModel
+from acemq.errors import JobRefusedError
 from acemq.jobs import Actor, CancelResult, Cursor, JobFilter, JobRecord, Jobs, JobState, Place
 from acemq.jobs.deaths import error_line
 from acemq.jobs.jobs import tasks_of
 from acemq.jobs.stores.rules import needs_inspection
 from acemq.ops import jobs as ops
 from acemq.ops.facts import format_body, job_facts, state_of
+from acemq.ops.job_search import JobQuery, arguments_text, search_jobs, with_plain_arguments
 from acemq.ops.wording import counted, quoted
 
+_SHOWN_ID_CHARACTERS = 8
+_CUT = "…\N{WORD JOINER}"
 _STATES = {
     "active": ("Not ended", Place.ACTIVE, None),
     "pending": ("Pending", Place.ACTIVE, JobState.PENDING),
@@ -93,9 +98,11 @@ class JobAdmin(StoreAdmin):
         ),
         "cancel": AdminAct("Cancel", "cancel_job", _cancel, _has_not_ended),
     }
-    list_display = ("task", "short_id", "state", "queue", "enqueued", "ended", "error")
+    list_display = ("task", "short_id", "arguments", "state", "queue", "enqueued", "ended", "error")
     list_filter = (BackendFilter, StateFilter, QueueFilter, TaskFilter)
-    search_help_text = "The whole id of a job, in any state."
+    search_help_text = (
+        "A whole id. Within the chosen state, also the end of an id as shown, or a text in the arguments."
+    )
 
     def has_add_permission(self, request: HttpRequest, obj: object = None) -> bool:
         return False
@@ -105,21 +112,27 @@ class JobAdmin(StoreAdmin):
     def listing(self, request: HttpRequest, search: str, after: str | None) -> Listing:
         project = listed_project(request)
         given = request.GET
-        if search:
-            job = ask(project, lambda jobs: jobs.get(search))
-            return Listing([] if job is None else [self.row(project, job.id, job)])
+        with suppress(JobRefusedError):  # no id looks like this text
+            if search and (job := ask(project, lambda jobs: jobs.get(search))):
+                return Listing([self.row(project, job.id, with_plain_arguments(job))])
         try:
             _, place, state = _STATES[given.get("state") or "active"]
             cursor = None if after is None else _cursor(after)
         except (KeyError, ValueError) as error:
             raise IncorrectLookupParameters from error
         match = JobFilter(queue=given.get("queue") or None, task=given.get("task") or None, state=state)
-        page = ask(project, lambda jobs: jobs.read.page(place, match, cursor, PAGE_ROWS))
-        count = ask(project, lambda jobs: jobs.read.count(place, match))
+        ending = search.lstrip(_CUT)
+        query = JobQuery(argument=search, id_ending=ending if len(ending) >= _SHOWN_ID_CHARACTERS else "")
+        page = ask(project, lambda jobs: search_jobs(jobs, place, match, query, cursor, most=PAGE_ROWS))
+        if search:
+            total = f"{len(page.rows)} found among {counted(page.looked_at, 'job')}"
+        else:
+            count = ask(project, lambda jobs: jobs.read.count(place, match))
+            total = f"{'' if count.exact else 'Over '}{counted(count.value, 'job')}"
         return Listing(
             [self.row(project, job.id, job) for job in page.rows],
             None if page.next is None else f"{page.next.at.isoformat()}~{page.next.id}",
-            f"{'' if count.exact else 'Over '}{counted(count.value, 'job')}",
+            total,
         )
 
     async def read(self, jobs: Jobs, name: str) -> JobRecord | None:
@@ -133,7 +146,10 @@ class JobAdmin(StoreAdmin):
 
     @admin.display(description="id")
     def short_id(self, row: StoredModel) -> str:
-        return f"…\N{WORD JOINER}{row.record.id[-8:]}"  # jobs of one minute share the beginning
+        return f"{_CUT}{row.record.id[-_SHOWN_ID_CHARACTERS:]}"  # jobs of one minute share the beginning
+
+    def arguments(self, row: StoredModel) -> str:
+        return quoted(arguments_text(row.record))
 
     def state(self, row: StoredModel) -> str:
         job: JobRecord = row.record

@@ -1,7 +1,7 @@
 """Cancels jobs.
 
-A caller's transaction may stay open for long. If it locked a running job, the worker would wait to record that end, and
-all other ends with it. So it leaves a follow-up, which takes the author and the note from the audit.
+A caller's transaction may stay open for long. If it locked a job that a worker has fetched, that worker would wait to
+record its start or end, and all others with it. So it leaves a follow-up, which takes author and note from the audit.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from acemq.jobs.stores.rules import storable
 from acemq.jobs.stores.sql.audit import write_audit
 from acemq.jobs.stores.sql.ending import DECIDING, Ends, lock_runs
 from acemq.jobs.stores.sql.inserting import stored_ids
-from acemq.jobs.stores.sql.rows import RUNNING, Row
+from acemq.jobs.stores.sql.rows import PENDING, RUNNING, Row
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.values import Actor, CancelResult, DeadReason
 
@@ -23,7 +23,7 @@ def cancel(tx: JobTransaction, job_id: str, actor: Actor, note: str) -> CancelRe
     j = tx.tables.jobs
     row = None
     if tx.is_callers and tx.dialect != "sqlite":
-        row = tx.first(sa.select(j.c.cancel_at).where(j.c.id == job_id, j.c.state == RUNNING))
+        row = tx.first(sa.select(j.c.cancel_at).where(j.c.id == job_id, j.c.state > PENDING))
     is_left = row is not None
     if (row := row or next(iter(lock_runs(tx, [job_id])), None)) is None:
         return CancelResult.TOO_LATE if stored_ids(tx, [job_id]) else CancelResult.UNKNOWN

@@ -150,12 +150,15 @@ class SqlOperatorCalls(Generic[AnyRunner]):
 
     async def pause(self, queue: str, actor: Actor, note: str = "") -> bool:
         is_new = await self._runner.run(partial(controls.pause, queue=queue, actor=actor, note=note))
+        await self._take_back_fetched(queue)
+        return is_new
+
+    async def _take_back_fetched(self, queue: str) -> None:
         if self._runner.dialect == "postgresql":  # On PostgreSQL, a fetch from before the pause may still start jobs.
             # One at a time: while this waits for one worker, it must not block the heartbeats of others.
             for worker in await self._runner.read(partial(start_permits.holders, queue=queue)):
                 await self._runner.run(partial(start_permits.revoke, worker=worker))
         await self._runner.run(partial(controls.release_fetched, queue=queue))
-        return is_new
 
     async def resume(self, queue: str, actor: Actor) -> bool:
         return await self._runner.run(partial(controls.resume, queue=queue, actor=actor))

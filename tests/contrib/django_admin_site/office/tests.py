@@ -101,6 +101,11 @@ class JobTests(AdminCase):
         assert self.listed(JOBS, task="office.tasks.echo") == [pending.id]
         assert self.listed(JOBS, state="running") == self.listed(JOBS, q=MARKUP) == self.listed(JOBS, task="?") == []
 
+    def test_a_job_is_found_by_what_its_row_shows(self):
+        wanted, _ = echo.enqueue("order 4711"), echo.enqueue("another")
+        assert "order 4711" in self.read(JOBS)
+        assert self.listed(JOBS, q="order 47") == self.listed(JOBS, q=f"…{wanted.id[-8:]}") == [wanted.id]
+
     def test_pages_follow_a_cursor_and_a_filter_begins_anew(self):
         ids = [echo.enqueue("a").id for _ in range(51)]
         first = self.client.get(JOBS, {"queue": "default"})
