@@ -67,6 +67,7 @@ nav:
       - Web frameworks:
           - guide/web.md
           - guide/django.md
+          - guide/django-messages.md
           - guide/django-admin.md
   - Transports:
       - transports/index.md

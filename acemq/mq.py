@@ -149,13 +149,13 @@ class AceMQ(Connection):
         `handler_timeout` or the server's `lock_timeout` ends that wait.
         """
         from acemq.patterns.unit_of_work.database import OnceDatabase  # SQLAlchemy is optional.
-        from acemq.patterns.unit_of_work.handler import Once
+        from acemq.patterns.unit_of_work.handler import once_handler
 
         check_plain_function("key", key, "returns the key of a message")
         if outbox is not None:
             outbox.check_same(inbox.engine, "inbox= is on")
         bind = None if outbox is None else self.outbox(outbox).bind
-        return Once[Any](handler, OnceDatabase(inbox, session, lambda _: bind), key=key, retention=retention)
+        return once_handler(handler, OnceDatabase(inbox, session, lambda _: bind), key=key, retention=retention)
 
     def jobs(self, store: JobStore | None = None, **options: Unpack[JobsOptions]) -> Jobs:
         """Durable jobs that share the codec and the diagnostics of this connection. Their workers end with it.

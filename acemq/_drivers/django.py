@@ -10,9 +10,10 @@ import logging
 import os
 import sys
 import threading
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
-from typing import Any, TypeVar
+from importlib import import_module
+from typing import Any, Protocol, TypeVar
 
 from acemq._util.aio.run_scope import run_scope
 from acemq.errors import ConfigurationError
@@ -23,6 +24,13 @@ log = logging.getLogger("acemq")
 
 _MYSQL_DUPLICATE = 1062
 """Error number for a key that exists."""
+
+
+class DjangoConnection(Protocol):
+    """`django.db.connection`, or an item of `django.db.connections`."""
+
+    @property
+    def alias(self) -> str: ...
 
 
 def _call_as_request(call: Callable[[], R]) -> R:
@@ -47,6 +55,48 @@ def database_of(given: object) -> Any:
     if base is not None and isinstance(given, base.BaseDatabaseWrapper):
         return given
     return None
+
+
+def driver_errors(error: BaseException | None) -> Iterator[BaseException]:
+    """Yield the driver's error behind one of Django, and the earlier ones that a failed rollback has replaced."""
+    wrapped = getattr(sys.modules.get("django.db"), "Error", ())
+    while isinstance(error, wrapped) and error is not None and (cause := error.__cause__) is not None:
+        yield cause
+        error = cause.__context__
+
+
+def installed_app() -> Any:
+    """Return the `AppConfig` of `acemq.contrib.django`. `None`: this process has set up no project with that app."""
+    if _is_set_up() and (registry := sys.modules["django.apps"].apps).is_installed("acemq.contrib.django"):
+        return registry.get_app_config("acemq")
+    return None
+
+
+class QueryWrapper:
+    """A function for Django's `execute_wrapper`, on the connections of all threads."""
+
+    def __init__(self, wrapper: Callable[..., object]) -> None:
+        self._wrapper = wrapper
+        self._is_connected = False
+
+    def install(self) -> None:
+        """Wrap the connections of this thread, that of `async` functions, and all later ones. Safe to repeat."""
+        if not _is_set_up():
+            return
+        self._wrap_own_thread()
+        if not self._is_connected:
+            self._is_connected = True
+            import_module("django.db.backends.signals").connection_created.connect(self._wrap)
+            with suppress(RuntimeError):  # the executor refuses work when the program ends
+                _executor().submit(self._wrap_own_thread)
+
+    def _wrap_own_thread(self) -> None:
+        for connection in sys.modules["django.db"].connections.all(initialized_only=True):
+            self._wrap(connection)
+
+    def _wrap(self, connection: Any, **_: object) -> None:
+        if self._wrapper not in connection.execute_wrappers:
+            connection.execute_wrappers.insert(0, self._wrapper)  # an open `execute_wrapper()` removes the last
 
 
 class DjangoTransaction:

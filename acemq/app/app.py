@@ -10,11 +10,12 @@ from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, TypeVar, Unpack, cast
 
+from acemq._drivers import django
 from acemq._util.aio import Opening
 from acemq._util.checks import check_option_names, check_switch
 from acemq._util.inspection import check_plain_function, signature_of
 from acemq._util.urls import read_variable
-from acemq.app.outbox import AppOutbox, outbox_on
+from acemq.app.outbox import AppOutbox
 from acemq.app.parts import HandlerPart, Input, RelayOptions, RelayPart
 from acemq.app.patterns import AppOrdered, AppPipeline
 from acemq.app.program import URL_VARIABLE, JobWork, Program
@@ -39,12 +40,12 @@ if TYPE_CHECKING:
     from sqlalchemy import Engine, MetaData, Table
     from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, async_sessionmaker
 
+    from acemq._drivers.django import DjangoConnection
     from acemq.app.bus import AppBus
     from acemq.app.streams import AppStream
     from acemq.jobs import Jobs, WorkerOptions
     from acemq.jobs.jobs import JobsOptions
     from acemq.patterns.bus.class_routes import Routes
-    from acemq.patterns.unit_of_work.database import BindOutbox
     from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
 
 T = TypeVar("T")
@@ -62,7 +63,11 @@ class App:
     """
 
     def __init__(
-        self, url: str | None = None, *, database: AsyncEngine | Engine | None = None, **options: Unpack[ConnectOptions]
+        self,
+        url: str | None = None,
+        *,
+        database: AsyncEngine | Engine | DjangoConnection | None = None,
+        **options: Unpack[ConnectOptions],
     ) -> None:
         """`url` and `options` are those of `connect()`. Default URL: the variable `ACEMQ_URL`, read at each start.
 
@@ -70,13 +75,21 @@ class App:
 
         `database`: the engine of your service, for `outbox()`, `jobs()` and `once()`. A start checks their tables, and
         a stop closes the idle connections of the engine. The option `engine` names the database of the broker instead.
+
+        In Django, `database` is `django.db.connection` or `connections[alias]`. Without `url`, the settings
+        `ACEMQ_URL` and `ACEMQ_OPTIONS` then name the broker.
         """
         check_connect(options)
+        if (of_django := django.database_of(database)) is not None:
+            from acemq.contrib.django.app_database import program_on  # Django is optional.
+
+            self._program = program_on(of_django.alias, url, options)
+            return
         self._program = Program(url, options)
         if database is not None:
             from acemq.app.database import AppDatabase  # SQLAlchemy is optional.
 
-            self._program.database = AppDatabase(database)
+            self._program.database = AppDatabase(cast("AsyncEngine | Engine", database))
 
     def declare(self, topology: Topology, *, mode: ApplyMode = ApplyMode.CREATE) -> None:
         """Declare a topology at each start, before anything else. `mode` is that of `Connection.declare`."""
@@ -141,7 +154,7 @@ class App:
     def once(
         self,
         *,
-        session: async_sessionmaker[AsyncSession] | None = None,
+        session: async_sessionmaker[AsyncSession] | DjangoConnection | None = None,
         inbox: DbIdempotencyStore | None = None,
         outbox: AppOutbox | DbOutboxStore | None = None,
         key: Callable[[Message[Any]], str] = queue_and_id,
@@ -154,27 +167,20 @@ class App:
         `Message` may choose another database, which then needs the table of the inbox. Any other is called once at the
         start and rolled back, to check its database. `session`, `inbox` and `outbox` replace those of the `App`.
 
+        A plain function runs in a thread, and asks for a synchronous `Session`. On a connection of Django it asks for
+        none, and runs within `atomic()`. Its wait for the claim counts towards `handler_timeout`.
+
         A direct call of the decorated function claims and commits nothing: a test gives it the session or the unit.
         """
         check_plain_function("key", key, "returns the key of a message")
         program = self._program
         if inbox is None:
             inbox = program.database_for("once()", ", or give once() session= and inbox=").inbox
-        from acemq.patterns.unit_of_work.database import OnceDatabase  # SQLAlchemy is optional.
-        from acemq.patterns.unit_of_work.handler import Once
+        from acemq.app.once import work_source  # SQLAlchemy is optional.
+        from acemq.patterns.unit_of_work.handler import once_handler
 
-        named = outbox if outbox is None or isinstance(outbox, AppOutbox) else AppOutbox(program, outbox)
-        if named is not None and (check_same := getattr(named.store, "check_same", None)) is not None:
-            check_same(inbox.engine, "inbox= is on")
-
-        def bind_on(engine: Engine) -> BindOutbox | None:
-            found = named or outbox_on(program, engine)
-            return None if found is None else found.bind
-
-        database = OnceDatabase(inbox, session, bind_on)
-
-        def once(handler: Callable[..., Any]) -> Once[Any]:
-            return Once(handler, database, key=key, retention=retention)
+        database = work_source(program, inbox, session, outbox)
+        once = functools.partial(once_handler, database=database, key=key, retention=retention)
 
         def decorate(handler: Callable[..., Any]) -> Callable[..., Any]:
             if any(each.handler is handler for each in program.handlers):
@@ -243,7 +249,7 @@ class App:
         The options are those of `Jobs`; the `codec` and `retry` of the `App` are for messages only. `App.work` gives
         some queues a worker with other options. With `work=False`, the `App` runs only the queues that it names.
         """
-        from acemq.jobs.jobs import Jobs, JobsOptions  # Most programs need no jobs.
+        from acemq.jobs.jobs import JobsOptions  # Most programs need no jobs.
 
         program = self._program
         check_switch("work", work)
@@ -251,9 +257,9 @@ class App:
         if program.own_jobs is not None:
             _check_no_options("jobs", has_options=bool(options) or not work)
             return program.own_jobs
-        store = program.database_for("jobs()", ", or make Jobs(store) and pass them to app.work()").job_store
+        database = program.database_for("jobs()", ", or make Jobs(store) and pass them to app.work()")
         program.check_open("jobs()")
-        program.own_jobs = Jobs(store, on_diagnostic=program.options.get("on_diagnostic"), **options)
+        program.own_jobs = database.make_jobs(program.options, options)
         program.works_on_tasks = work
         return program.own_jobs
 

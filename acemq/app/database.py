@@ -7,14 +7,16 @@ import logging
 from collections.abc import AsyncGenerator, Container
 from contextlib import asynccontextmanager
 from functools import cached_property
-from typing import Any
+from typing import Any, Protocol
 
 from sqlalchemy import Engine
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers.sql.database import drop_idle
 from acemq._drivers.sql.errors import error_text
+from acemq.core.connection.options import ConnectOptions
 from acemq.errors import ConfigurationError, SchemaMissingError, TopologyError
+from acemq.jobs.jobs import Jobs, JobsOptions
 from acemq.jobs.stores.sql import DbJobStore
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore, with_savepoints
 
@@ -26,14 +28,47 @@ _CREATE_ADVICE = (
 )
 
 
+class ProgramDatabase(Protocol):
+    """What `database=` gives an `App`. `AppDatabase` describes the methods."""
+
+    inbox: DbIdempotencyStore
+
+    @property
+    def django_alias(self) -> str | None: ...
+    @property
+    def engine(self) -> AsyncEngine | Engine: ...
+    @property
+    def outbox(self) -> DbOutboxStore: ...
+    def make_jobs(self, of_app: ConnectOptions, options: JobsOptions) -> Jobs: ...
+    async def check(self, used: Container[object], within: float) -> None: ...
+    async def create(self, owner: Any) -> None: ...
+    async def close(self) -> None: ...
+
+
+@asynccontextmanager
+async def checking_tables(advice: str, within: float) -> AsyncGenerator[None]:
+    """Raise `TopologyError` if the block finds tables missing. A database that is away does not count."""
+    try:
+        async with asyncio.timeout(within):
+            yield
+    except (TopologyError, SchemaMissingError) as error:
+        reason = str(error).partition(". ")[0]
+        raise TopologyError(f"the database of this App is not ready: {reason}", advice=advice) from error
+    except Exception as error:
+        log.warning("the tables of the database could not be checked: %s", error_text(error, within=within))
+
+
 class AppDatabase:
     """The stores on the engine of `database=`, with their default tables. It connects nowhere when it is made."""
+
+    django_alias = None
 
     def __init__(self, engine: AsyncEngine | Engine) -> None:
         if not isinstance(engine, AsyncEngine | Engine):  # pyright: ignore[reportUnnecessaryIsInstance]
             raise ConfigurationError(
                 f"database= must be a SQLAlchemy engine, not {type(engine).__name__}; "
-                "pass the result of create_async_engine(url), with which you also make your sessions"
+                "pass the result of create_async_engine(url), with which you also make your sessions. "
+                "In Django, pass django.db.connection"
             )
         self.engine = engine
         self.inbox = DbIdempotencyStore(engine)
@@ -45,23 +80,16 @@ class AppDatabase:
         self._stores.append(store := DbOutboxStore(self.engine))
         return store
 
-    @cached_property
-    def job_store(self) -> DbJobStore:
+    def make_jobs(self, of_app: ConnectOptions, options: JobsOptions) -> Jobs:
         self._stores.append(store := DbJobStore(self.engine))
-        return store
+        return Jobs(store, on_diagnostic=of_app.get("on_diagnostic"), **options)
 
     async def check(self, used: Container[object], within: float) -> None:
         """Raise `TopologyError` if a store among `used` lacks its tables. A database that is away does not count."""
-        try:
-            async with asyncio.timeout(within):
-                for store in self._stores:
-                    if store in used:
-                        await self._check(store)
-        except (TopologyError, SchemaMissingError) as error:
-            reason = str(error).partition(". ")[0]
-            raise TopologyError(f"the database of this App is not ready: {reason}", advice=_CREATE_ADVICE) from error
-        except Exception as error:
-            log.warning("the tables of the database could not be checked: %s", error_text(error, within=within))
+        async with checking_tables(_CREATE_ADVICE, within):
+            for store in self._stores:
+                if store in used:
+                    await self._check(store)
 
     async def _check(self, store: DbIdempotencyStore | DbOutboxStore | DbJobStore) -> None:
         dialect = self.engine.dialect.name

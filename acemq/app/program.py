@@ -28,7 +28,7 @@ from acemq.mq import AceMQ
 from acemq.stores import Idempotency, OutboxStore
 
 if TYPE_CHECKING:
-    from acemq.app.database import AppDatabase
+    from acemq.app.database import ProgramDatabase
     from acemq.app.outbox import AppOutbox
     from acemq.jobs import Jobs, Worker, WorkerOptions
     from acemq.patterns.unit_of_work.handler import Once
@@ -70,7 +70,7 @@ class Program:
 
     def __init__(self, url: str | None, options: ConnectOptions) -> None:
         self.url, self.options = url, options
-        self.database: AppDatabase | None = None
+        self.database: ProgramDatabase | None = None
         self.name = options.get("name", "acemq")
         self.topologies: list[tuple[Topology, ApplyMode]] = []
         self.parts: list[Part] = []
@@ -125,8 +125,10 @@ class Program:
         found: list[object] = []
         if self.database is not None:
             found.append(self.database.inbox)
-            if self.own_jobs is not None:
-                found.append(self.database.job_store)
+        if self.own_jobs is not None:
+            from acemq.jobs.jobs import runtime_of as job_runtime_of  # Most programs need no jobs.
+
+            found.append(job_runtime_of(self.own_jobs).own_store)  # a harness may have replaced it
         found += [each.store for each in self.jobs]
         found += [each.store for each in self.outboxes]
         found += [each.offsets for each in self.handlers if each.offsets is not None]
@@ -169,7 +171,7 @@ class Program:
             raise ClosedError("this App is still connecting; use it when it has started")
         return run.mq
 
-    def database_for(self, what: str, alternative: str = "") -> AppDatabase:
+    def database_for(self, what: str, alternative: str = "") -> ProgramDatabase:
         if self.database is None:
             raise ConfigurationError(
                 f"this App has no database, which {what} needs; write App(url, database=engine){alternative}"

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
+from acemq._drivers import django
 from acemq._util.inspection import implements
 from acemq._util.urls import read_variable, without_secrets
 from acemq.app.no_broker import NO_BROKER_URL
@@ -113,10 +114,18 @@ class SourceFinder:
 
     @property
     def own_jobs(self) -> list[Jobs]:
-        """The `Jobs` of `--app`. The list is empty if `--jobs` is given."""
+        """The `Jobs` of `--app`, and those of its Django project. The list is empty if `--jobs` is given."""
         if self.jobs or self.named is None:
             return []
-        return [self.named] if isinstance(self.named, Jobs) else self.named.jobs
+        if isinstance(self.named, Jobs):
+            return [self.named]
+        of_app = self.named.jobs
+        project = django.installed_app()
+        if project is None or (of_app and self.expected == "Jobs"):
+            return of_app
+        if not of_app and settings.find_job_store(jobs=None, database=self.database):
+            return []
+        return list(dict.fromkeys((*of_app, *project.all_jobs())))
 
     @property
     def job_store_url(self) -> settings.JobStoreUrl | None:

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from contextlib import suppress
+from contextvars import ContextVar
 from typing import TYPE_CHECKING
 
 from acemq.cli.command import NO_AUDIT, SHARED_OPTIONS
@@ -24,6 +25,9 @@ if TYPE_CHECKING:
 _HINT = re.compile(r"(?<=`)acemq [^`]+(?=`)|(?:^|(?<=: ))acemq .+$")
 _URL_OPTIONS = ("url", "database", "jobs")
 
+AS_TYPED: ContextVar[Callable[[str], str]] = ContextVar("acemq_as_typed", default=str)
+"""Rewrites a step for the program through which the user runs the commands, such as Django's `manage.py`."""
+
 
 class StepWriter:
     """Writes the steps of one command. They have no password."""
@@ -35,6 +39,10 @@ class StepWriter:
         self.notes: list[str] = []
 
     def line(self, step: NextStep) -> str:
+        line = self._line(step)
+        return AS_TYPED.get()(line) if line.startswith("acemq ") else line
+
+    def _line(self, step: NextStep) -> str:
         if step.command == "run":
             return self._starting_service(*step.arguments)
         if step.command == "jobs work":
@@ -53,7 +61,9 @@ class StepWriter:
 
         def completed(found: re.Match[str]) -> str:
             command = next((each for each in SHARED_OPTIONS if f"{found[0]} ".startswith(f"acemq {each} ")), None)
-            return f"{found[0]} {shlex.join(self._sources_for(command, source))}".rstrip() if command else found[0]
+            if command is None:
+                return found[0]
+            return AS_TYPED.get()(f"{found[0]} {shlex.join(self._sources_for(command, source))}".rstrip())
 
         with suppress(ConfigurationError):  # the text may be the error of an App that cannot be imported
             return _HINT.sub(completed, text)

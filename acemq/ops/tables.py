@@ -84,6 +84,8 @@ def parts_among(objects: Iterable[object], default_url: str | None) -> list[Part
             found += parts_among(program.stores, None)
         elif issubclass(kind, Jobs):
             found += parts_among([cast("Jobs", each).store], None)
+        elif hasattr(kind, "table_owner"):  # a store of Django, which has another one behind it
+            found += parts_among([cast("Any", each).table_owner], None)
         found += [(name, cast("TableOwner", each)) for name, store in _STORES.items() if issubclass(kind, store)]
     # Several stores may have the same tables.
     return list({(_database_of(owner), _table_of(owner)): (name, owner) for name, owner in found}.values())

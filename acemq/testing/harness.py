@@ -20,6 +20,7 @@ from acemq.core.clock import Duration, MovableClock, check_duration
 from acemq.core.codec import BytesCodec, Codecs, Payload, Reader
 from acemq.core.connection import opening, runtime_of
 from acemq.core.connection.options import ConnectOptions
+from acemq.core.consuming.interceptors import ConsumeInterceptor
 from acemq.core.envelope import Envelope, EnvelopeChanges
 from acemq.core.headers import Headers
 from acemq.core.message import Message
@@ -98,13 +99,13 @@ class MessageHarness:
         outboxes = list(outbox) if isinstance(outbox, list | tuple) else [cast("OutboxStore", outbox)]
         if others := [each for each in outboxes if not implements(each, OutboxStore)]:
             raise ConfigurationError(f"outbox= must be an outbox store, not {type(others[0]).__name__}")
-        self.clock = MovableClock(at)
+        self.clock = self._make_clock(at)
         self.broker = MemoryBroker(clock=self.clock, profile=profile)
         self._log = Log(self.clock)
         self._program = None if app is None else program_of(app)
         self._patience = check_span("patience", patience)
-        self._jobs = IsolatedJobs(self.clock, self._program, more, self._patience)
-        self._has_jobs = app is not None or bool(more)
+        self._jobs = IsolatedJobs(self.clock, self._program_with_jobs(), more, self._patience)
+        self._has_jobs = self._program_with_jobs() is not None or bool(more)
         self._exit = AsyncExitStack()
         # The first interceptors also see what a later one refuses.
         recorder = PublishRecorder(self._log)
@@ -114,7 +115,7 @@ class MessageHarness:
             interceptors[2:2] = of_app.get("interceptors", ())
             kept = {name: value for name, value in of_app.items() if name not in _OF_REAL_BROKERS}
             options = cast("ConnectOptions", {**kept, **options})
-        options["interceptors"] = interceptors
+        options["interceptors"] = [*self._first_interceptors(), *interceptors]
         options.setdefault("close_timeout", timedelta(seconds=2))
         options["clock"] = self.clock
         declared = () if self._program is None else self._program.topologies
@@ -130,6 +131,17 @@ class MessageHarness:
         self._work = MessageWork(self._runtime, self._log, self._patience)
         self._errors = LoopErrors(self._log)
         self._was_entered = False
+
+    # The harness for Django replaces these three.
+
+    def _make_clock(self, at: datetime) -> MovableClock:
+        return MovableClock(at)
+
+    def _first_interceptors(self) -> list[ConsumeInterceptor]:
+        return []
+
+    def _program_with_jobs(self) -> Program | None:
+        return self._program
 
     async def __aenter__(self) -> Self:
         if self._was_entered:
@@ -197,9 +209,10 @@ class MessageHarness:
         not count, nor do those of a halted partition, or of a queue that the `App` only sends to. Raises
         `AssertionError` with the open messages.
         """
-        timeline = self._timeline()
+        await self._run_until_idle(self._timeline(), check_duration("bound", bound, zero=True))
+
+    async def _run_until_idle(self, timeline: Timeline, bound: timedelta) -> None:
         began = self.clock.now()
-        bound = check_duration("bound", bound, zero=True)
         await timeline.settle()
         while (open := self._open()) or await self._has_work_until(timeline, began + bound):
             ahead = timeline.ahead()

@@ -9,9 +9,11 @@ from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from acemq._drivers import django
 from acemq._util.inspection import implements
 from acemq.core.clock import Clock
 from acemq.core.connection import Runtime
+from acemq.errors import ConfigurationError
 from acemq.patterns.relay import OutboxRelay
 from acemq.stores import OutboxBatch, OutboxDelaying, OutboxStore
 from acemq.stores.memory.outbox import MemoryOutboxStore
@@ -28,9 +30,20 @@ def may_relay(named: Sequence[OutboxStore], store: object) -> bool:
     The memory broker would lose the records of any other.
     """
     if isinstance(store, MemoryOutboxStore) or _is_temporary(store) or _table_of(store) in map(_table_of, named):
+        _refuse_real_database_of_django(store)
         return True
     log.warning("nothing is published from an outbox; if it is the test's own, pass it: MessageHarness(app, outbox=…)")
     return False
+
+
+def _refuse_real_database_of_django(store: object) -> None:
+    project = django.installed_app()
+    at = _location_of(store)
+    if project and at and at.engine and project.is_closed_to_test(at.url.database or ""):
+        raise ConfigurationError(
+            f"the outbox is in the real database {at.url.database!r}, whose messages this test would lose. Write "
+            "App(database=connection) and app.outbox(), and test with TaskHarness"
+        )
 
 
 class PacedRelays:

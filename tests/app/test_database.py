@@ -126,8 +126,11 @@ async def test_bad_input_says_what_to_do(engine):
             call()
     with pytest.raises(ConfigurationError, match="must be a SQLAlchemy engine, not str"):
         App(database="sqlite:///shop.db")
+
+    async def handle(payload: str, unit): ...
+
     with pytest.raises(ConfigurationError, match="needs an asynchronous engine"):
-        App(database=create_engine(f"sqlite:///{engine.url.database}")).once()
+        App(database=create_engine(f"sqlite:///{engine.url.database}")).once()(handle)
     app = App(database=engine)
     assert (app.outbox(), app.jobs()) == (app.outbox(), app.jobs())
     for call in (lambda: app.outbox(relay=False), lambda: app.jobs(timeout=5)):

@@ -22,7 +22,7 @@ from tests.services import PostgreSQL, RabbitMQ
 from tests.waiting import LIMIT, until
 
 ROOT = Path(__file__).parents[2]
-PROJECT = ROOT / "docs" / "snippets" / "django_project"
+PROJECT = ROOT / "tests" / "released" / "django_project"
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""The jobs of the manual's Django project, on PostgreSQL and without a broker."""
+"""The jobs of the Django project in the released manual, on PostgreSQL and without a broker."""
 
 import os
 import subprocess
@@ -10,7 +10,7 @@ import pytest
 from tests.services import PostgreSQL
 
 ROOT = Path(__file__).parents[2]
-PROJECT = ROOT / "docs" / "snippets" / "django_project"
+PROJECT = ROOT / "tests" / "released" / "django_project"
 
 REQUESTS = """
 import django; django.setup()

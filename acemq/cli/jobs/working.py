@@ -52,9 +52,7 @@ def work(
                 f"the job store {jobs.store.name} loses its jobs when this process ends, and no other process can "
                 "enqueue into it. Use a DbJobStore, or give --volatile"
             )
-        tasks = runtime_of(jobs).tasks.values()
-        has_threads = any(not (task.is_async or task.defaults.process) for task in tasks)
-        django.check_pools(concurrency if has_threads else 0, has_async_tasks=any(task.is_async for task in tasks))
+        check_django_pools(jobs, concurrency)
         limit = drain or WorkerSettings().drain
         grace = min(WorkerSettings().stop_grace, limit / 4)
         app = App(NO_BROKER_URL, close_timeout=limit)
@@ -64,3 +62,9 @@ def work(
 
     launcher = Launcher(log_format, health_port, metrics_port, processes, reload, parent, number, max_jobs, max_memory)
     launcher.run(program, Jobs, prepare)
+
+
+def check_django_pools(jobs: Jobs, concurrency: int) -> None:
+    tasks = runtime_of(jobs).tasks.values()
+    has_threads = any(not (task.is_async or task.defaults.process) for task in tasks)
+    django.check_pools(concurrency if has_threads else 0, has_async_tasks=any(task.is_async for task in tasks))

@@ -7,6 +7,8 @@ address.py    the URL of a database of Django    programs.py      the `Jobs` as 
 calls.py      the calls of a view                task_deaths.py   `on_death`, and `task_finished` after a kill
 admin/        jobs and schedules in the admin    eager.py         the option `eager`, with inline_worker.py
 deck.py       the Deck as URL patterns           testing.py       `TaskHarness`, for the tests of a project
+service.py    the `App` of the settings          app_database.py  its database, with message_stores.py
+management/   the commands                       app_of_test.py   runs that `App` for a `TaskHarness`
 """
 
 from __future__ import annotations

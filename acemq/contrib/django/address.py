@@ -1,4 +1,4 @@
-"""Turns the settings of a Django database into the URL by which a worker makes connections of its own."""
+"""The two ways into a database of Django: the connection of its driver, and a URL for connections of acemq."""
 
 from __future__ import annotations
 
@@ -7,10 +7,13 @@ from collections.abc import Mapping
 from typing import Any, cast
 
 import sqlalchemy as sa
+from django.db import connections
 
 from acemq._drivers.sql.asyncmy_driver import URL_OPTIONS
+from acemq._drivers.sql.borrowed_connection import is_driver_connection
 from acemq.errors import ConfigurationError
 
+VENDORS = ("postgresql", "mysql", "sqlite")
 _NOT_FOR_LIBPQ = frozenset({
     "assume_role", "client_encoding", "context", "cursor_factory", "isolation_level", "pool", "prepare_threshold",
     "server_side_binding",
@@ -18,6 +21,18 @@ _NOT_FOR_LIBPQ = frozenset({
 """Keys of `OPTIONS` that concern only Django's own connections to PostgreSQL."""
 _SOCKET_FOLDERS = ("/var/run/postgresql", "/run/postgresql", "/tmp")
 """The folders in which the builds of libpq look for a server without a host."""
+
+
+def driver_connection(alias: str) -> Any:
+    """Return the connection of the driver, after the checks that Django makes before a query."""
+    database = connections[alias]
+    database.validate_no_broken_transaction()
+    with database.cursor():
+        if not is_driver_connection(database.connection):
+            raise ConfigurationError(
+                f"acemq cannot use the driver of database {alias!r}; install psycopg 3, mysqlclient or PyMySQL"
+            )
+        return database.connection
 
 
 def url_of(vendor: str, alias: str, database: Mapping[str, Any]) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Iterator
 from contextlib import suppress
@@ -9,13 +10,16 @@ from traceback import walk_stack
 from typing import Any, TextIO
 
 from django.apps import AppConfig
+from django.db import connections
 from django.db.models.signals import post_migrate, pre_migrate
 
 from acemq.contrib.django.children import set_up_in_children
 from acemq.contrib.django.permissions import create_permissions_last
-from acemq.contrib.django.project import projects
-from acemq.contrib.django.store import DjangoJobStore
+from acemq.contrib.django.project import main_project, projects
+from acemq.contrib.django.service import databases, named_app
+from acemq.contrib.django.store import DjangoJobStore, is_testing
 from acemq.errors import SchemaMissingError
+from acemq.jobs import Jobs
 
 _FLUSH = "django.core.management.commands.flush"
 
@@ -25,14 +29,40 @@ class AcemqConfig(AppConfig):
     label = verbose_name = "acemq"
 
     def ready(self) -> None:
+        self._real_databases = _real_databases()
         set_up_in_children()
         pre_migrate.connect(_create_tables, sender=self)
+        post_migrate.connect(_create_message_tables, sender=self)
         post_migrate.connect(_empty_tables_at_flush, sender=self)
         post_migrate.connect(create_permissions_last)
 
     def get_models(self, *_: object, **__: object) -> Iterator[Any]:
         """The models of the admin have no tables, so `migrate`, `dumpdata` and their like must not see them."""
         return iter(())
+
+    def all_jobs(self) -> list[Jobs]:
+        """Return the `Jobs` of all backends with their tasks, for commands that were given only an `App`."""
+        found = list(dict.fromkeys((main_project(), *projects())))
+        for project in found:
+            project.import_tasks()
+        return [project.jobs for project in found]
+
+    def is_closed_to_test(self, database: str) -> bool:
+        """Whether a test runs, and this name or file is that of a database which its runner replaces."""
+        return is_testing() and os.path.realpath(database) in self._real_databases
+
+
+def _real_databases() -> set[str]:
+    """A test runner later overwrites these names. Each is read as a path, which leaves those of servers distinct."""
+    entries = connections.settings.values()
+    return {os.path.realpath(each["NAME"]) for each in entries if each["NAME"] and each["NAME"] != each["TEST"]["NAME"]}
+
+
+def _create_message_tables(using: str, verbosity: int, stdout: TextIO | None = None, **_: object) -> None:
+    """This comes after the migrations, because a project may have one that creates the outbox."""
+    named_app()
+    if using in databases and databases[using].create_tables() and verbosity:
+        (stdout or sys.stdout).write("  Created the tables for the messages of acemq.\n")
 
 
 def _create_tables(using: str, verbosity: int, stdout: TextIO | None = None, **_: object) -> None:
@@ -51,6 +81,8 @@ def _empty_tables_at_flush(using: str, **_: object) -> None:
         for store in _stores_in(using):
             with suppress(SchemaMissingError):
                 store.database.empty_tables()
+        if using in databases:
+            databases[using].empty_tables()
 
 
 def _stores_in(alias: str) -> list[DjangoJobStore]:

@@ -19,13 +19,16 @@ from django.db import connections, transaction
 from django.http import Http404, HttpRequest, HttpResponse
 from django.urls import URLPattern, path
 from django.views.decorators.csrf import csrf_exempt
+from msgspec.structs import replace
 
 from acemq._util.aio import LoopThread, Portal
 from acemq._util.aio.forks import after_fork
 from acemq._util.inspection import is_async
 from acemq.contrib.django.messages import connection, named_url
-from acemq.contrib.django.project import projects
+from acemq.contrib.django.project import main_project, projects
+from acemq.contrib.django.service import named_app
 from acemq.deck import Deck, Operator
+from acemq.deck.deck import sources_of
 from acemq.errors import ConfigurationError
 from acemq.ops.sources import Sources
 
@@ -55,7 +58,8 @@ def deck_urls(
     """Return the URL patterns of a Deck, for WSGI and ASGI: `path("deck/", include(deck_urls(…)))`.
 
     The keywords are those of `acemq.deck.Deck`, but `authorize` gets Django's request. The broker is that of the
-    setting `ACEMQ_URL`, if there is one. The overview has the name `acemq-deck`. The call connects nowhere.
+    setting `ACEMQ_URL`, if there is one. With the setting `ACEMQ_APP`, the Deck shows the queues and the outbox of
+    that `App`, and the tasks. The overview has the name `acemq-deck`. The call connects nowhere.
     """
     if not callable(authorize):
         raise ConfigurationError("authorize= must be a function of the request that returns an Operator or None")
@@ -74,6 +78,10 @@ class _MountedDeck:
     """A Deck in the event loop of the process's connection. Without a broker, it has a loop of its own."""
 
     def __init__(self, topology: Topology | None, jobs: Jobs | None, outbox: OutboxKeeper | None, title: str) -> None:
+        app = named_app()
+        if app is not None and jobs is None:
+            jobs = main_project().jobs
+        self._of_app = app and sources_of(app, topology, jobs, outbox)
         self._make = partial(Deck, topology=topology, jobs=jobs, outbox=outbox, authorize=_operator_in, title=title)
         self._make(None if named_url() is None else Sources())  # This refuses bad arguments early.
         self._jobs = jobs
@@ -107,7 +115,13 @@ class _MountedDeck:
             mq = None
             loop = thread.start()
             atexit.register(thread.stop)
-        return self._make(mq), Portal(loop, "the Deck", is_patient=True)
+        return self._make(self._source_on(mq)), Portal(loop, "the Deck", is_patient=True)
+
+    def _source_on(self, mq: AceMQ | None) -> Sources | AceMQ | None:
+        """The `App` does not run in a web process, so the Deck uses the connection of that process."""
+        if self._of_app is None:
+            return mq
+        return replace(self._of_app(), broker=mq and sources_of(mq, None, None, None)().broker)
 
 
 async def _with_loop(mq: AceMQ) -> tuple[AceMQ, asyncio.AbstractEventLoop]:

@@ -29,6 +29,7 @@ from acemq.jobs.worker.threads import HandlerThreads
 from acemq.testing.stepped_worker import SteppedWorker
 
 if TYPE_CHECKING:
+    from acemq.contrib.django.app_of_test import AppOfTest
     from acemq.contrib.django.project import Project
     from acemq.jobs.stores import JobStore
 
@@ -59,8 +60,10 @@ class OffsetClock(MovableClock):
             self._held_at = None
 
 
-def call_inline(project: Project, clock: MovableClock, work: Callable[[JobRuntime], Awaitable[T]]) -> T:
-    """The store has all state, so that each call can have an event loop and a worker of its own."""
+def call_inline(
+    project: Project, clock: MovableClock, work: Callable[[JobRuntime], Awaitable[T]], app: AppOfTest | None = None
+) -> T:
+    """The store has all state, so that each call can have a worker of its own, and without an `app` an event loop."""
     runtime = runtime_of(project.jobs)
 
     async def call() -> T:
@@ -70,6 +73,8 @@ def call_inline(project: Project, clock: MovableClock, work: Callable[[JobRuntim
     # A task must not close the connection that the store has borrowed.
     kept_open = patch.object(connections[project.store.alias], "close", lambda: None)
     with as_in_autocommit(), kept_open if project.store.is_on_connection_of_test else nullcontext():
+        if app is not None:
+            return app.call(call)
         # In the loop of an async caller, asgiref before 3.8 would hand a task to the outer call, which waits for this.
         has_own_loop = hasattr(AsyncToSync, "launch_map")
         # A worker has none of the caller's context variables, such as the active language.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager, nullcontext
 from functools import cache, partial
-from typing import Any, TypeVar
+from typing import TypeVar
 
 import sqlalchemy as sa
 from django.db import DatabaseError, connections, transaction
@@ -13,8 +13,9 @@ from django.db.backends.base.base import BaseDatabaseWrapper
 from msgspec.structs import replace
 from sqlalchemy.exc import DBAPIError
 
-from acemq._drivers.sql.borrowed_connection import borrow, is_driver_connection
+from acemq._drivers.sql.borrowed_connection import borrow
 from acemq._drivers.sql.dialects import ErrorKind
+from acemq.contrib.django.address import VENDORS, driver_connection
 from acemq.contrib.django.history import History
 from acemq.contrib.django.store import is_testing
 from acemq.core.clock import SYSTEM, Clock
@@ -35,8 +36,6 @@ from acemq.jobs.values import Inserted, JobState, NewJob, Signal, Succeed
 
 R = TypeVar("R")
 
-_VENDORS = ("postgresql", "mysql", "sqlite")
-
 
 class DjangoJobDatabase:
     """Each call uses the connection of the calling thread, and raises Django's errors as a query would."""
@@ -49,7 +48,7 @@ class DjangoJobDatabase:
             )
         self.alias = alias
         self.vendor = connections[alias].vendor
-        if self.vendor not in _VENDORS:
+        if self.vendor not in VENDORS:
             raise ConfigurationError(
                 f"database {alias!r} is not PostgreSQL, MySQL, MariaDB or SQLite, so it cannot keep jobs; "
                 "name another as 'database' in OPTIONS of TASKS, or give a URL as 'store'"
@@ -137,17 +136,6 @@ class DjangoJobDatabase:
                 if table is not self._tables.meta:
                     tx.change(sa.delete(table))
 
-    def driver_connection(self) -> Any:
-        """Return the connection of the driver, after the checks that Django makes before a query."""
-        database = self._database
-        database.validate_no_broken_transaction()
-        with database.cursor():
-            if not is_driver_connection(database.connection):
-                raise ConfigurationError(
-                    f"acemq cannot use the driver of database {self.alias!r}; install psycopg 3, mysqlclient or PyMySQL"
-                )
-            return database.connection
-
     def not_migrated(self) -> SchemaMissingError:
         option = "" if self.alias == "default" else f" --database {self.alias}"
         return SchemaMissingError(
@@ -190,7 +178,7 @@ class DjangoJobDatabase:
 
     @contextmanager
     def _connection(self) -> Generator[sa.Connection]:
-        connection = borrow(self.driver_connection(), vars(self._database).setdefault("acemq_info", {}))
+        connection = borrow(driver_connection(self.alias), vars(self._database).setdefault("acemq_info", {}))
         with self._errors(), self._database.wrap_database_errors:
             try:
                 yield connection

@@ -1,7 +1,7 @@
 """Messages of a Django project: those of a transaction, and the connection of a web process.
 
 The settings `ACEMQ_URL` and `ACEMQ_OPTIONS` are the arguments of `acemq.connect`. Without a URL, the environment
-variable `ACEMQ_URL` is used.
+variable `ACEMQ_URL` is used. If `ACEMQ_APP` names an `App`, its URL and options go first.
 """
 
 from __future__ import annotations
@@ -10,6 +10,8 @@ import atexit
 import logging
 import os
 import threading
+from collections.abc import Generator
+from contextlib import contextmanager
 from copy import deepcopy
 from typing import TYPE_CHECKING, Unpack, cast
 
@@ -18,8 +20,10 @@ from django.db import DEFAULT_DB_ALIAS, connections, transaction
 
 from acemq._util.checks import check_option_names
 from acemq._util.urls import read_scheme
+from acemq.app import program_of
 from acemq.app.program import URL_VARIABLE, connection_to
 from acemq.blocking import BlockingMQ
+from acemq.contrib.django.service import named_app
 from acemq.core.codec import Codecs
 from acemq.core.codec.formats import as_bytes
 from acemq.core.connection.options import ConnectOptions, check_connect
@@ -84,7 +88,17 @@ def connection() -> BlockingMQ:
     If Django's PostgreSQL is the broker, `send(…, transaction=django.db.connection.connection)` joins the open
     `atomic()`. Make a query or call `ensure_connection()` first.
     """
-    return _process.connection()
+    return _process.of_test or _process.connection()
+
+
+@contextmanager
+def replaced_connection(mq: BlockingMQ) -> Generator[None]:
+    """Let `connection()` return the connection of a test."""
+    _process.of_test = mq
+    try:
+        yield
+    finally:
+        _process.of_test = None
 
 
 class _Process:
@@ -93,6 +107,7 @@ class _Process:
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._mq: BlockingMQ | None = None
+        self.of_test: BlockingMQ | None = None
 
     def connection(self) -> BlockingMQ:
         with self._lock:
@@ -104,6 +119,11 @@ class _Process:
 
 
 def named_url() -> str | None:
+    app = named_app()
+    return (app and program_of(app).url) or settings_url()
+
+
+def settings_url() -> str | None:
     url: str | None = getattr(settings, URL_VARIABLE, None) or os.environ.get(URL_VARIABLE)
     return url or None
 
@@ -115,12 +135,20 @@ def _url() -> str:
 
 
 def _options() -> ConnectOptions:
+    options = settings_options()
+    if (app := named_app()) is None:
+        return options
+    return options | program_of(app).options | {"control": options.get("control", "off")}
+
+
+def settings_options() -> ConnectOptions:
     return cast("ConnectOptions", getattr(settings, "ACEMQ_OPTIONS", {}))
 
 
 def _check_message(exchange: str, routing_key: str, payload: object, options: PublishOptions) -> None:
     """Refuse what cannot be published here, where the caller can still roll back."""
-    read_scheme(_url())
+    if _process.of_test is None:
+        read_scheme(_url())
     check_connect(_options())
     check_destination(exchange, routing_key)
     check_values(options)

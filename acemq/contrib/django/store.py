@@ -98,6 +98,11 @@ class DjangoJobStore:
         tables = ", ".join(f"{option}={value}" for option, value in self._table_options.items())
         return f"DATABASES[{self.alias!r}]{f' ({tables})' if tables else ''}"
 
+    @property
+    def table_owner(self) -> JobStore:
+        """The store with connections of its own."""
+        return self._store
+
     async def open(self) -> None:
         try:
             await self._store.open()
@@ -144,11 +149,12 @@ class DjangoJobStore:
     def on_connection_of_test(self, clock: Clock) -> Generator[None]:
         """Within the block, make all calls on this thread's connection, and by this clock."""
         from acemq._drivers.sql.borrowed_connection import engine_on
+        from acemq.contrib.django.address import driver_connection
         from acemq.contrib.django.store_of_test import StoreOfTest
 
         if self._of_test is not None:
             raise ConfigurationError("a TaskHarness is open already; use one at a time")
-        engine = engine_on(self.database.driver_connection())
+        engine = engine_on(driver_connection(self.database.alias))
         self._of_test = StoreOfTest(engine, clock=clock, create_schema=False, **self._table_options)
         self.database.clock = clock
         try:

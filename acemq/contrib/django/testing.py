@@ -1,4 +1,4 @@
-"""`TaskHarness`: runs the jobs of a Django project in its tests."""
+"""`TaskHarness`: runs the tasks and the handlers of a Django project in its tests."""
 
 from __future__ import annotations
 
@@ -6,26 +6,35 @@ from collections.abc import Awaitable, Callable
 from contextlib import ExitStack, nullcontext
 from datetime import datetime, timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any, Self, overload
+from typing import TYPE_CHECKING, Any, Self, TypeVar, overload
 
 from asgiref.sync import async_to_sync
 from django.conf import settings
 from django.utils import timezone
 
+from acemq.contrib.django.address import driver_connection
+from acemq.contrib.django.app_of_test import AppOfTest, WorkerBesideApp
 from acemq.contrib.django.inline_worker import InlineWorker, OffsetClock, call_inline, make_due, read_all
 from acemq.contrib.django.project import DEFAULT_BACKEND, aliases, project_of
 from acemq.contrib.django.redirects import redirect
+from acemq.contrib.django.service import named_app
 from acemq.core.clock import Duration, MovableClock
+from acemq.core.codec import Payload
+from acemq.core.message import Message
 from acemq.errors import ClosedError, ConfigurationError
 from acemq.jobs import ConfiguredTask, JobFilter, JobRecord, JobState, Place
 from acemq.jobs.jobs import runtime_of
+from acemq.jobs.limits import check_span
 from acemq.jobs.runtime import JobRuntime
 from acemq.testing.jobs_harness import jobs_to_finish, worker_on
+from acemq.testing.recording import Handling, Sent
 from acemq.testing.stepped_worker import NEVER
 from acemq.testing.timeline import Timeline
 
 if TYPE_CHECKING:
     from acemq.contrib.django.tasks_api import Task, TaskResult
+
+T = TypeVar("T")
 
 _TIMEZONE_NOW = timezone.now
 """Django's own function is kept here, as a test may have put a mock in its place."""
@@ -41,6 +50,11 @@ class TaskHarness:
     functions run. It does not see the caller's context variables, and cannot wait for the result of another job. Tasks
     with `process=True` run in the test's thread, too. In an `async` test, call the harness through `sync_to_async`.
 
+    With the setting `ACEMQ_APP`, these calls also run the relay and the handlers of that `App`, on a broker in memory.
+    `connection()` and `publish_on_commit` then use that broker. Tasks and handlers take turns in one other thread, on
+    the test's connections, so neither can wait for the reply of a handler. An `App` with a store in another database
+    is refused.
+
     `backend` is an entry of `TASKS`. With `at`, the clock begins at that time, and only these calls move it.
     """
 
@@ -48,6 +62,7 @@ class TaskHarness:
         self._project = project_of(backend)
         self._at = at
         self._clock: MovableClock | None = None
+        self._app: AppOfTest | None = None
         self._exit = ExitStack()
 
     def __enter__(self) -> Self:
@@ -57,6 +72,9 @@ class TaskHarness:
             stack.enter_context(self._project.store.on_connection_of_test(clock))
             stack.callback(redirect(_TIMEZONE_NOW, partial(_now, clock)))
             stack.callback(async_to_sync(self._project.jobs.close))
+            if (app := named_app()) is not None:
+                self._app = AppOfTest(app, clock)
+                stack.enter_context(self._app.running())
             self._clock = clock
             self._exit = stack.pop_all()
         return self
@@ -66,7 +84,7 @@ class TaskHarness:
         self._exit.close()
 
     def run(self) -> None:
-        """Run the jobs that are due, and those that they enqueue. It adds nothing to the clock."""
+        """Run the jobs and messages that are due, and those that they cause. It adds nothing to the clock."""
         self.advance(timedelta())
 
     def advance(self, by: Duration) -> None:
@@ -76,10 +94,41 @@ class TaskHarness:
     def run_until_idle(self, bound: Duration = timedelta(hours=1)) -> None:
         """Run jobs, and move the clock by `bound` at most, until each job has ended or waits for a signal.
 
-        A wait whose timeout is within `bound` times out. Raises `AssertionError` with the unfinished jobs.
+        A wait whose timeout is within `bound` times out. Raises `AssertionError` with the unfinished jobs, or with the
+        messages that `MessageHarness.run_until_idle` would name.
         """
-        runtime = runtime_of(self._project.jobs)
-        self._with_worker(lambda timeline: timeline.finish(partial(jobs_to_finish, runtime), bound))
+        unfinished = partial(jobs_to_finish, runtime_of(self._project.jobs))
+        clock = self._open_clock()
+
+        async def finish(timeline: Timeline) -> None:
+            end = clock.now() + check_span("bound", bound, zero=True)
+            await timeline.finish(unfinished, bound)
+            while self._app is not None:
+                await self._app.finish(timeline, max(end - clock.now(), timedelta()))
+                if not await unfinished(end):
+                    return
+                await timeline.finish(unfinished, max(end - clock.now(), timedelta()))
+
+        self._with_worker(finish)
+
+    def published(self, payload: type[T], *, exchange: str | None = None, queue: str | None = None) -> list[Sent[T]]:
+        """See `MessageHarness.published`."""
+        return self._running_app().published(payload, exchange=exchange, queue=queue)
+
+    def handled(self, payload: type[T], *, queue: str | None = None) -> list[Handling[T]]:
+        """See `MessageHarness.handled`."""
+        return self._running_app().handled(payload, queue=queue)
+
+    def dead_letters(self, queue: str, payload: Payload[T]) -> list[Message[T]]:
+        """See `MessageHarness.dead_letters`."""
+        app = self._running_app()
+        return app.call(lambda: app.dead_letters(queue, payload))
+
+    def _running_app(self) -> AppOfTest:
+        self._open_clock()
+        if self._app is None:
+            raise ConfigurationError("this harness runs no App; name yours in the setting ACEMQ_APP")
+        return self._app
 
     @overload
     def enqueued(self, task: ConfiguredTask[..., Any]) -> list[JobRecord]: ...
@@ -113,7 +162,11 @@ class TaskHarness:
 
         async def run(runtime: JobRuntime) -> None:
             await _bring_from_future(runtime)
-            async with worker_on(self._project.jobs, NEVER, InlineWorker) as worker:
+            if self._app is None:
+                working = worker_on(self._project.jobs, NEVER, InlineWorker)
+            else:
+                working = worker_on(self._project.jobs, NEVER, WorkerBesideApp, app=self._app)
+            async with working as worker:
                 timeline = Timeline(clock, [worker])
                 progress = 0
                 with held():
@@ -124,12 +177,12 @@ class TaskHarness:
                         await timeline.settle()
 
         self._project.import_tasks()
-        call_inline(self._project, clock, run)
+        call_inline(self._project, clock, run, self._app)
 
     def _open_clock(self) -> MovableClock:
         if self._clock is None:
             raise ClosedError("this harness is not open; use it within `with TaskHarness() as harness:`")
-        self._project.store.database.driver_connection()  # raises Django's own error in a broken transaction
+        driver_connection(self._project.store.alias)  # raises Django's own error in a broken transaction
         return self._clock
 
 

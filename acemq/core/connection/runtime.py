@@ -136,7 +136,7 @@ class Runtime:
         self.consumers = ConsumerRegistry(self.env)
         self.pulling = Puller(self.env, self.settler(self.retry), self.producer.lanes)
         self._prefetch = options.get("prefetch", 20)
-        self._threads = self._make_threads(options["threads"]) if "threads" in options else None
+        self.threads = self._make_threads(options["threads"]) if "threads" in options else None
         """Threads that all consumers share. `None`: each consumer has its own."""
 
         self.statistics = Statistics(self.transport, self.producer, self.consumers, self.telemetry, self.clock)
@@ -373,14 +373,14 @@ class Runtime:
         async def open_consumer() -> C:
             self.check_usable()
             starting: asyncio.Task[None] | None = None
-            threads = self._threads or self._make_threads(concurrency_of(options))
+            threads = self.threads or self._make_threads(concurrency_of(options))
             call = HandlerCall(handler, threads)
 
             def ended(consumer: Consumer) -> None:
                 self.consumers.remove(consumer)
                 if starting is not None:
                     starting.cancel()
-                if threads is not self._threads:
+                if threads is not self.threads:
                     threads.close()
                 if on_end is not None:
                     on_end()
@@ -525,8 +525,8 @@ class Runtime:
                 if not task.cancelling():
                     task.cancel()
             await self._background.wait()
-            if self._threads is not None:
-                self._threads.close()
+            if self.threads is not None:
+                self.threads.close()
             if self.env.leases is not None:
                 self.env.leases.close()
             await self.transport.close(deadline.left)

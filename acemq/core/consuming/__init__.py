@@ -13,13 +13,13 @@ from acemq.core.consuming.annotations import (
     takes_payload,
 )
 from acemq.core.consuming.any_consumer import AnyConsumer
-from acemq.core.consuming.claim_failures import CURRENT_CLAIM_FAILURES, MAX_STORE_CALL_SECONDS
+from acemq.core.consuming.claim_failures import CURRENT_CLAIM_FAILURES, MAX_STORE_CALL_SECONDS, ClaimFailures
 from acemq.core.consuming.consumer import Consumer
 from acemq.core.consuming.copier import is_transient
 from acemq.core.consuming.delivery_counts import pull_with_low_counts, save_from_limit
 from acemq.core.consuming.environment import Environment
 from acemq.core.consuming.group import drain_all
-from acemq.core.consuming.handler import HandlerCall
+from acemq.core.consuming.handler import CURRENT_CALL, HandlerCall
 from acemq.core.consuming.internal import INTERNAL_RETRY_DELAY, InternalConsumer
 from acemq.core.consuming.lease_standby import LeaseStandby
 from acemq.core.consuming.message_stream import MessageStream
@@ -37,6 +37,7 @@ from acemq.core.consuming.workers import Processor
 
 __all__ = [
     "CLOSING",
+    "CURRENT_CALL",
     "CURRENT_CLAIM_FAILURES",
     "INTERNAL_RETRY_DELAY",
     "MAX_STORE_CALL_SECONDS",
@@ -44,6 +45,7 @@ __all__ = [
     "Admission",
     "AnyConsumer",
     "Case",
+    "ClaimFailures",
     "ConsumeOptions",
     "Consumer",
     "ConsumerCounters",

@@ -3,23 +3,27 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import AsyncExitStack
 from typing import TypeAlias
 
 from sqlalchemy import Engine
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, async_sessionmaker
+from sqlalchemy.orm import Session
 
 from acemq._drivers.sql.address import endpoint_of
 from acemq._drivers.sql.joining import database_identity, is_same_database, writing_engine
-from acemq.errors import ConfigurationError
+from acemq.errors import ConfigurationError, HandlerTypeError
 from acemq.patterns.outbox import BoundOutbox
-from acemq.patterns.unit_of_work.function import Stages
+from acemq.patterns.unit_of_work.function import OnceFunction, Stages
+from acemq.patterns.unit_of_work.session_work import SessionWork
+from acemq.patterns.unit_of_work.work import check_inbox
 from acemq.stores.sql import DbIdempotencyStore
 
 BindOutbox: TypeAlias = Callable[[AsyncSession], BoundOutbox]
 
 
 class OnceDatabase:
-    """The sessions and stores of a handler."""
+    """A `WorkSource` with the sessions and stores of a handler."""
 
     def __init__(
         self,
@@ -28,15 +32,11 @@ class OnceDatabase:
         outbox_on: Callable[[Engine], BindOutbox | None],
     ) -> None:
         """`sessions`: the argument `session=`. With `None`, the dependencies of the handler decide."""
-        if not hasattr(inbox, "claim_within"):
-            raise ConfigurationError(
-                f"inbox={type(inbox).__name__} cannot claim in a transaction; pass a DbIdempotencyStore"
-            )
+        check_inbox(inbox)
         self.is_session_given = sessions is not None
         if sessions is None:
-            if not isinstance(engine := inbox.location.engine, AsyncEngine):
-                raise ConfigurationError("once() needs an asynchronous engine; make it with create_async_engine(url)")
-            sessions = async_sessionmaker(engine)
+            if isinstance(engine := inbox.location.engine, AsyncEngine):
+                sessions = async_sessionmaker(engine)
         elif not hasattr(sessions, "kw"):
             raise ConfigurationError(
                 "session= must be an async_sessionmaker. For a dependency, leave it out and give the handler a "
@@ -49,12 +49,37 @@ class OnceDatabase:
         self.files_to_purge: list[DbIdempotencyStore] = []
         """Inboxes on SQLite, once for each claim that no purge has counted yet."""
 
-    def choose_session(self, handler: str, stages: Stages, values: Sequence[object]) -> AsyncSession:
+    def check_function(self, function: OnceFunction) -> None:
+        stages = function.stages()
+        if not function.is_async:
+            if self.is_session_given or stages.takes_unit or not stages.before.calls:
+                raise HandlerTypeError(
+                    f"{function.name!r} must be `async def` to get a UnitOfWork or the session of session=. A plain "
+                    "function takes `session: Annotated[Session, Depends(get_session)]`, and sends with "
+                    "outbox.bind_sync(session). In Django, write App(database=connection)"
+                )
+        elif self._sessions is None:
+            raise ConfigurationError(
+                f"{function.name!r} is `async def`, so once() needs an asynchronous engine; make it with "
+                "create_async_engine(url), or write a plain `def`"
+            )
+        elif not (stages.takes_unit or stages.before.calls):
+            raise HandlerTypeError(
+                f"{function.name!r} must take two arguments, the payload or Message and its transaction. Add a "
+                "parameter such as `session: Annotated[AsyncSession, Depends(get_session)]` or `unit: UnitOfWork`: "
+                "once() cannot commit the writes of another kind of session or connection"
+            )
+
+    def new_work(self, function: OnceFunction, stages: Stages, end: AsyncExitStack) -> SessionWork:
+        return SessionWork(self, function.name, stages, end)
+
+    def choose_session(self, handler: str, stages: Stages, values: Sequence[object]) -> AsyncSession | Session:
         """Return the session for the claim: one of the values of `stages.before`, or else a new one."""
-        offered = {at: each for _, at in stages.before.arguments if isinstance(each := values[at], AsyncSession)}
+        kind = stages.session_class
+        offered = {at: each for _, at in stages.before.arguments if isinstance(each := values[at], kind)}
         if self.is_session_given:
             # Another engine of the same database may lack the isolation level that `session=` asks for.
-            own = self._sessions()
+            own = self._new_session(handler, stages)
             return next((each for each in offered.values() if engine_of(each) is engine_of(own)), own)
         if chosen := offered.keys() & stages.by_message:
             return offered[max(chosen)]  # an earlier session may have served to look up the tenant
@@ -73,16 +98,22 @@ class OnceDatabase:
                 f"its claims are in {endpoint_of(self.inbox.engine.url)}: one transaction cannot be on both. Make "
                 "the session with the engine of database=. If the dependency chooses a tenant, let it take the Message"
             )
+        return self._new_session(handler, stages)
+
+    def _new_session(self, handler: str, stages: Stages) -> AsyncSession:
+        if self._sessions is None or stages.session_class is Session:
+            raise ConfigurationError(f"no dependency of handler {handler!r} has given a Session, which once() needs")
         return self._sessions()
 
-    def inbox_of(self, session: AsyncSession) -> DbIdempotencyStore:
+    def inbox_of(self, session: AsyncSession | Session) -> DbIdempotencyStore:
         """Return the inbox in the session's database. That of a tenant has the same table as the main one."""
         inbox = self.inbox
         if self.is_session_given or is_same_database(engine := engine_of(session), inbox.engine):
             return inbox
         identity = database_identity(engine)
         if identity not in self._inboxes_of_tenants:
-            made = DbIdempotencyStore(AsyncEngine(engine), inbox.name, schema=inbox.location.schema)
+            source = AsyncEngine(engine) if isinstance(session, AsyncSession) else engine
+            made = DbIdempotencyStore(source, inbox.name, schema=inbox.location.schema)
             self._inboxes_of_tenants[identity] = made
         return self._inboxes_of_tenants[identity]
 
@@ -91,5 +122,5 @@ class OnceDatabase:
         return None if bind is None else bind(session)
 
 
-def engine_of(session: AsyncSession) -> Engine:
-    return writing_engine(session.sync_session)
+def engine_of(session: AsyncSession | Session) -> Engine:
+    return writing_engine(session.sync_session if isinstance(session, AsyncSession) else session)

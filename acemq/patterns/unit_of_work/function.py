@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
-from inspect import Parameter, Signature
+from inspect import Parameter, Signature, iscoroutine
 from typing import Any, NamedTuple, Union, cast
 
+from sqlalchemy.ext.asyncio import AsyncSession
+from sqlalchemy.orm import Session
+
 from acemq._util.annotations import Annotations, Unresolved, names_class
-from acemq._util.inspection import signature_of
+from acemq._util.inspection import is_async, signature_of
 from acemq.core.consuming import split_parameters, takes_payload
 from acemq.core.dependencies import DependencyPlan, Injection, dependencies_among
 from acemq.core.message import Message, callable_name
-from acemq.errors import HandlerTypeError
+from acemq.errors import FatalError
 from acemq.patterns.unit_of_work.unit import UnitOfWork
 
 _SUPPLIED = (Message, UnitOfWork)
@@ -28,6 +31,7 @@ class Stages(NamedTuple):
     by_message: frozenset[int]
     """Positions of the values of `before` that depend on the message."""
     takes_unit: bool
+    session_class: type[AsyncSession | Session]
 
     @property
     def has_fixed_session(self) -> bool:
@@ -36,11 +40,13 @@ class Stages(NamedTuple):
 
 
 class OnceFunction:
-    """A function as its user has written it. Raises `HandlerTypeError` if it cannot write in the transaction."""
+    """A function as its user has written it."""
 
-    def __init__(self, function: Callable[..., Any], session_class: type) -> None:
+    def __init__(self, function: Callable[..., Any]) -> None:
         self.name = callable_name(function)
-        self._function, self._session_class = function, session_class
+        self.is_async = is_async(function)
+        self._function = function
+        self._session_class = AsyncSession if self.is_async else Session
         self._annotations = Annotations(function)
         self._is_unit_second = self._has_place_for_unit()
         count = 2 if self._is_unit_second else 1
@@ -48,12 +54,6 @@ class OnceFunction:
         self.injection = Injection(function, further, _SUPPLIED)
         self._plan = self.injection.declared_plan
         self._stages = self._divide(self._plan)
-        if not (self._stages.takes_unit or self._stages.before.calls):
-            raise HandlerTypeError(
-                f"{self.name!r} must take two arguments, the payload or Message and its transaction. Add a parameter "
-                f"such as `session: Annotated[{session_class.__name__}, Depends(get_session)]` or `unit: UnitOfWork`: "
-                "once() cannot commit the writes of another kind of session or connection"
-            )
         self._annotation = first.annotation
         kinds = self._annotations.members(first.annotation)
         self._takes_payload: bool | None = None
@@ -71,13 +71,19 @@ class OnceFunction:
         plan = self.injection.current_plan()
         return self._stages if plan is self._plan else self._divide(plan)
 
-    def call(self, message: Message[Any], unit: UnitOfWork, /, **dependencies: object) -> Awaitable[Any]:
+    async def call(self, message: Message[Any], unit: UnitOfWork, /, **dependencies: object) -> object:
         if self._takes_payload is None:
             kind: type = type(message.payload)  # pyright: ignore[reportUnknownVariableType]
             self._takes_payload = takes_payload(self.name, self._annotation, self._annotations, kind)
         first = message.payload if self._takes_payload else message
         leading = (first, unit) if self._is_unit_second else (first,)
-        return cast("Awaitable[Any]", self._function(*leading, **dependencies))
+        result: object = self._function(*leading, **dependencies)
+        if self.is_async:
+            return await cast("Awaitable[object]", result)
+        if iscoroutine(result):
+            result.close()
+            raise FatalError(f"{self.name!r} is a plain function, but has returned a coroutine; once() cannot cover it")
+        return result
 
     def _has_place_for_unit(self) -> bool:
         """Whether the second parameter gets the unit. It needs no annotation for that."""
@@ -95,4 +101,4 @@ class OnceFunction:
         of_unit = plan.depending_on(UNIT)
         before, after = plan.split(plan.giving(self._session_class) - of_unit)
         takes_unit = self._is_unit_second or any(position in of_unit for _, position in plan.arguments)
-        return Stages(before, after, before.depending_on(MESSAGE), takes_unit)
+        return Stages(before, after, before.depending_on(MESSAGE), takes_unit, self._session_class)

@@ -4,27 +4,28 @@ from __future__ import annotations
 
 import asyncio
 import pickle
-from collections.abc import Awaitable, Callable
-from contextlib import suppress
+from collections.abc import Callable
+from contextlib import closing, suppress
 from copy import deepcopy
 from functools import partial
 from typing import Any, Generic, TypeVar
 
-from sqlalchemy.ext.asyncio import AsyncSession
-
-from acemq._drivers.sql.errors import is_rolled_back
-from acemq._util.inspection import is_async
+from acemq._util.aio import in_own_thread
+from acemq._util.aio.no_loop import run_at_once
 from acemq.core.ack import UNCLAIMED, Ack
 from acemq.core.clock import Duration, check_duration
-from acemq.core.consuming import in_time, is_accepted
-from acemq.core.message import Message, callable_name
-from acemq.core.reasons import flatten_errors
+from acemq.core.consuming import CURRENT_CALL, in_time, is_accepted
+from acemq.core.dependencies.loop_task import LoopTask
+from acemq.core.message import Message
 from acemq.core.telemetry import text_of
-from acemq.errors import ConfigurationError, FatalError, HandlerTypeError
+from acemq.errors import ConfigurationError, FatalError
 from acemq.patterns.unit_of_work.database import OnceDatabase
 from acemq.patterns.unit_of_work.function import OnceFunction
-from acemq.patterns.unit_of_work.outages import is_connection_lost
+from acemq.patterns.unit_of_work.other_sessions import DJANGO_QUERIES
+from acemq.patterns.unit_of_work.outages import is_connection_lost, is_undone
+from acemq.patterns.unit_of_work.place import InThread, OnLoop, Place
 from acemq.patterns.unit_of_work.run import OnceRun
+from acemq.patterns.unit_of_work.work import WorkSource
 from acemq.stores import check_claim_key
 
 T = TypeVar("T")
@@ -38,24 +39,22 @@ class Once(Generic[T]):
 
     def __init__(
         self,
-        handler: Callable[..., Awaitable[Ack | None]],
-        database: OnceDatabase,
+        function: OnceFunction,
+        database: WorkSource,
         *,
         key: Callable[[Message[Any]], str],
         retention: Duration,
     ) -> None:
-        if not is_async(handler):
-            raise HandlerTypeError(
-                f"{callable_name(handler)!r} must be `async def`, and take a payload or message and its transaction"
-            )
-        self._function = OnceFunction(handler, AsyncSession)
+        database.check_function(function)
+        DJANGO_QUERIES.install()  # the connection of a test belongs to the thread that imports the handlers
+        self._function = function
         self.__name__ = self._function.name
         self.__signature__ = self._function.signature
         self.claim_key = key
         self._database = database
         self._retention = check_duration("retention", retention)
 
-    async def __call__(self, message: Message[T]) -> Ack | None:
+    async def _handle(self, message: Message[T], place: Place) -> Ack | None:
         try:
             key = check_claim_key(self.claim_key(message))
         except Exception as error:  # a later attempt would fail in the same way
@@ -64,13 +63,13 @@ class Once(Generic[T]):
         has_lost_database = False
         for _ in range(_MAX_RUNS):
             try:
-                return await OnceRun(self._function, self._database, message, key, self._retention).run()
+                return await OnceRun(self._function, self._database, place, message, key, self._retention).run()
             except Exception as error:
                 if untouched is not None and not has_lost_database and is_connection_lost(error):
                     # The next claim tells whether the commit was made, and whether the database is still away. Only
                     # once, because the handler may be what ends its connections.
                     has_lost_database = True
-                elif not any(is_rolled_back(each) for each in flatten_errors(error)):
+                elif not is_undone(error):
                     raise
             if untouched is None:
                 break
@@ -86,23 +85,57 @@ class Once(Generic[T]):
         Only a call of the dependency shows its database. That is left out if it needs a message, and is rolled back.
         """
         stages = self._function.stages()
-        if self._database.is_session_given or not stages.has_fixed_session:
+        database = self._database
+        if not isinstance(database, OnceDatabase) or database.is_session_given or not stages.has_fixed_session:
             return
         values: list[Any] = [None, None]
         refusals = list[ConfigurationError]()
 
         def choose(**_: object) -> Ack:
             try:
-                self._database.choose_session(self.__name__, stages, values)
+                database.choose_session(self.__name__, stages, values)
             except ConfigurationError as refusal:
                 refusals.append(refusal)
             return Ack.release()
 
+        injection = self._function.injection
+
+        def choose_in_thread(loop: asyncio.AbstractEventLoop) -> None:
+            with closing(LoopTask(loop)) as task:
+                run_at_once(injection.run(choose, (), values, in_time(is_accepted), task, stages.before))
+
         with suppress(Exception):  # it may need its database, or a context variable that an interceptor sets
             async with asyncio.timeout(within):
-                await self._function.injection.run(choose, (), values, in_time(is_accepted), plan=stages.before)
+                if self._function.is_async:
+                    await injection.run(choose, (), values, in_time(is_accepted), plan=stages.before)
+                else:
+                    await in_own_thread(partial(choose_in_thread, asyncio.get_running_loop()), "acemq checks a session")
         if refusals:
             raise refusals[0]
+
+
+class AsyncOnce(Once[T]):
+    async def __call__(self, message: Message[T]) -> Ack | None:
+        return await self._handle(message, OnLoop())
+
+
+class PlainOnce(Once[T]):
+    """A plain function itself, so its consumer gives it one thread from the claim to the commit."""
+
+    def __call__(self, message: Message[T]) -> Ack | None:
+        running = CURRENT_CALL.get()
+        place = InThread(None if running is None else running.loop)
+        with closing(place.task):
+            return run_at_once(self._handle(message, place))
+
+
+def once_handler(
+    handler: Callable[..., object], database: WorkSource, *, key: Callable[[Message[Any]], str], retention: Duration
+) -> AsyncOnce[Any] | PlainOnce[Any]:
+    """Wrap a function. Raises `HandlerTypeError` if it cannot write in the transactions of the database."""
+    function = OnceFunction(handler)
+    kind = AsyncOnce[Any] if function.is_async else PlainOnce[Any]
+    return kind(function, database, key=key, retention=retention)
 
 
 def _snapshot(payload: object) -> Callable[[], object] | None:

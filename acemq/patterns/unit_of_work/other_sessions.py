@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
+import logging
 import re
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextvars import ContextVar
-from functools import partial
-from typing import Self
+from functools import cache, partial
+from typing import Any, Self
 
 from sqlalchemy import Connection, RootTransaction, event
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
 from sqlalchemy.orm import Session
 
+from acemq._drivers import django
 from acemq._drivers.sql.joining import is_same_database
 from acemq.errors import FatalError
+
+log = logging.getLogger("acemq")
 
 _WRITE = re.compile(
     r"""(?: \s | --[^\n]* | /\*.*?\*/ )*+
@@ -25,18 +29,18 @@ _CURRENT: ContextVar[OtherSessions | None] = ContextVar("acemq_other_sessions", 
 
 
 class OtherSessions:
-    """Watches the sessions that begin within its block, and the connections that dependencies give. All may read."""
+    """Watches the sessions that begin in its block, and the connections of dependencies and Django. All may read."""
 
     def __init__(self, handler: str, *, is_lenient: bool) -> None:
         """`is_lenient`: the handler may write in other databases, and in transactions that it ends by itself."""
         self._handler, self._is_lenient = handler, is_lenient
-        self._session: Session | None = None
+        self._owner: object = None
         self._claim: Connection | None = None
         self._of_dependencies: list[Session | Connection] = []
         self._watched: list[tuple[Connection, partial[None]]] = []
         self._written: list[RootTransaction] = []
         self._has_handler_ended = False
-        self._has_refused = False
+        self._refused: FatalError | None = None
         self._is_over = False
 
     def __enter__(self) -> Self:
@@ -48,10 +52,11 @@ class OtherSessions:
         _CURRENT.set(self._outer)
         self.end()
 
-    def begin(self, session: Session, claim: Connection) -> None:
-        """From now on, only this session may write, and others that share its connection."""
-        self._session = session
+    def begin(self, claim: Connection, owner: object) -> None:
+        """From now on, only the session or Django's connection that owns the claim may write, and others on `claim`."""
+        self._owner = owner
         self._claim = claim
+        DJANGO_QUERIES.install()
 
     def add_dependencies(self, values: Iterable[object]) -> None:
         for value in values:
@@ -73,7 +78,9 @@ class OtherSessions:
     def check(self) -> None:
         """Raise if a refusal was caught, or if the clean-up of a dependency would commit writes of the handler."""
         self._has_handler_ended = True
-        if self._has_refused or any(each.is_active for each in self._written):
+        if self._refused is not None:
+            raise self._refused
+        if any(each.is_active for each in self._written):
             raise self._refusal()
 
     def end(self) -> None:
@@ -86,22 +93,36 @@ class OtherSessions:
     def _before_statement(
         self, owner: Session | Connection, connection: Connection, _: object, statement: str, *__: object
     ) -> None:
-        if self._claim is None or owner is self._session or connection is self._claim or not _WRITE.match(statement):
+        if self._claim is None or owner is self._owner or connection is self._claim or not _WRITE.match(statement):
             return
         # A library that the handler calls may keep a database of its own.
         counts_anywhere = owner in self._of_dependencies and not self._is_lenient
-        if not (counts_anywhere or is_same_database(connection.engine, self._claim.engine)):
+        if not (counts_anywhere or is_same_database(self._claim.engine, connection.engine)):
             return
         if self._has_handler_ended or not self._is_lenient:
-            self._has_refused = True
-            raise self._refusal()
+            self._refused = self._refusal()
+            raise self._refused
         if (transaction := connection.get_transaction()) is not None:
             self._written.append(transaction)
+
+    def before_django_query(self, database: Any, statement: str) -> None:
+        if self._claim is None or self._is_over or database is self._owner or not _WRITE.match(statement):
+            return
+        text = (
+            f"handler {self._handler!r} writes to Django's database {database.alias!r} outside of the transaction of "
+            "once(), so each attempt would write again. Write a plain `def`, and give the App that connection as "
+            "database=. Write to any further database in a task"
+        )
+        if self._is_lenient:
+            _warn_once(text)
+        else:
+            self._refused = FatalError(text)
+            raise self._refused
 
     def _refusal(self) -> FatalError:
         return FatalError(
             f"handler {self._handler!r} writes in a second transaction, which once() cannot commit together with its "
-            "claim. Let the handler and its dependencies share one session dependency, annotated as AsyncSession"
+            "claim. Let the handler and its dependencies share one session dependency, annotated with its class"
         )
 
 
@@ -110,4 +131,17 @@ def _note_session(session: Session, _: object, connection: Connection) -> None:
         others.watch(connection, session)
 
 
+def _check_django_query(execute: Callable[..., object], statement: object, *rest: Any) -> object:
+    if (others := _CURRENT.get()) is not None:
+        *_, context = rest
+        others.before_django_query(context["connection"], str(statement))
+    return execute(statement, *rest)
+
+
+@cache
+def _warn_once(text: str) -> None:
+    log.warning("%s", text)
+
+
+DJANGO_QUERIES = django.QueryWrapper(_check_django_query)
 event.listen(Session, "after_begin", _note_session)

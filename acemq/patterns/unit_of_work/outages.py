@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from sqlalchemy import exc
 
-from acemq._drivers.sql.dialects import DIALECTS, ErrorKind
-from acemq._drivers.sql.errors import error_code, is_refused_login
+from acemq._drivers import django
+from acemq._drivers.sql.dialects import DIALECTS, MYSQL, POSTGRESQL, ErrorKind
+from acemq._drivers.sql.errors import error_code, is_lock_timeout, is_refused_login, is_rolled_back
 from acemq.core.reasons import flatten_errors
 
 _NOT_ACCEPTING_CONNECTIONS = "55000"
@@ -13,9 +16,19 @@ _NOT_ACCEPTING_CONNECTIONS = "55000"
 
 def is_connection_lost(error: Exception) -> bool:
     """Whether a statement has failed because the connection is lost or the server is read-only."""
-    failed = [each for each in flatten_errors(error) if isinstance(each, exc.DBAPIError)]
+    failed = list(_database_errors(error))
     kinds = (dialect.error_kind(each) for each in failed for dialect in DIALECTS.values())
     return any(each.connection_invalidated for each in failed) or ErrorKind.READ_ONLY in kinds
+
+
+def is_undone(error: Exception) -> bool:
+    """Whether the database has rolled back the transaction for the sake of others."""
+    return any(map(is_rolled_back, _database_errors(error)))
+
+
+def is_locked_out(error: Exception) -> bool:
+    """Whether a statement has waited too long for a lock."""
+    return any(map(is_lock_timeout, _database_errors(error)))
 
 
 def is_unreachable(error: Exception) -> bool:
@@ -29,3 +42,18 @@ def is_unreachable(error: Exception) -> bool:
     is_of_driver = is_of_socket or isinstance(error, exc.DBAPIError) or hasattr(error, "sqlstate")
     kinds = {dialect.error_kind(error) for dialect in DIALECTS.values()}
     return is_of_driver and not kinds.isdisjoint((ErrorKind.LOST, ErrorKind.READ_ONLY, ErrorKind.TRANSIENT))
+
+
+def _database_errors(error: Exception) -> Iterator[exc.DBAPIError]:
+    """Yield the errors of drivers as SQLAlchemy wraps them, also those that Django has wrapped."""
+    for each in flatten_errors(error):
+        if isinstance(each, exc.DBAPIError):
+            yield each
+        for of_driver in django.driver_errors(each):
+            yield exc.DBAPIError(None, None, of_driver, connection_invalidated=_is_disconnect(of_driver))
+
+
+def _is_disconnect(error: BaseException) -> bool:
+    if error_code(error) in (None, "0"):  # no server has answered
+        return type(error).__name__ in ("OperationalError", "InterfaceError")
+    return any(dialect.error_kind(error) is ErrorKind.LOST for dialect in (POSTGRESQL, MYSQL))

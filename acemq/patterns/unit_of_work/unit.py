@@ -6,6 +6,7 @@ import functools
 from collections.abc import Awaitable, Callable, Iterable
 from typing import TYPE_CHECKING, Any, ParamSpec, Protocol, TypeVar, Unpack
 
+from acemq._util.inspection import is_async
 from acemq.core.ack import Ack
 from acemq.core.consuming import WRAPPER_ATTRIBUTE
 from acemq.core.publishing import PublishOptions
@@ -18,7 +19,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 P = ParamSpec("P")
-A = TypeVar("A", bound=Awaitable[Ack | None])
+A = TypeVar("A", bound=Awaitable[Ack | None] | Ack | None)
 
 
 class UnitOfWork:
@@ -69,9 +70,12 @@ class OnceDecorator(Protocol):
 def marked_as_once(handler: Callable[..., Any], once: Callable[[Any], object]) -> Callable[..., Any]:
     """Return a function that a test can call like `handler`, and that a consumer wraps with `once`."""
 
-    @functools.wraps(handler)
-    async def marked(*args: Any, **kwargs: Any) -> Any:
+    async def call_async(*args: Any, **kwargs: Any) -> Any:
         return await handler(*args, **kwargs)
 
+    def call_plain(*args: Any, **kwargs: Any) -> Any:
+        return handler(*args, **kwargs)
+
+    marked = functools.wraps(handler)(call_async if is_async(handler) else call_plain)
     vars(marked)[WRAPPER_ATTRIBUTE] = once
     return marked

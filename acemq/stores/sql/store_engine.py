@@ -15,6 +15,7 @@ from sqlalchemy.exc import DBAPIError, NoSuchTableError
 from sqlalchemy.ext.asyncio import AsyncEngine
 from sqlalchemy.pool import QueuePool, SingletonThreadPool, StaticPool
 
+from acemq._drivers.sql.borrowed_connection import borrow, connection_behind
 from acemq._drivers.sql.caller_transaction import sqlite_connection
 from acemq._drivers.sql.database import Work, drop_idle, retry_transaction, run_transaction
 from acemq._drivers.sql.ddl import OTHER_SCHEMA_ADVICE, create_schema, creating
@@ -89,6 +90,8 @@ class StoreEngine:
                 await drop_idle(self._spare)
 
     async def _run_on(self, engine: AsyncEngine | Engine, work: Work[R], isolation: IsolationLevel | None = None) -> R:
+        if (of_test := connection_behind(self.sync_engine)) is not None:
+            return work(borrow(of_test))
         begin = partial(begin_at, isolation or _OWN_ISOLATION_LEVEL[self.kind])
         try:
             return await retry_transaction(partial(run_transaction, engine, begin, work), is_rolled_back, engine)

@@ -1,24 +1,75 @@
-"""`manage.py acemq`: the commands `acemq jobs` and `acemq schedules` on the store of the project."""
+"""`manage.py acemq`: all commands of `acemq`, on the `App` and the tasks of the project."""
 
 from __future__ import annotations
 
+import re
 from argparse import REMAINDER, ArgumentParser
+from functools import partial
+from importlib import import_module
 from typing import Any
 
-from django.core.management.base import BaseCommand
+from django.core.management.base import BaseCommand, CommandError
+from django.db import connections
 
-from acemq.contrib.django.management.running import add_backend_option, program_of, run_acemq
+from acemq import app
+from acemq.contrib.django.management import apps
+from acemq.contrib.django.management.running import needing_cli, program_of, run_acemq
+from acemq.contrib.django.project import main_project
+from acemq.errors import AcemqError
+from acemq.jobs.worker.options import WorkerSettings
+
+_PROGRAM = re.compile(r" (--app )?acemq\.contrib\.django\.[\w.]+:\S+")
 
 
 class Command(BaseCommand):
-    help = "Look at jobs and schedules, and repair them. Example: manage.py acemq jobs ls"
+    help = "Run, inspect and repair messages and tasks. Examples: manage.py acemq run, manage.py acemq overview"
     requires_system_checks = ()
 
     def add_arguments(self, parser: ArgumentParser) -> None:
-        add_backend_option(parser)
-        parser.add_argument("group", choices=("jobs", "schedules"), help="Alone, it lists its commands.")
-        parser.add_argument("words", nargs=REMAINDER, help="A command and its options.")
+        parser.add_argument("--backend", metavar="ALIAS", help="Entry of TASKS. Default: default.")
+        parser.add_argument("group", nargs="?", default="--help", help="Without it, all commands are listed.")
+        parser.add_argument("words", nargs=REMAINDER, help="The rest of the command, and its options.")
 
     def handle(self, *args: object, **options: Any) -> None:
-        words = options["words"]
-        run_acemq([options["group"], *words, *(["--app", program_of(options["backend"])] if words else [])])
+        with needing_cli():
+            from acemq.cli.steps import AS_TYPED
+
+        backend = options["backend"] or main_project().alias
+        if options["group"] == "run":
+            self._check_worker(backend)
+        token = AS_TYPED.set(partial(_as_typed, options["backend"]))
+        try:
+            run_acemq(_with_program([options["group"], *options["words"]], backend))
+        finally:
+            AS_TYPED.reset(token)
+
+    def _check_worker(self, backend: str) -> None:
+        from acemq.cli.jobs.working import check_django_pools
+
+        self.check()
+        try:
+            for work in app.program_of(apps.app_with_tasks(backend)).workers:
+                check_django_pools(work.jobs, WorkerSettings(**work.options).concurrency)
+        except AcemqError as error:
+            raise CommandError(str(error), returncode=2) from error
+        connections.close_all()  # This thread does not use the connections of the checks and imports again.
+
+
+def _with_program(words: list[str], backend: str) -> list[str]:
+    """Name the project behind the name of the command, so that an option of the user replaces it."""
+    from acemq.cli.command import SHARED_OPTIONS
+
+    import_module("acemq.cli.commands")  # This registers the options.
+    program = program_of(backend) if words[0] in ("jobs", "schedules") else f"{apps.__name__}:{backend}"
+    for end in range(len(words), 0, -1):
+        command = " ".join(words[:end])
+        if command in ("run", "asyncapi", "jobs work"):
+            return [*words[:end], program, *words[end:]]
+        if "app" in SHARED_OPTIONS.get(command, ()):
+            return [*words[:end], "--app", program, *words[end:]]
+    return words
+
+
+def _as_typed(backend: str | None, step: str) -> str:
+    option = "" if backend is None else f" --backend {backend}"
+    return f"python manage.py acemq{option}{_PROGRAM.sub('', step.removeprefix('acemq'))}"

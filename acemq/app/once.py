@@ -1,0 +1,50 @@
+"""Finds the transactions and the outbox for the arguments of `App.once`."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from sqlalchemy import Engine
+
+from acemq._drivers import django
+from acemq.app.outbox import AppOutbox, outbox_on
+from acemq.app.program import Program
+from acemq.errors import ConfigurationError
+from acemq.patterns.unit_of_work.database import BindOutbox, OnceDatabase
+from acemq.patterns.unit_of_work.work import WorkSource
+from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
+
+
+def work_source(
+    program: Program, inbox: DbIdempotencyStore, session: Any, outbox: AppOutbox | DbOutboxStore | None
+) -> WorkSource:
+    """Return the database of a handler. Raises `ConfigurationError` if the arguments name several."""
+    if (alias := _django_alias(program, inbox, session)) is not None:
+        from acemq.patterns.unit_of_work.django_work import DjangoWorkSource  # Django is optional.
+
+        return DjangoWorkSource(alias, inbox)
+    named = outbox if outbox is None or isinstance(outbox, AppOutbox) else AppOutbox(program, outbox)
+    if named is not None and (check_same := getattr(named.store, "check_same", None)) is not None:
+        check_same(inbox.engine, "inbox= is on")
+
+    def bind_on(engine: Engine) -> BindOutbox | None:
+        found = named or outbox_on(program, engine)
+        return None if found is None else found.bind
+
+    return OnceDatabase(inbox, session, bind_on)
+
+
+def _django_alias(program: Program, inbox: DbIdempotencyStore, session: object) -> str | None:
+    """Return the alias in whose `atomic()` the handler runs. `None`: it has a session of SQLAlchemy."""
+    database = program.database
+    given: str | None = getattr(django.database_of(session), "alias", None)
+    if database is None or database.django_alias is None:
+        return given
+    if session is None:
+        return database.django_alias
+    if inbox is database.inbox and given != database.django_alias:
+        raise ConfigurationError(
+            f"the claims of this App are in Django's database {database.django_alias!r}, and session= is not that "
+            "connection; leave it out"
+        )
+    return given

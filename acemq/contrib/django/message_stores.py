@@ -1,0 +1,179 @@
+"""The outbox and the inbox in a database of Django.
+
+An `App` is made on import, and a test runner replaces the databases later. So each call chooses its store anew. Writes
+use Django's connection. A relay or an operator has connections of its own, which no test can use.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Generator, Sequence
+from contextlib import contextmanager
+from inspect import iscoroutinefunction
+from typing import Any, Generic, TypeVar
+
+import sqlalchemy as sa
+from asgiref.sync import sync_to_async
+from django.db import DEFAULT_DB_ALIAS, DatabaseError, connections
+
+from acemq._drivers.django import database_of
+from acemq._drivers.sql.borrowed_connection import borrow, engine_on
+from acemq._drivers.sql.ddl import TableLocation
+from acemq._drivers.sql.dialects import ErrorKind, find_dialect
+from acemq._util.aio.no_loop import run_at_once
+from acemq.contrib.django.address import driver_connection, url_of
+from acemq.contrib.django.project import projects
+from acemq.contrib.django.store import is_testing
+from acemq.errors import ConfigurationError, TopologyError
+from acemq.stores import MAX_ATTEMPTS, IdempotencyClaim, OutboxRecord
+from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
+
+S = TypeVar("S", DbOutboxStore, DbIdempotencyStore)
+
+_HOUSEKEEPING = ("check", "purge_periodically")
+"""Calls that a test leaves out. They would use its connection at any time, also while a handler waits for them."""
+
+
+def migrate_advice(alias: str) -> str:
+    option = "" if alias == DEFAULT_DB_ALIAS else f" --database {alias}"
+    return (
+        f"Add 'acemq.contrib.django' to INSTALLED_APPS, name the App in ACEMQ_APP, and run `manage.py migrate{option}`"
+    )
+
+
+class DjangoStore(Generic[S]):
+    """Has the methods of a store of class `S`, and connects nowhere until one is called."""
+
+    name: str
+
+    def __init__(self, alias: str, kind: type[S]) -> None:
+        self.alias = alias
+        self._kind: type[S] = kind
+        self._own: S | None = None
+        self._of_test: S | None = None
+        self._writers: dict[str, S] = {}
+
+    def __getattr__(self, name: str) -> Callable[..., Any]:
+        if name.startswith("_") or not iscoroutinefunction(getattr(self._kind, name, None)):
+            raise AttributeError(name)
+
+        if name == "purge" and self._of_test is not None:
+            raise AttributeError(name)  # a relay would call it after each 15 s that the test advances
+
+        async def call(*args: object, **options: object) -> object:
+            if self._of_test is None:
+                return await getattr(self.table_owner, name)(*args, **options)
+            if name in _HOUSEKEEPING:
+                return 0
+            # In the thread of the handlers, the call cannot see the open transaction of one.
+            method = getattr(self._of_test, name)
+            return await sync_to_async(lambda: run_at_once(method(*args, **options)))()
+
+        return call
+
+    @property
+    def table_owner(self) -> S:
+        """The store with connections of its own."""
+        self.check_reachable()
+        if self._own is None:
+            self._own = self._kind(self._url())
+        return self._own
+
+    @property
+    def location(self) -> TableLocation:
+        if is_testing():
+            return TableLocation(sa.make_url(self._url()), None, self.name, None)
+        return self.table_owner.location
+
+    def check_reachable(self) -> None:
+        if is_testing() and self._of_test is None:
+            raise ConfigurationError(
+                f"this call would reach the table {self.name!r} past the transaction of the test; name the App in the "
+                "setting ACEMQ_APP, and run it with TaskHarness()"
+            )
+
+    def create_table_sql(self, dialect: str | None = None) -> str:
+        return self._writer.create_table_sql(dialect)
+
+    async def close(self) -> None:
+        if self._own is not None:
+            await self._own.close()
+
+    @contextmanager
+    def on_connection_of_test(self) -> Generator[None]:
+        """Within the block, make all calls on this thread's connection."""
+        self._of_test = self._kind(engine_on(driver_connection(self.alias)))
+        try:
+            yield
+        finally:
+            self._of_test = None
+
+    @property
+    def _writer(self) -> S:
+        """The store for the transactions of Django. It cannot connect."""
+        database = str(connections[self.alias].settings_dict["NAME"])
+        if database not in self._writers:
+            self._writers[database] = self._kind(borrow(driver_connection(self.alias)).engine)
+        return self._writers[database]
+
+    def _url(self) -> str:
+        """The options `url` and `listen` of the tasks say how to reach their database, so they hold here, too."""
+        database = connections[self.alias]
+        beside = (each for each in projects() if each.store.alias == self.alias and "store" not in each.options)
+        options = next((each.options for each in beside), dict[str, Any]())
+        url = sa.make_url(options.get("url") or url_of(database.vendor, self.alias, database.settings_dict))
+        url = url.difference_update_query(("prefix", "schema"))
+        if not options.get("listen", True):
+            url = url.update_query_dict({"listen": "false"})
+        return url.render_as_string(hide_password=False)
+
+
+class DjangoInbox(DjangoStore[DbIdempotencyStore]):
+    name = "acemq_idempotency"
+
+    def __init__(self, alias: str) -> None:
+        super().__init__(alias, DbIdempotencyStore)
+
+    def claim_within_sync(self, key: str, within: Any, /, **options: Any) -> IdempotencyClaim:
+        return self._writer.claim_within_sync(key, within, **options)
+
+
+class DjangoOutbox(DjangoStore[DbOutboxStore]):
+    name = "acemq_outbox"
+    max_attempts = MAX_ATTEMPTS
+
+    def __init__(self, alias: str) -> None:
+        super().__init__(alias, DbOutboxStore)
+
+    def add_sync(self, record: OutboxRecord, within: Any, /) -> bool:
+        return self.add_many_sync([record], within) == 1
+
+    def add_many_sync(self, records: Sequence[OutboxRecord], within: Any, /) -> int:
+        database = database_of(within)
+        if database is None or database.alias != self.alias:
+            raise self._other_transaction_error()
+        try:
+            return self._writer.add_many_sync(records, database)
+        except DatabaseError as error:
+            if find_dialect(database.vendor).error_kind(error.__cause__ or error) is ErrorKind.SCHEMA:
+                text = f"database {self.alias!r} lacks the table of the outbox"
+                raise TopologyError(text, advice=migrate_advice(self.alias)) from error
+            raise
+
+    async def add(self, records: object, within: object, /) -> bool:
+        raise self._other_transaction_error()
+
+    add_many = add
+
+    async def listen(self, wake: Callable[[], None], /) -> None:
+        if self._of_test is None:
+            await self.table_owner.listen(wake)
+        else:
+            await asyncio.Event().wait()  # the harness wakes the relay
+
+    def _other_transaction_error(self) -> ConfigurationError:
+        connection = "connection" if self.alias == DEFAULT_DB_ALIAS else f"connections[{self.alias!r}]"
+        return ConfigurationError(
+            f"this outbox is in Django's database {self.alias!r}, and the transaction given is not; "
+            f"write outbox.bind_sync({connection}) in a plain function"
+        )

@@ -1,0 +1,31 @@
+"""The `App` of a project, which the setting `ACEMQ_APP` names."""
+
+from __future__ import annotations
+
+from importlib import import_module
+from typing import TYPE_CHECKING
+
+from django.conf import settings
+
+from acemq.app import App
+from acemq.errors import ConfigurationError
+
+if TYPE_CHECKING:
+    from acemq.contrib.django.app_database import DjangoDatabase
+
+databases: dict[str, DjangoDatabase] = {}
+"""The databases of the imported apps, by alias. `migrate` creates their tables."""
+
+
+def named_app() -> App | None:
+    """Import the `App` of the settings, and with it its handlers. `None`: the project has none."""
+    path: object = getattr(settings, "ACEMQ_APP", None)
+    if path is None:
+        return None
+    found: object = None
+    if isinstance(path, str):
+        module, _, name = path.replace(":", ".").rpartition(".")
+        found = module and getattr(import_module(module), name, None)
+    if not isinstance(found, App):
+        raise ConfigurationError(f"ACEMQ_APP={path!r} names no App; give its dotted path, such as 'shop.messages.app'")
+    return found

@@ -1,0 +1,126 @@
+"""The transaction of a run in Django: one `atomic()` block, on the connection of the handler's thread."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Sequence
+from contextlib import AsyncExitStack, ExitStack, suppress
+from datetime import timedelta
+from typing import Any
+
+from django.db import DatabaseError, Error, connections, transaction
+
+from acemq._drivers.sql.borrowed_connection import borrow
+from acemq.errors import AcemqError, HandlerTypeError
+from acemq.patterns.unit_of_work.function import OnceFunction, Stages
+from acemq.patterns.unit_of_work.other_sessions import OtherSessions
+from acemq.patterns.unit_of_work.outages import is_connection_lost
+from acemq.patterns.unit_of_work.work import check_inbox
+from acemq.stores import IdempotencyClaim
+from acemq.stores.sql import DbIdempotencyStore
+
+log = logging.getLogger("acemq")
+
+
+class DjangoWorkSource:
+    """A `WorkSource` for an alias of `DATABASES`."""
+
+    def __init__(self, alias: str, inbox: DbIdempotencyStore) -> None:
+        check_inbox(inbox)
+        self._alias, self.inbox = alias, inbox
+        self.files_to_purge: list[DbIdempotencyStore] = []
+
+    def check_function(self, function: OnceFunction) -> None:
+        if function.is_async:
+            raise HandlerTypeError(
+                f"{function.name!r} is `async def`, and Django has no transactions for such functions, so once() "
+                "cannot cover its queries. Write a plain `def`"
+            )
+        stages = function.stages()
+        if stages.takes_unit or stages.before.calls:
+            raise HandlerTypeError(
+                f"{function.name!r} runs within Django's atomic(), so it gets no session and no UnitOfWork. Remove "
+                "that parameter, write with the ORM, and send with outbox.bind_sync(connection)"
+            )
+
+    def new_work(self, function: OnceFunction, stages: Stages, end: AsyncExitStack) -> DjangoWork:
+        return DjangoWork(self._alias, self.inbox, function.name, end)
+
+
+class DjangoWork:
+    """A `Work` whose calls block the thread."""
+
+    def __init__(self, alias: str, inbox: DbIdempotencyStore, handler: str, end: AsyncExitStack) -> None:
+        self._alias, self.inbox, self._handler = alias, inbox, handler
+        self._database: Any = connections[alias]
+        self.others = end.enter_context(OtherSessions(handler, is_lenient=False))
+        self._block = ExitStack()
+        self._is_open = False
+        self._is_committed = False
+        self._savepoint: str
+        end.push_async_callback(self.roll_back)
+
+    async def choose(self, values: Sequence[object]) -> DbIdempotencyStore:
+        return self.inbox
+
+    async def claim(self, key: str, retention: timedelta) -> IdempotencyClaim:
+        # Within a block that other code has left open, the message would be acknowledged without a commit.
+        if not self._database.get_autocommit():
+            raise AcemqError(
+                f"database {self._alias!r} is in a transaction already, which once() cannot commit; "
+                "leave AUTOCOMMIT on, and end each atomic() block"
+            )
+        self._block.enter_context(transaction.atomic(self._alias))
+        self._is_open = True
+        return self.inbox.claim_within_sync(key, self._database.connection, retention=retention)
+
+    async def drop_connection(self) -> None:
+        await self.roll_back()
+        with suppress(Error):
+            self._database.close()
+
+    async def begin(self, token: int) -> None:
+        transaction.on_commit(self._note_commit, self._alias)
+        self._savepoint = self._database.savepoint()
+        self.others.begin(borrow(self._database.connection), self._database)
+
+    def _note_commit(self) -> None:
+        self._is_committed = True
+
+    def check_open(self) -> None:
+        """Django itself refuses a commit or a rollback within `atomic()`."""
+
+    async def prepare_commit(self) -> None:
+        """Django does not notice each caught error that has ended the transaction. The savepoint is then gone, too."""
+        if self._database.needs_rollback:
+            raise self._rolled_back_error()
+        try:
+            self._database.savepoint_commit(self._savepoint)
+        except DatabaseError as error:
+            if is_connection_lost(error):
+                raise
+            raise self._rolled_back_error() from error
+
+    async def commit(self) -> None:
+        self.others.end()
+        self._is_open = False
+        try:
+            self._block.close()
+        except Exception:
+            if not self._is_committed:
+                raise
+            log.exception("handler %r has committed its work, but an on_commit function has failed", self._handler)
+
+    async def roll_back(self) -> None:
+        self.others.end()
+        if self._is_open:
+            self._is_open = False
+            transaction.set_rollback(True, self._alias)
+            with suppress(Error):  # Django closes a connection that cannot roll back, and connects again at once
+                self._block.close()
+
+    def _rolled_back_error(self) -> AcemqError:
+        return AcemqError(
+            f"nothing of handler {self._handler!r} is committed: it has caught an error of the database, or has called "
+            "set_rollback(). Let that error pass, or catch it around an inner atomic()"
+        )

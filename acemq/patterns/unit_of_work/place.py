@@ -1,0 +1,65 @@
+"""Where a run takes place: on the event loop, or in the thread of a plain function.
+
+The steps of a run are the same coroutines in both. In a thread they block, and never suspend.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Coroutine
+from contextlib import AbstractContextManager, nullcontext, suppress
+from typing import Any, TypeAlias
+
+from acemq._util.aio.no_loop import run_at_once
+from acemq.core.consuming import HandlerTimeLimit
+from acemq.core.dependencies.loop_task import LoopTask
+
+Step: TypeAlias = Callable[..., Coroutine[Any, Any, object]]
+
+
+class OnLoop:
+    """The place of an `async` function."""
+
+    task = None
+
+    def step(self, step: Step) -> Callable[..., object]:
+        """Return a step in the form in which `Injection.run` keeps it in this place."""
+        return step
+
+    async def await_on_loop(self, work: Awaitable[None]) -> None:
+        await work
+
+    def call_on_loop(self, call: Callable[[], None]) -> None:
+        call()
+
+    def outside_time_limit(self) -> AbstractContextManager[None]:
+        return HandlerTimeLimit.paused()
+
+
+class InThread:
+    """The place of a plain function. The state of its consumer still belongs to the event loop."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop | None) -> None:
+        self._loop = loop
+        self.task = LoopTask(loop)
+
+    def step(self, step: Step) -> Callable[..., object]:
+        def call(**dependencies: object) -> object:
+            return run_at_once(step(**dependencies))
+
+        return call
+
+    async def await_on_loop(self, work: Awaitable[None]) -> None:
+        self.task.wait_for(work)
+
+    def call_on_loop(self, call: Callable[[], None]) -> None:
+        if self._loop is not None:
+            with suppress(RuntimeError):  # the loop has ended before this thread
+                self._loop.call_soon_threadsafe(call)
+
+    def outside_time_limit(self) -> AbstractContextManager[None]:
+        """The limit of a plain function counts all the time of its thread."""
+        return nullcontext()
+
+
+Place: TypeAlias = OnLoop | InThread

@@ -1,0 +1,96 @@
+"""The transaction of a run in a session of SQLAlchemy, asynchronous or not."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Sequence
+from contextlib import AsyncExitStack
+from datetime import timedelta
+from typing import TYPE_CHECKING
+
+from sqlalchemy.ext.asyncio import AsyncSession
+from sqlalchemy.orm import Session
+
+from acemq.core.consuming import MAX_STORE_CALL_SECONDS
+from acemq.patterns.unit_of_work.function import Stages
+from acemq.patterns.unit_of_work.other_sessions import OtherSessions
+from acemq.patterns.unit_of_work.transaction import ClaimTransaction
+from acemq.patterns.unit_of_work.unit import UnitOfWork
+from acemq.stores import IdempotencyClaim
+from acemq.stores.sql import DbIdempotencyStore
+
+if TYPE_CHECKING:
+    from acemq.patterns.unit_of_work.database import OnceDatabase
+
+
+class SessionWork:
+    """A `Work` in the session of a dependency, or else in a new one."""
+
+    def __init__(self, database: OnceDatabase, handler: str, stages: Stages, end: AsyncExitStack) -> None:
+        self._database, self._handler, self._stages, self._end = database, handler, stages, end
+        self.inbox = database.inbox
+        self.others = end.enter_context(OtherSessions(handler, is_lenient=database.is_session_given))
+        self._session: AsyncSession | Session | None = None
+        self._transaction: ClaimTransaction | None = None
+
+    async def choose(self, values: Sequence[object]) -> DbIdempotencyStore:
+        session = self._session = self._database.choose_session(self._handler, self._stages, values)
+        if isinstance(session, Session):
+            self._end.enter_context(session)
+        else:
+            await self._end.enter_async_context(session)
+        self.inbox = self._database.inbox_of(session)
+        return self.inbox
+
+    async def claim(self, key: str, retention: timedelta) -> IdempotencyClaim:
+        session = self._session
+        assert session is not None
+        if isinstance(session, Session):
+            return self.inbox.claim_within_sync(key, session, retention=retention)
+        async with asyncio.timeout(MAX_STORE_CALL_SECONDS):
+            return await self.inbox.claim_within(key, session, retention=retention)
+
+    async def drop_connection(self) -> None:
+        await self._in_session(lambda session: session.invalidate())
+
+    async def begin(self, token: int) -> UnitOfWork | None:
+        await self._in_session(self._watch)
+        if isinstance(self._session, AsyncSession):
+            return UnitOfWork(self._session, token, self._database.outbox_of(self._session))
+        return None
+
+    def _watch(self, session: Session) -> None:
+        self._transaction = ClaimTransaction(session, self._handler)
+        self._end.callback(self._transaction.close)
+        self.others.begin(self._transaction.connection, session)
+
+    def check_open(self) -> None:
+        assert self._transaction is not None
+        self._transaction.check_open()
+
+    async def prepare_commit(self) -> None:
+        assert self._transaction is not None
+        self._transaction.allow_commit()
+        if not self._transaction.outlives_dependency:
+            await self.commit()
+
+    async def commit(self) -> None:
+        assert self._transaction is not None
+        if not self._transaction.needs_commit():
+            return
+        if isinstance(self._session, AsyncSession):
+            await self._session.commit()
+        elif self._session is not None:
+            self._session.commit()
+
+    async def roll_back(self) -> None:
+        self.others.end()
+        await self._in_session(lambda session: session.rollback())
+        if self._transaction is not None:
+            self._transaction.note_rollback()
+
+    async def _in_session(self, call: Callable[[Session], None]) -> None:
+        if isinstance(self._session, AsyncSession):
+            await self._session.run_sync(call)
+        elif self._session is not None:
+            call(self._session)

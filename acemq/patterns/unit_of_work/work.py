@@ -1,0 +1,67 @@
+"""What a run needs of its transaction. `session_work.py` and `django_work.py` implement it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import AsyncExitStack
+from datetime import timedelta
+from typing import Protocol
+
+from acemq.errors import ConfigurationError
+from acemq.patterns.unit_of_work.function import OnceFunction, Stages
+from acemq.patterns.unit_of_work.other_sessions import OtherSessions
+from acemq.patterns.unit_of_work.unit import UnitOfWork
+from acemq.stores import IdempotencyClaim
+from acemq.stores.sql import DbIdempotencyStore
+
+
+class Work(Protocol):
+    """The transaction of one run. The methods are in the order of their calls."""
+
+    others: OtherSessions
+
+    async def choose(self, values: Sequence[object]) -> DbIdempotencyStore:
+        """Choose among the sessions that dependencies have given, and return the inbox of that database."""
+        ...
+
+    async def claim(self, key: str, retention: timedelta) -> IdempotencyClaim:
+        """Begin the transaction with the claim."""
+        ...
+
+    async def drop_connection(self) -> None:
+        """Keep later runs from using the connection of a failed claim."""
+
+    async def begin(self, token: int) -> UnitOfWork | None:
+        """From now on, refuse writes in other transactions."""
+
+    def check_open(self) -> None:
+        """Raise if the handler has ended the transaction."""
+
+    async def prepare_commit(self) -> None:
+        """Raise if the work must not be committed. The dependency of a session ends after this, and may commit."""
+
+    async def commit(self) -> None:
+        """A crash before this leaves nothing. After it, or if the answer is lost, the next delivery finds the claim."""
+
+    async def roll_back(self) -> None: ...
+
+
+class WorkSource(Protocol):
+    """The database of a handler."""
+
+    inbox: DbIdempotencyStore
+    files_to_purge: list[DbIdempotencyStore]
+
+    def check_function(self, function: OnceFunction) -> None:
+        """Refuse a function that cannot write in the transactions of this database."""
+
+    def new_work(self, function: OnceFunction, stages: Stages, end: AsyncExitStack) -> Work:
+        """Return the transaction of a run, not yet begun. `end` closes it."""
+        ...
+
+
+def check_inbox(inbox: object) -> None:
+    if not hasattr(inbox, "claim_within"):
+        raise ConfigurationError(
+            f"inbox={type(inbox).__name__} cannot claim in a transaction; pass a DbIdempotencyStore"
+        )

@@ -1,0 +1,9 @@
+from acemq.contrib.django import get_jobs
+from bank.models import Booking
+
+jobs = get_jobs()
+
+
+@jobs.task("booking.confirm", retry_after_crash=True)
+def confirm(booking: int) -> None:
+    Booking.objects.filter(pk=booking).update(confirmed=True)

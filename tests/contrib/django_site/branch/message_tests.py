@@ -1,0 +1,183 @@
+import logging
+import sys
+from contextlib import suppress
+from datetime import timedelta
+from unittest import skipUnless
+from unittest.mock import patch
+
+from asgiref.sync import sync_to_async
+from bank.models import Booking, Deposit
+from bank.tasks import confirm
+from django.core import mail
+from django.db import DatabaseError, connection, connections, transaction
+from django.test import TestCase, TransactionTestCase, override_settings
+from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+
+from acemq import Ack, App, ConfigurationError, DbOutboxStore, HandlerTypeError, Topology, UnitOfWork
+from acemq.contrib import django as contrib
+from acemq.contrib.django.testing import TaskHarness
+from acemq.testing import MessageHarness
+from branch.messages import app, archive_outbox, commits, endings, outbox
+
+logging.getLogger("acemq").addHandler(logging.NullHandler())
+NOTHING, ALL = (0, 0, 0, 0), (1, 1, 1, 1)
+
+
+def fail():
+    raise TimeoutError("the mail server is slow")
+
+
+def execute(statement):
+    with connection.cursor() as cursor:
+        cursor.execute(statement)
+
+
+class OnceCases:
+    databases = "__all__"
+
+    def setUp(self):
+        endings.clear()
+        commits.clear()
+        self.harness = self.enterContext(TaskHarness())
+
+    def charge(self, *ends):
+        endings.extend(ends)
+        contrib.connection().send("fees", 5, message_id="fee-1")
+        self.harness.run()
+
+    def effects(self):
+        return Booking.objects.count(), Deposit.objects.count(), len(self.harness.enqueued(confirm)), len(commits)
+
+    def check_retried(self, ending):
+        self.charge(ending)
+        assert self.effects() == NOTHING
+        self.harness.run_until_idle()
+        assert self.effects() == ALL
+
+    def test_a_duplicate_changes_nothing(self):
+        self.charge()
+        self.charge()
+        assert self.effects() == ALL
+
+    def test_an_error_undoes_all(self):
+        self.check_retried(fail)
+
+    def test_an_error_of_the_database_uses_an_attempt(self):
+        self.check_retried(lambda: execute("SELECT missing FROM bank_booking"))
+
+    def test_a_retry_undoes_all(self):
+        self.check_retried(Ack.retry)
+
+    def test_a_rollback_is_not_acknowledged(self):
+        self.check_retried(lambda: transaction.set_rollback(True))
+
+    @skipUnless(connection.vendor == "postgresql", "other databases go on after a failed statement")
+    def test_a_caught_error_is_not_acknowledged(self):
+        def catch():
+            with suppress(DatabaseError):
+                execute("SELECT 1 / 0")
+
+        self.check_retried(catch)
+
+    def test_a_failed_callback_fails_no_message(self):
+        self.charge(lambda: transaction.on_commit(fail))
+        self.harness.run_until_idle()
+        assert (self.effects(), len(self.harness.handled(int, queue="fees"))) == (ALL, 1)
+
+    def test_a_write_to_another_database_is_refused(self):
+        self.charge(lambda: Deposit(account="a", cents=1).save(using="archive"))
+        (dead,) = self.harness.dead_letters("fees", int)
+        assert "database 'archive' outside of the transaction" in dead.envelope.error
+        assert (self.effects(), Deposit.objects.using("archive").count()) == (NOTHING, 0)
+
+
+class InTestCase(OnceCases, TestCase):
+    def test_nothing_runs_unasked(self):
+        with self.captureOnCommitCallbacks(execute=True):
+            contrib.publish_on_commit("", "fees", 5)
+        assert self.harness.dead_letters("fees", int) == []
+        assert (len(self.harness.published(int)), self.effects()) == (1, NOTHING)
+
+    def test_entries_keep_their_order_past_a_failure(self):
+        for cents in range(4):
+            self.client.post(f"/deposits/ada/{cents}")
+        with patch("bank.messages.enqueue", side_effect=[None, TimeoutError, None, None, None]):
+            self.harness.run_until_idle()
+        assert [each.cents for each in Booking.objects.order_by("pk")] == [0, 1, 2, 3]
+
+    def test_a_delayed_record_follows_the_clock(self):
+        outbox.bind_sync(connection).send("fees", 5, delay=timedelta(days=2))
+        self.harness.advance(timedelta(days=1))
+        assert self.effects() == NOTHING
+        self.harness.advance(timedelta(days=1, minutes=1))
+        assert self.effects() == ALL
+
+    def test_a_replay_goes_on_at_the_failed_step(self):
+        self.client.post("/statements/ada")
+        with patch("bank.statements.send_mail", side_effect=ConnectionError):
+            self.harness.run_until_idle()
+        contrib.connection().run(lambda mq: mq.replay("statement.mail.dlq").run())
+        self.harness.run()
+        assert len(mail.outbox) == 1
+
+
+class WithCommits(OnceCases, TransactionTestCase):
+    @skipUnless(connection.vendor == "postgresql", "it raises the error with PL/pgSQL")
+    def test_a_deadlock_uses_no_attempt(self):
+        self.charge(lambda: execute("DO $$ BEGIN RAISE deadlock_detected; END $$"))
+        assert self.effects() == ALL
+
+
+class Databases(TestCase):
+    databases = "__all__"
+
+    @override_settings(ACEMQ_APP="branch.messages:archive")
+    def test_an_app_on_another_alias(self):
+        with self.assertRaisesMessage(ConfigurationError, "bind_sync(connections['archive'])"):
+            archive_outbox.bind_sync(connection).send("old", 1)
+        archive_outbox.bind_sync(connections["archive"]).send("old", 2)
+        with TaskHarness() as harness:
+            harness.run()
+        assert Booking.objects.using("archive").get().cents == 2
+
+    async def test_no_harness_reaches_a_real_database(self):
+        with self.assertRaisesMessage(ConfigurationError, "past the transaction of the test"):
+            await MessageHarness(app, outbox=outbox.store).__aenter__()
+        by_hand = App()
+        by_hand.outbox(store := DbOutboxStore("sqlite:///archive.db"))
+        with self.assertRaisesMessage(ConfigurationError, "the outbox is in the real database"):
+            await MessageHarness(by_hand, outbox=store).__aenter__()
+
+    def test_an_app_with_a_store_of_its_own_is_refused(self):
+        by_hand = App()
+        by_hand.outbox(DbOutboxStore("sqlite:///archive.db"))
+        self.enterContext(patch.object(sys.modules["branch.messages"], "app", by_hand))
+        with self.assertRaisesMessage(ConfigurationError, "which Django's test runner does not replace"):
+            TaskHarness().__enter__()
+
+    async def test_the_orm_cannot_write_beside_a_session(self):
+        other = App(database=create_async_engine("sqlite+aiosqlite:///other.db"))
+        other.declare(Topology().queue("fees", dead_letter=True))
+
+        @other.consume("fees", int)
+        @other.once()
+        async def charge(cents: int, unit: UnitOfWork):
+            await sync_to_async(transaction.atomic(Deposit(account="a", cents=cents).save))()
+
+        await other.create_tables()
+        async with MessageHarness(other) as harness:
+            await harness.mq.send("fees", 5)
+            await harness.run_until_idle()
+            (dead,) = await harness.dead_letters("fees", int)
+        assert "outside of the transaction of once()" in dead.envelope.error
+
+    def test_bad_input_says_what_to_do(self):
+        async def later(cents: int): ...
+        def with_unit(cents: int, unit: UnitOfWork): ...
+
+        self.assertRaisesMessage(HandlerTypeError, "Write a plain `def`", app.once(), later)
+        self.assertRaisesMessage(HandlerTypeError, "Remove that parameter", app.once(), with_unit)
+        self.assertRaisesMessage(ConfigurationError, "leave it out", app.once, session=async_sessionmaker())
+        self.assertRaisesMessage(ConfigurationError, "OPTIONS of TASKS", app.jobs, timeout=5)
+        with override_settings(ACEMQ_APP="bank.messages"), self.assertRaisesMessage(ConfigurationError, "names no App"):
+            TaskHarness().__enter__()

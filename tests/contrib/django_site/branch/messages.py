@@ -1,0 +1,37 @@
+"""A handler that writes, sends, enqueues and registers a callback, and then does what a test has put into `endings`."""
+
+from bank.messages import app, outbox
+from bank.models import Booking, Deposit
+from bank.tasks import confirm
+from django.db import connection, connections, transaction
+
+from acemq import App, RetryPolicy, Topology
+from acemq.contrib.django import enqueue
+
+endings, commits = [], []
+app.declare(Topology().queue("fees", dead_letter=True).queue("receipts", dead_letter=True))
+
+
+@app.consume("fees", int, retry=RetryPolicy.fixed(2, 60))
+@app.once()
+def charge(cents: int):
+    enqueue(confirm, Booking.objects.create(account="fees", cents=cents).pk)
+    outbox.bind_sync(connection).send("receipts", cents)
+    transaction.on_commit(lambda: commits.append(cents))
+    return endings.pop(0)() if endings else None
+
+
+@app.consume("receipts", int)
+async def file(cents: int):
+    await Deposit.objects.acreate(account="receipts", cents=cents)
+
+
+archive = App(database=connections["archive"])
+archive_outbox = archive.outbox()
+archive.declare(Topology().queue("old"))
+
+
+@archive.consume("old", int)
+@archive.once()
+def keep(cents: int):
+    Booking.objects.using("archive").create(account="old", cents=cents)

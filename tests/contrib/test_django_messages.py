@@ -1,0 +1,146 @@
+"""The bank of the manual: an outbox, an ordered queue, `once` and a pipeline in Django, in real processes."""
+
+import os
+import shlex
+import subprocess
+import sys
+import time
+from contextlib import contextmanager
+
+import pytest
+
+from tests.contrib.test_django_tasks import ROOT, SERVERS, SITE
+from tests.jobs.databases import DATABASES, execute, new_database
+from tests.waiting import until
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
+
+CLIENT = "from django.test import Client; client = Client()\n"
+BY_RELEASED_GUIDE = """
+import os, django; django.setup()
+from django.db import connection, migrations, transaction
+from acemq import App, DbOutboxStore
+store = DbOutboxStore(os.environ["DEPOT_URL"])
+with connection.schema_editor() as editor:
+    migrations.RunSQL(store.create_table_sql()).database_forwards("bank", editor, None, None)
+app = App(name="bank")
+ledger = app.ordered("ledger", dict).keyed_by(lambda entry: entry["account"])
+with transaction.atomic():
+    app.outbox(store).bind_sync(connection).send(ledger, {"account": "ada", "cents": 7})
+"""
+
+
+class Bank:
+    def __init__(self, url, folder):
+        self.url, self.folder = url, folder
+        self.environment = {
+            **os.environ,
+            "PYTHONPATH": os.pathsep.join(map(str, (ROOT, SITE, ROOT / "docs/snippets/django_project"))),
+            "DJANGO_SETTINGS_MODULE": "branch.settings",
+            "DEPOT_URL": url,
+            "BROKER_URL": f"sqlite:///{folder}/broker.db",
+        }
+
+    def python(self, *words, code=0, **variables):
+        environment = self.environment | variables
+        done = subprocess.run(
+            [sys.executable, *words], cwd=self.folder, env=environment, text=True, timeout=200, check=False,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+        )  # fmt: skip
+        assert done.returncode == code, done.stdout
+        return done.stdout
+
+    def manage(self, *words, **options):
+        return self.python("-m", "django", *words, **options)
+
+    @contextmanager
+    def worker(self):
+        """Run `manage.py acemq run`, and end it with SIGKILL."""
+        command = [sys.executable, "-m", "django", "acemq", "run"]
+        log = self.folder / "worker.log"
+        with (
+            log.open("w") as output,
+            subprocess.Popen(command, cwd=self.folder, env=self.environment, stderr=output) as process,
+        ):
+            try:
+                while "has started" not in log.read_text():
+                    assert process.poll() is None
+                    time.sleep(0.05)
+                yield
+            finally:
+                process.kill()
+                print(log.read_text())
+
+    def count(self, rows):
+        time.sleep(0.1)  # each look opens a connection
+        return execute(self.url, f"SELECT count(*) FROM {rows}")[0]
+
+
+@pytest.fixture
+def bank(database, request, tmp_path):
+    return Bank(new_database(request, database), tmp_path)
+
+
+@pytest.mark.parametrize("database", DATABASES)
+def test_the_tests_of_the_project_pass_and_leave_its_real_outbox_alone(bank):
+    bank.manage("migrate", "--run-syncdb")
+    bank.manage("shell", "-c", CLIENT + "client.post('/deposits/real/1')")
+    output = bank.manage("test", "bank", "branch.message_tests", "--noinput", BANK_APP="branch.messages.app")
+    assert "Ran 28 tests" in output
+    assert bank.count("acemq_outbox") == bank.count("acemq_outbox WHERE published_at IS NULL") == 1
+
+
+@pytest.mark.parametrize("database", SERVERS)
+async def test_600_entries_are_booked_once_and_in_order_despite_five_kills(bank, rabbit_url):
+    bank.environment["BROKER_URL"] = rabbit_url
+    bank.manage("migrate", "--run-syncdb")
+    bank.manage("shell", "-c", CLIENT + "for cents in range(600): client.post(f'/deposits/a{cents % 12}/{cents}')")
+    for _ in range(5):
+        goal = bank.count("bank_booking") + 30
+        with bank.worker():
+            await until(lambda goal=goal: bank.count("bank_booking") >= goal)
+        execute(bank.url, "UPDATE acemq_outbox SET leased_until = NULL")  # as if the lease of the relay had ended
+    assert bank.count("bank_booking") < 600
+    with bank.worker():
+        for goal in range(20, 620, 20):
+            await until(lambda goal=goal: bank.count("(SELECT DISTINCT cents FROM bank_booking) t") >= goal)
+    for account in range(12):
+        booked = execute(bank.url, f"SELECT cents FROM bank_booking WHERE account = 'a{account}' ORDER BY id")
+        assert booked == list(range(account, 600, 12))
+    assert bank.count("(SELECT id FROM acemq_jobs UNION SELECT id FROM acemq_jobs_done) t") == 600
+
+
+@pytest.mark.parametrize("database", SERVERS)
+def test_a_lost_connection_uses_no_attempt(bank):
+    bank.manage("migrate", "--run-syncdb")
+    assert "rows: 1" in bank.manage("shell", "-c", "from branch.outages import main; main()", BROKER_URL="memory://")
+
+
+@pytest.mark.parametrize("database", DATABASES)
+async def test_an_outbox_of_the_released_guide_keeps_its_records(bank, releases):
+    released = os.pathsep.join((str(releases["97a44fb"]), bank.environment["PYTHONPATH"]))
+    bank.python("-c", BY_RELEASED_GUIDE, PYTHONPATH=released)
+    assert "tables for the messages" in bank.manage("migrate", "--run-syncdb")
+    with bank.worker():
+        await until(lambda: bank.count("bank_booking WHERE cents = 7 AND confirmed") == 1)
+
+
+@pytest.mark.parametrize("database", ["sqlite"])
+async def test_the_commands_and_the_deck_see_messages_and_jobs(bank):
+    assert "run `manage.py migrate`" in bank.manage("acemq", "run", code=1)
+    bank.manage("migrate", "--run-syncdb")
+    program = "from acemq.contrib.django import *; from bank.tasks import *; enqueue(confirm, 1)\n"
+    bank.manage("shell", "-c", program + CLIENT + "client.post('/deposits/ada/1')")
+    execute(bank.url, "UPDATE acemq_outbox SET attempts = 10", "UPDATE acemq_jobs SET payload = '[[['")
+    with bank.worker():
+        await until(lambda: bank.count("acemq_jobs") == 0)
+
+    overview = bank.manage("acemq", "overview", "--wide", "--timeout", "30s", code=1)
+    assert "broker (read), job store (read), outbox (read)" in overview
+    steps = [line.partition("python manage.py ")[2].strip() for line in overview.splitlines()]
+    assert "acemq outbox release --all" in steps
+    of_jobs = next(each for each in steps if each.startswith("acemq jobs"))
+    assert "booking.confirm" in bank.manage(*shlex.split(of_jobs), "--wide")
+    assert bank.manage("acemq", "tables", "check").count("ready") == 4
+    page = bank.manage("shell", "-c", CLIENT + "print(client.get('/deck/').content.decode())")
+    assert [each for each in ("booking.confirm", "retired", "ledger") if each not in page] == []

@@ -1,0 +1,104 @@
+"""Under `once`, a plain function has one thread and one synchronous session, from its claim to its commit."""
+
+import threading
+from collections.abc import Iterator
+from typing import Annotated
+
+import pytest
+from sqlalchemy.orm import Session
+
+from acemq import Ack, App, Depends, HandlerTypeError, RetryPolicy, Topology, UnitOfWork
+from acemq.testing import MessageHarness
+from tests.jobs.databases import DATABASES, execute, new_database, sync_engine
+from tests.stores.test_once_dependencies import DEBIT, deadlock
+from tests.waiting import LIMIT, until
+
+ALL, NOTHING = [1, 1, 1], [0, 0, 0]
+
+
+class Bank:
+    def __init__(self, url):
+        self.url, self.engine = url, sync_engine(url)
+        self.app = App(database=self.engine, retry=RetryPolicy.none())
+        self.app.declare(Topology().queue("debits", dead_letter=True))
+        self.outbox = self.app.outbox(relay=False)
+        self.endings, self.payloads = [], []
+
+    def begins(self) -> Iterator[Session]:
+        with Session(self.engine) as session, session.begin():
+            yield session
+
+    def only_closes(self) -> Iterator[Session]:
+        with Session(self.engine) as session:
+            yield session
+
+    def consume(self, get_session, **options):
+        @self.app.consume("debits", list[int], **options)
+        @self.app.once()
+        def debit(cents: list[int], session: Annotated[Session, Depends(get_session)]):
+            assert threading.current_thread() is not threading.main_thread()
+            self.payloads.append(cents.pop())
+            session.execute(DEBIT)
+            self.outbox.bind_sync(session).send("receipts", 1)
+            return self.endings.pop(0)(session) if self.endings else None
+
+    def found(self):
+        tables = ("debit", "acemq_outbox", "acemq_idempotency WHERE token > 0")
+        return [execute(self.url, f"SELECT count(*) FROM {each}")[0] for each in tables]
+
+
+@pytest.fixture
+async def bank(request):
+    bank = Bank(new_database(request, getattr(request, "param", "sqlite")))
+    await bank.app.create_tables()
+    execute(bank.url, "CREATE TABLE debit (n INTEGER)")
+    yield bank
+    bank.engine.dispose()
+
+
+def meet_deadlock(session):
+    raise deadlock()
+
+
+def write_beside(session):
+    with Session(session.bind) as other:
+        other.execute(DEBIT)
+
+
+@pytest.mark.parametrize("style", ["begins", "only_closes"])
+@pytest.mark.parametrize(
+    "bank", ["sqlite", *(pytest.param(each, marks=pytest.mark.full) for each in DATABASES[1:])], indirect=True
+)
+async def test_a_failure_leaves_nothing_and_a_success_leaves_all_once(bank, style):
+    bank.consume(getattr(bank, style))
+    failures = [lambda _: 1 / 0, lambda _: Ack.reject("no"), Session.commit, write_beside]
+    bank.endings += [*failures, meet_deadlock]
+    async with MessageHarness(bank.app) as h:
+        for expected in (*[NOTHING] * len(failures), ALL, ALL):
+            await h.mq.send("debits", [7], message_id="m-1")
+            await h.run_until_idle()
+            assert bank.found() == expected
+        *_, last = await h.dead_letters("debits", list[int])
+    assert "second transaction" in last.envelope.error
+    assert bank.payloads == [7] * (len(failures) + 2)
+
+
+async def test_a_thread_that_outlasts_its_time_limit_commits_nothing(bank):
+    may_end = threading.Event()
+    bank.consume(bank.begins, handler_timeout=5)
+    bank.endings.append(lambda _: may_end.wait(LIMIT) and None)
+    async with MessageHarness(bank.app) as h:
+        await h.mq.send("debits", [7])
+        await until(lambda: bank.payloads)
+        await h.clock.advance(6)
+        may_end.set()
+        await h.run_until_idle()
+    assert bank.found() == NOTHING
+
+
+async def test_a_function_without_a_session_is_refused(bank):
+    def with_unit(cents: int, unit: UnitOfWork): ...
+
+    for function in (with_unit, lambda cents: None):
+        with pytest.raises(HandlerTypeError, match=r"A plain function takes `session: Annotated\[Session"):
+            bank.app.once()(function)
