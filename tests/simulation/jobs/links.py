@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 from functools import partial
 
 from acemq import NotWaitingError, StoreUnavailableError
@@ -51,7 +52,9 @@ class Link:
             result = "refused"
             raise
         finally:
-            job, value = await world.store.get(signal.job_id), "timeout" if signal.value == TIMED_OUT else signal.plain
+            job = await world.store.get(signal.job_id)
+            # A signal that a duplicate passes on has only its encoded value.
+            value = "timeout" if signal.value == TIMED_OUT else json.loads(signal.value.payload)["result"]
             moment = world.clock.stamp(), seconds_of(world.store_clock.now())
             due = seconds_of(job.due_at)
             world.history.signals.append(Signalled(world.labels[job.id], signal.name, *moment, value, result, due))

@@ -33,7 +33,7 @@ class StepCodec:
 
     def encode(self, value: object) -> EncodedResult:
         if isinstance(value, JobHandle):
-            value = {_HANDLE: _fields_of(cast("JobHandle", value))}
+            value = {_HANDLE: [value.id, value.task, value.queue, value.was_new]}
         elif are_handles(value):
             columns = list(zip(*map(_fields_of, cast("list[JobHandle]", value)), strict=True))
             value = {_HANDLES: b85encode(zlib.compress(msgspec.json.encode(columns))).decode()}
