@@ -81,7 +81,7 @@ class _MountedDeck:
         app = named_app()
         if app is not None and jobs is None:
             jobs = main_project().jobs
-        self._of_app = app and sources_of(app, topology, jobs, outbox)
+        self._of_app = None if app is None else sources_of(app, topology, jobs, outbox)
         self._make = partial(Deck, topology=topology, jobs=jobs, outbox=outbox, authorize=_operator_in, title=title)
         self._make(None if named_url() is None else Sources())  # This refuses bad arguments early.
         self._jobs = jobs
