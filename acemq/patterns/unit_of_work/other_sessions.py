@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import logging
 import re
 from collections.abc import Callable, Iterable
 from contextvars import ContextVar
-from functools import cache, partial
+from functools import partial
+from os.path import realpath
 from typing import Any, Self
 
 from sqlalchemy import Connection, RootTransaction, event
@@ -16,8 +16,6 @@ from sqlalchemy.orm import Session
 from acemq._drivers import django
 from acemq._drivers.sql.joining import is_same_database
 from acemq.errors import FatalError
-
-log = logging.getLogger("acemq")
 
 _WRITE = re.compile(
     r"""(?: \s | --[^\n]* | /\*.*?\*/ )*+
@@ -108,16 +106,17 @@ class OtherSessions:
     def before_django_query(self, database: Any, statement: str) -> None:
         if self._claim is None or self._is_over or database is self._owner or not _WRITE.match(statement):
             return
-        text = (
+        # As paths, two names of one SQLite file are equal, and those of servers stay distinct.
+        if self._is_lenient and realpath(database.settings_dict["NAME"]) != realpath(
+            self._claim.engine.url.database or ""
+        ):
+            return
+        self._refused = FatalError(
             f"handler {self._handler!r} writes to Django's database {database.alias!r} outside of the transaction of "
             "once(), so each attempt would write again. Write a plain `def`, and give the App that connection as "
             "database=. Write to any further database in a task"
         )
-        if self._is_lenient:
-            _warn_once(text)
-        else:
-            self._refused = FatalError(text)
-            raise self._refused
+        raise self._refused
 
     def _refusal(self) -> FatalError:
         return FatalError(
@@ -136,11 +135,6 @@ def _check_django_query(execute: Callable[..., object], statement: object, *rest
         *_, context = rest
         others.before_django_query(context["connection"], str(statement))
     return execute(statement, *rest)
-
-
-@cache
-def _warn_once(text: str) -> None:
-    log.warning("%s", text)
 
 
 DJANGO_QUERIES = django.QueryWrapper(_check_django_query)
