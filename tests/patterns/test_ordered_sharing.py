@@ -262,6 +262,22 @@ async def test_a_slow_count_does_not_hold_up_a_send_and_stops_the_next_one(conne
         await ledger.send("a", timeout=0.1)
 
 
+@pytest.mark.parametrize(("answer_seconds", "gap_seconds"), [(0, 0), (1.5, 0.3)])
+async def test_no_send_passes_one_that_waits_for_the_count(connect, monkeypatch, answer_seconds, gap_seconds):
+    async def exists_slowly(*arguments):
+        await asyncio.sleep(answer_seconds)
+        return await exists(*arguments)
+
+    ledger = await described(mq := await connect(), 1).declare()
+    exists = runtime_of(mq).transport.exists
+    monkeypatch.setattr(runtime_of(mq).transport, "exists", exists_slowly)
+    async with asyncio.TaskGroup() as sends:
+        for digit in "0123456789":
+            sends.create_task(ledger.send(digit, key="a"))
+            await asyncio.sleep(gap_seconds)
+    assert "".join(each.payload for each in await mq.pull_many("ledger.0", str, most=10)) == "0123456789"
+
+
 async def test_processes_of_a_new_build_start_together_after_the_old_ones_have_stopped(connect):
     async def start(delay):
         await asyncio.sleep(delay)

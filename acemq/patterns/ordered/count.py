@@ -89,40 +89,67 @@ class CountCheck:
         self._counted_at = -inf
         self._found = count
         self._asking: asyncio.Task[None] | None = None
+        self._wait_ended: asyncio.Event | None = None
+        """All sends wait for this one event, so that they go on in the order of their calls."""
+        self._waiting_sends = 0
 
     def is_due(self) -> bool:
         """Call it before each send. True: await `verify` first."""
         now = time.monotonic()
-        if now - self._used_at >= QUIET_SECONDS or now - self._counted_at >= RECOUNT_SECONDS:
+        if self._waiting_sends or self._is_outdated(now):
             return True
         self._used_at = now
         return False
 
+    def _is_outdated(self, now: float) -> bool:
+        return now - self._used_at >= QUIET_SECONDS or now - self._counted_at >= RECOUNT_SECONDS
+
     async def verify(self, options: PublishOptions) -> None:
         """Raise `PartitionCountError` if the broker has another number. The send itself reports all other failures."""
         state = self._runtime.transport.state
-        if state.phase is not Phase.CONNECTED or state.blocked is not None:
+        can_ask = state.phase is Phase.CONNECTED and state.blocked is None
+        if not (can_ask or self._waiting_sends):
             return
         self._runtime.check_usable()
         most = MAX_WAIT_IN_TRANSACTION_SECONDS if "transaction" in options else MAX_WAIT_SECONDS
         seconds = min(most, check_duration("timeout", options.get("timeout", most)).total_seconds())
-        if self._asking is None or self._asking.done():
-            self._asking = self._runtime.run_background(self._ask(), f"counts the partitions of {self._name}")
-        await asyncio.wait({self._asking}, timeout=seconds)
+        if can_ask and self._wait_ended is None and self._is_outdated(time.monotonic()):
+            self._wait_ended = asyncio.Event()
+            if self._asking is None or self._asking.done():
+                self._asking = self._runtime.run_background(self._ask(), f"counts the partitions of {self._name}")
+        await self._wait(seconds)
         if self._found != self.count:
             raise PartitionCountError(
                 f"ordered queue {self._name!r} now has {self._found} partitions, but this sender has {self.count}, so "
                 f"nothing was sent. Deploy it with partitions({self._found})",
                 name=self._name, wanted=self.count, found=self._found,
             )  # fmt: skip
-        self._used_at = self._counted_at = time.monotonic()
 
-    async def _ask(self) -> None:
-        with suppress(AcemqError):  # a sender may lack the right to look
-            # A broker without any partition has lost them, and the send declares them again or fails.
-            self._found = await _count(self._runtime, self._name, self.count) or self.count
+    async def _wait(self, seconds: float) -> None:
+        limit = asyncio.get_running_loop().call_later(seconds, self._end_wait)
+        self._waiting_sends += 1
+        try:
+            # Sends whose wait has just ended go on in the next turn of the event loop, and this one follows them.
+            await (asyncio.sleep(0) if self._wait_ended is None else self._wait_ended.wait())
+        finally:
+            self._waiting_sends -= 1
+            limit.cancel()
+
+    def _end_wait(self) -> None:
+        if self._wait_ended is not None:
+            self._wait_ended.set()
+            self._wait_ended = None
+            self._used_at = self._counted_at = time.monotonic()
         if self._found != self.count:
             self._counted_at = -inf
+
+    async def _ask(self) -> None:
+        try:
+            with suppress(AcemqError):  # a sender may lack the right to look
+                # A broker without any partition has lost them, and the send declares them again or fails.
+                self._found = await _count(self._runtime, self._name, self.count) or self.count
+        finally:
+            self._end_wait()
 
 
 async def count_partitions(connection: Connection, name: str) -> int:
