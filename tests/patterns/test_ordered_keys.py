@@ -141,6 +141,16 @@ async def test_messages_return_after_the_hold_only_when_no_handler_runs(h, ledge
     assert ledger.counters.halted == 1
 
 
+async def test_after_many_holds_a_key_behind_a_failing_one_can_still_be_skipped(h, ledger, book):
+    book.errors = {"a0": OSError("away"), "b0": FatalError("closed")}
+    await ledger.send_many(entries("ab", 2))
+    await ledger.consume(book.apply, concurrency=4, hold=10)
+    await h.advance(900)
+    skipping = asyncio.ensure_future(ledger.skip(0))
+    await h.run_until_idle()
+    assert (skipping.done(), book.done) == (True, ["b1"])
+
+
 async def test_a_partition_is_given_up_without_waiting_for_the_handlers_of_others(h, book):
     ledger = await described(h.mq, 2).declare()
     book.seconds["a0"] = 20

@@ -20,6 +20,9 @@ and tries again: that copy may still arrive, and later messages must not pass it
 
 At a stop, other consumers set high counts back by a copy, which a partition cannot do either. So a consumer that stops
 in order leaves a *stop mark* in the head queue. It tells the next consumer that no crash has caused the high counts.
+
+In a long halt, the consumer itself raises the counts, as it returns its messages after each `hold`. It leaves a stop
+mark then, too, and acknowledges that only after the next `hold`. So the mark is still there after a crash.
 """
 
 from __future__ import annotations
@@ -37,6 +40,7 @@ from msgspec.structs import replace
 from acemq._util.aio import Deadline, TaskSet
 from acemq._util.inspection import implements
 from acemq.core import delivery_limit
+from acemq.core.clock import sleep
 from acemq.core.consuming import CLOSING, Environment, Settler, save_from_limit, unexplained_deliveries
 from acemq.core.envelope import new_id
 from acemq.core.topology import Topology
@@ -112,6 +116,8 @@ class PartitionSubscription:
         """Why the partition waits for its head queue."""
         self._most_unexplained = 0
         """The highest count among the deliveries so far."""
+        self._keeps_marks_for: timedelta | None = None
+        """Set while the stop mark in the head queue is that of `mark_return`."""
 
     async def open(self, prefetch: int, options: Mapping[str, object]) -> PartitionSubscription:
         self._options = {"name": f"{options['name']}.head"}
@@ -174,10 +180,17 @@ class PartitionSubscription:
                 await self._wait_for_moves()
         if self._head is not None:
             self._head.leaves_stop_marks = True
+            await self._head.drop_kept_marks()
         most = self._most_unexplained
         returns_any = self._has_given_back or self.state.held > 0
         is_needed = returns_any and most > delivery_limit.MAX_DELIVERIES_WITHOUT_HANDLER
         if is_needed and (has_tried or self._follows_stop or most <= self._safe_deliveries):
+            await self._env.producer.publish_copy(stop_mark(self._name))
+
+    async def mark_return(self, hold: timedelta) -> None:
+        """After `give_back`: tell a consumer that takes over during the halt that no crash has caused the counts."""
+        if self._most_unexplained > self._safe_deliveries:
+            self._keeps_marks_for = hold
             await self._env.producer.publish_copy(stop_mark(self._name))
 
     # The methods of `Subscription`
@@ -321,6 +334,9 @@ class PartitionSubscription:
     async def _read_head(self) -> None:
         if self._head is None:
             self._head = _HeadReader(self.queue, self._env, self._add_from_head, self._head_lost)
+            if self._keeps_marks_for is not None:
+                self._head.keep_marks(self._keeps_marks_for)
+                self._keeps_marks_for = None
         await self._head.read_all(self._options)
 
     def _add_from_head(self, delivery: Delivery) -> None:
@@ -416,10 +432,28 @@ class _HeadReader:
         """Whether further stop marks are for the next consumer. They stay unacknowledged."""
         self._delivered: list[Delivery] = []
         self._marks: asyncio.Queue[Delivery] = asyncio.Queue()
+        self._kept_marks: list[Delivery] = []
+        self._keeping: asyncio.Task[None] | None = None
 
     @property
     def held(self) -> int:
-        return 0 if self._subscription is None else self._subscription.state.held
+        return 0 if self._subscription is None else max(self._subscription.state.held - len(self._kept_marks), 0)
+
+    def keep_marks(self, duration: timedelta) -> None:
+        """Acknowledge stop marks only after this time. Until then, they return if the process crashes."""
+
+        async def keep() -> None:
+            await sleep(self._env.clock, duration.total_seconds())
+            await self.drop_kept_marks()
+
+        self._keeping = asyncio.create_task(keep(), name=f"keeps a mark of {self._name}")
+
+    async def drop_kept_marks(self) -> None:
+        marks = self._kept_marks
+        self._kept_marks = []
+        if marks:
+            with suppress(AcemqError):  # the next reader gets them
+                await self._env.transport.settle([Settlement(each, Verb.ACCEPT) for each in marks])
 
     async def read_all(self, options: Mapping[str, object]) -> None:
         """Return when all messages in the queue have been delivered.
@@ -439,6 +473,9 @@ class _HeadReader:
             raise result.error
         while True:
             arrived = await self._marks.get()
+            if _STOP_MARK in arrived.headers and self._keeping is not None and not self._keeping.done():
+                self._kept_marks.append(arrived)
+                continue
             await transport.settle([Settlement(arrived, Verb.ACCEPT)])
             if arrived.message_id == mark.message_id:
                 return
@@ -454,6 +491,8 @@ class _HeadReader:
     def detach(self) -> Sequence[Delivery]:
         """Deliver nothing more. Return the deliveries, unless all of them are settled."""
         self._is_detached = True
+        if self._keeping is not None:
+            self._keeping.cancel()
         # The subscription to the partition may report a lost connection first. The subscription to the head queue then
         # counts no unacknowledged deliveries any more, although it has not called `lost` for them yet.
         is_cut_off = self._subscription is not None and self._subscription.state.phase is SubscriptionPhase.RECOVERING

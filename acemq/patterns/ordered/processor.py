@@ -506,7 +506,12 @@ class PartitionProcessor(Processor):
                 self._leave(delivery, failed)
                 return
             self._failures.note_returned()
+            if self._scheduler is not None:
+                self._scheduler.own_returns += 1
             await self._redelivery.give_back()
+            subscription = self._subscriber.subscription
+            if isinstance(subscription, PartitionSubscription) and not any(each.may_crash for each in self._failures):
+                await subscription.mark_return(self.partition.hold)
         if any(each.is_due for each in self._failures):
             self._redelivery.resume_fetching()
 

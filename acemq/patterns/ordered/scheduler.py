@@ -65,6 +65,8 @@ class KeyScheduler:
 
     def __init__(self, messages: MessageProcessor, name: str) -> None:
         """`name`: that of the ordered queue."""
+        self.own_returns = 0
+        """How often this consumer has returned its messages after their `hold`. That makes none of them a suspect."""
         self._name = name
         self._buffer = messages.subscriber.buffer
         self._running = messages.workers.running.values()
@@ -92,7 +94,7 @@ class KeyScheduler:
 
     def _take(self, position: int, delivery: Delivery) -> Delivery | None:
         """Take a delivery from the buffer. `None`: it must run alone, and others have not ended."""
-        is_suspect = self._poison.unexplained(delivery) > ALONE_AFTER_DELIVERIES
+        is_suspect = self._poison.unexplained(delivery) - self.own_returns > ALONE_AFTER_DELIVERIES
         if is_suspect or key_hash_in(delivery.headers, self._name) is None:
             if self._running:
                 return None

@@ -195,6 +195,33 @@ async def test_a_halted_message_that_was_returned_after_its_hold_is_still_tried_
             assert ledger.halted_partitions[0].attempts == 1
 
 
+@pytest.mark.parametrize("end", ["crash while held", "crash while returned", "recovery"])
+@pytest.mark.parametrize("url", ["RABBITMQ_4", ON_SERVERS[0]], indirect=True)
+async def test_the_returns_during_a_long_halt_do_not_count_as_crashes(url, mq, name, end, monkeypatch):
+    async def apply(message):
+        deliveries.add(message.delivery)
+        if is_away:
+            raise OSError("away")
+        handled.append(message.payload)
+
+    monkeypatch.setattr("acemq.patterns.ordered.failures.HALT_PAUSE_SECONDS", (0.6, 0.6))
+    is_away, deliveries, handled = True, set(), []
+    async with acemq.connect(url) as first:
+        old, new = [await each.ordered(name, int).partitions(1).keyed_by(str).declare() for each in (first, mq)]
+        await old.send_many([1, 2])
+        consumer = await old.consume(apply, hold=0.4)
+        await until(lambda: len(deliveries) > 16)
+        if end == "crash while returned":
+            await asyncio.sleep(0.5)
+        is_away = False
+        if end != "recovery":
+            await crash(first)
+            consumer = await new.consume(apply)
+        await until(lambda: len(handled) == 2 or new.halted_partitions)
+        await consumer.close()
+    assert (handled, await new.depths()) == ([1, 2], {0: 0})
+
+
 @pytest.mark.parametrize("url", ["FULL", "RABBITMQ_4", *ON_SERVERS], indirect=True)
 async def test_restarts_between_two_tries_skip_no_message(mq, name):
     ledger, tried = await ledger_of(mq, name, int, PartitionFailure.SKIP, attempts=2, delay=timedelta(minutes=5)), []
