@@ -6,7 +6,6 @@ import asyncio
 import logging
 from collections.abc import AsyncGenerator, Container
 from contextlib import asynccontextmanager
-from functools import cached_property
 from typing import Any, Protocol
 
 from sqlalchemy import Engine
@@ -74,11 +73,14 @@ class AppDatabase:
         self.inbox = DbIdempotencyStore(engine)
         with_savepoints(self.inbox.engine)
         self._stores: list[DbIdempotencyStore | DbOutboxStore | DbJobStore] = [self.inbox]
+        self._outbox: DbOutboxStore | None = None
 
-    @cached_property
+    @property
     def outbox(self) -> DbOutboxStore:
-        self._stores.append(store := DbOutboxStore(self.engine))
-        return store
+        if self._outbox is None:
+            self._outbox = DbOutboxStore(self.engine)
+            self._stores.append(self._outbox)
+        return self._outbox
 
     def make_jobs(self, of_app: ConnectOptions, options: JobsOptions) -> Jobs:
         self._stores.append(store := DbJobStore(self.engine))

@@ -52,7 +52,7 @@ class OnceRun:
             except Exception as error:
                 return await self._put_off(error)
             try:
-                answer = await self._inject(self._claim_and_work, self._stages.before, lambda *_: self._may_commit)
+                answer = await self._inject(self._claim_and_work, self._stages.before, self._has_succeeded)
                 if self._may_commit:
                     await self._work.commit()
             except Exception as error:
@@ -63,6 +63,9 @@ class OnceRun:
                     await self._work.roll_back()
                 raise
         return answer
+
+    def _has_succeeded(self, *_: object) -> bool:
+        return self._may_commit
 
     def _inject(self, step: Step, plan: DependencyPlan, succeeded: Succeeded) -> Awaitable[Ack | None]:
         return self._function.injection.run(self._place.step(step), (), self._values, succeeded, self._place.task, plan)
