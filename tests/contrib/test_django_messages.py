@@ -91,8 +91,11 @@ def test_the_tests_of_the_project_pass_and_leave_its_real_outbox_alone(bank):
 
 
 @pytest.mark.parametrize("database", SERVERS)
-async def test_600_entries_are_booked_once_and_in_order_despite_five_kills(bank, rabbit_url):
-    bank.environment["BROKER_URL"] = rabbit_url
+async def test_600_entries_are_booked_once_and_in_order_despite_five_kills(bank, database, rabbitmq):
+    host = f"bank-{database}"  # the last kill may leave an unacknowledged entry behind
+    rabbitmq.ctl("add_vhost", host)
+    rabbitmq.ctl("set_permissions", "-p", host, "guest", ".*", ".*", ".*")
+    bank.environment["BROKER_URL"] = f"{rabbitmq.url}/{host}"
     bank.manage("migrate", "--run-syncdb")
     bank.manage("shell", "-c", CLIENT + "for cents in range(600): client.post(f'/deposits/a{cents % 12}/{cents}')")
     for _ in range(5):
