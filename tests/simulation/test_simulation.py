@@ -69,6 +69,12 @@ def test_a_count_that_could_not_be_set_back_is_not_charged_to_the_message():
     assert AWS.violations_of(Scenario(538, "aws", 1, (Queue("orders"),), (Send("orders", 0),), events)) == []
 
 
+def test_leases_that_end_before_the_handler_starts_halt_no_partition():
+    ledger = Ordered("ledger", attempts=1, prefetch=3)
+    sends, events = (Send("ledger", 1, work_seconds=0.3),), (Event("expire_leases", times=25),)
+    assert MESSAGES.violations_of(Scenario(10641, "leased", 1, (ledger,), sends, events)) == []
+
+
 def test_offers_of_a_partition_do_not_hide_a_message_that_crashes_its_process():
     crashing = Send(flow="ledger", number=4, key="m", trouble="crash", times=1_000_000)
     ledger = Ordered(name="ledger", partitions=4, share=1)

@@ -493,8 +493,12 @@ class PartitionProcessor(Processor):
             self._leave(delivery)
             return
         self._has_gap = False
-        async with self._as_only_worker():
-            await self._redelivery.redeliver(delivery)
+        try:
+            async with self._as_only_worker():
+                await self._redelivery.redeliver(delivery)
+        finally:
+            if self._settlements.is_taken_back(delivery):
+                self.excuse(delivery)  # it was lost during this wait, not in its handler
 
     async def _give_back(self, failed: FailedMessage, delivery: Delivery) -> None:
         """Let all messages wait in the broker until a failed one is due."""
