@@ -51,6 +51,8 @@ EARLIER_DELIVERIES = "x-acemq-earlier-deliveries"
 """Deliveries of the message that this copy has replaced. See `acemq.core.delivery_limit`."""
 EARLIER_EXCHANGE = "x-acemq-earlier-exchange"
 EARLIER_ROUTING_KEY = "x-acemq-earlier-routing-key"
+FOLLOWS = "x-acemq-follows"
+"""The message that this copy must not pass. See `acemq.patterns.ordered.batch_moves`."""
 
 KEY_HASH = "x-acemq-key-hash"
 KEY = "x-acemq-key"
@@ -72,7 +74,7 @@ DELIVERY_COUNT = "x-delivery-count"
 ACQUIRED_COUNT = "x-acquired-count"
 """RabbitMQ sets this header from 4.3 on. There, `x-delivery-count` does not count requeued deliveries."""
 DELIVERY_COUNTS = frozenset(
-    {DELIVERY_COUNT, ACQUIRED_COUNT, POSTPONED, EARLIER_DELIVERIES, EARLIER_EXCHANGE, EARLIER_ROUTING_KEY}
+    {DELIVERY_COUNT, ACQUIRED_COUNT, POSTPONED, EARLIER_DELIVERIES, EARLIER_EXCHANGE, EARLIER_ROUTING_KEY, FOLLOWS}
 )
 """Headers about the deliveries from one queue. On a copy they would count against a queue that never delivered it."""
 DEATH_HEADERS = frozenset(

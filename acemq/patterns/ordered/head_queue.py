@@ -63,6 +63,7 @@ from acemq.core.transport import (
     Verb,
 )
 from acemq.errors import AcemqError, AuthenticationError, TopologyError
+from acemq.patterns.ordered.batch_moves import copies_behind_gap, linked_copies
 
 NO_DELIVERY_LIMIT = 1_000_000_000
 """A limit that no message reaches. RabbitMQ 3 refuses -1, which means no limit."""
@@ -284,6 +285,9 @@ class PartitionSubscription:
             self._is_head_read = True
             self._set_error(None)
             return
+        for copy in copies_behind_gap(self._from_head, self._waiting):
+            await self._settler.acknowledge(copy)
+            self._from_head.remove(copy)
         first = self._waiting[0]
         # The queue is created some deliveries early: a broker that is killed may lose one that is seconds old.
         refusal = await self._create() if self._head is None and self._has_high_count(first) else None
@@ -306,15 +310,14 @@ class PartitionSubscription:
         while self._head is not None and self._head.held and self._waiting and self._must_move(self._waiting[0]):
             urgent = takewhile(lambda each: delivery_limit.is_near_limit(each, self._can), self._waiting)
             batch = list(urgent) or [self._waiting[0]]
-            copies = [delivery_limit.equal_copy(each, self._env.clock, queue=self._name) for each in batch]
+            copies = linked_copies(batch, self._name, self._env.clock)
             results = dict(zip(batch, await producer.publish_copies(copies, producer.timeout), strict=False))
             self._in_doubt |= {each for each, result in results.items() if result.outcome is Published.FAILED}
-            moved = [each for each, result in results.items() if result.outcome is Published.ROUTED]
-            for each in moved:
+            for each, result in results.items():
+                if result.outcome is not Published.ROUTED:
+                    return  # the next steps drop the copies behind this gap
                 await self._settler.acknowledge(each)
                 self._waiting.remove(each)
-            if len(moved) < len(results):
-                return
 
     async def _create(self) -> PublishResult | None:
         """Create the head queue. Return the refusal if this connection may not."""

@@ -425,6 +425,32 @@ async def test_consumers_that_stop_at_once_keep_a_partition_whole(mq, prefetch):
     assert handled == list(range(10))
 
 
+@pytest.mark.parametrize(
+    ("effect", "times", "crashes"),
+    [("refuse", 1, False), ("refuse", 99, False), ("fail", 1, False), ("refuse", 1, True)],
+)
+async def test_no_message_passes_one_whose_copy_has_missed_the_head_queue(url, broker, mq, effect, times, crashes):
+    def is_chosen(copy):
+        if copy.body == b"5" and crashes:
+            broker.faults.next("publish", delay(600), match=lambda mark: not mark.body)
+        return copy.body == b"5"
+
+    ledger, handled = await ledger_of(mq), []
+    for number in range(10):
+        await ledger.send(number, key="a")
+    await redeliver(mq, "ledger.0", 17, most=10)
+    broker.faults.next("publish", effect, times=times, match=is_chosen)
+    if crashes:
+        async with acemq.connect(url) as first:
+            await (await ledger_of(first)).consume(refuse, prefetch=10)
+            await until(lambda: not broker.faults.planned)
+            await crash(first)
+    async with ledger.consume(lambda message: handled.append(message.payload), prefetch=10):
+        await until(lambda: ledger.resume() or len(handled) >= 10)
+        await until(lambda: len(handled) >= 10)
+    assert handled == list(range(10))
+
+
 async def test_a_message_from_the_head_queue_is_skipped_into_the_dead_letters_of_its_partition(mq):
     ledger, handled = await ledger_of(mq), []
     for number in range(3):
