@@ -345,7 +345,8 @@ async def test_a_dependency_chooses_the_schema_by_the_message(bank):
     async with bank.app.lifespan():
         await bank.deliver(book)
         await bank.deliver(book)
-    assert (await bank.found(), await bank.place.execute("SELECT n FROM tenant_7.debit")) == ((0, 1, 1, 1), [(1,)])
+    assert (await bank.found(), await bank.place.execute("SELECT n FROM tenant_7.debit")) == ((0, 1, 1, 0), [(1,)])
+    assert await bank.place.execute("SELECT count(*) FROM tenant_7.acemq_idempotency WHERE token > 0") == [(1,)]
 
 
 @on_sqlite

@@ -62,7 +62,8 @@ async def serve_an_order(place, get_session, *, has_copies=False):
             await app.mq.send("orders", order, message_id=f"o-{order}")
         await until(lambda: set(effects) == set(expected))
     assert sorted(effects) == expected
-    assert await place.execute("SELECT count(*) FROM acemq_idempotency WHERE token > 0") == [(2,)]
+    claims = "tenant.acemq_idempotency" if has_copies else "acemq_idempotency"
+    assert await place.execute(f"SELECT count(*) FROM {claims} WHERE token > 0") == [(2,)]
 
 
 @pytest.mark.full
@@ -181,3 +182,26 @@ def test_outboxes_are_named_by_what_tells_them_apart():
         "two:6432/zenith.acemq_outbox",
         "other_outbox",
     ]
+
+
+@SERVERS
+async def test_tenants_with_their_own_tables_keep_their_claims_there_like_the_released_versions(place):
+    inbox = await place.claims()
+    tenants = [f"{place.engine.url.database}_{each}" for each in "ab"]
+    is_postgresql = place.engine.dialect.name == "postgresql"
+    like = "acemq_idempotency INCLUDING ALL" if is_postgresql else "acemq_idempotency"
+
+    async def claim(tenant):
+        async with place.session() as session, session.begin():
+            await session.execute(text(f"SET LOCAL search_path = {tenant}" if is_postgresql else f"USE {tenant}"))
+            return (await inbox.claim_within("order-7", session)).answer
+
+    async with place.session() as session, session.begin():
+        await inbox.claim_within("before the first tenant", session)
+    for tenant in tenants:
+        await place.execute(f"CREATE SCHEMA {tenant}")
+        await place.execute(f"CREATE TABLE {tenant}.acemq_idempotency (LIKE {like})")
+    assert [await claim(each) for each in tenants * 2] == ["claimed"] * 2 + ["duplicate"] * 2
+    await place.execute(f"DROP TABLE {tenants[0]}.acemq_idempotency")
+    await place.execute(f"UPDATE {tenants[1]}.acemq_idempotency SET expires_at = 0")
+    assert await inbox.purge() == 1

@@ -32,6 +32,7 @@ from acemq.stores.sql.legacy_claims import LegacyClaims
 from acemq.stores.sql.source import EngineSource
 from acemq.stores.sql.table_store import TableStore
 from acemq.stores.sql.tables import claims_table
+from acemq.stores.sql.tenant_claims import TenantClaims
 
 _MILLISECOND = timedelta(milliseconds=1)
 _PURGE_BATCH_SIZE = 1_000
@@ -68,8 +69,8 @@ class DbIdempotencyStore(TableStore):
         source = EngineSource(engine, tls, credentials, schema=schema)
         super().__init__(source, source.table_name(table, "idempotency"), claims_table, part="idempotency")
         self._home = HomeSchema(self._table, self._engine.kind, source.engine)
-        self._without_schema = IdempotencyStatements(self._table, self._engine)
-        self._statements = self._without_schema
+        self._statements = IdempotencyStatements(self._table, self._engine)
+        self._tenants = TenantClaims(self._table, self._engine)
         self._legacy_claims = LegacyClaims(self._statements)
         self._has_noted_age = False
         self._claims_until_purge = 0
@@ -93,7 +94,7 @@ class DbIdempotencyStore(TableStore):
                 self._use_home_schema(connection)
                 keyed = {**given, "key": self._statements.key_parameter(connection, key)}
                 legacy = self._legacy_claims.legacy_key(connection, key)
-                return self._try_claim(connection, self._statements.claim, keyed, key, legacy)
+                return self._try_claim(connection, self._statements, self._statements.claim, keyed, key, legacy)
 
         for _ in range(_MAX_TRIES):
             made = await retry_transaction(lambda: self._engine.run(attempt), _is_blocked)
@@ -119,7 +120,7 @@ class DbIdempotencyStore(TableStore):
         self._claims_until_purge = _CLAIMS_PER_PURGE
         with suppress(DBAPIError):  # the next purge deletes them
             # On SQLite, even a purge that deletes nothing would wait for the transactions of all handlers.
-            if not await self._engine.run_urgently(self._has_expired):
+            if not (self._tenants.to_purge or await self._engine.run_urgently(self._has_expired)):
                 return
             if not self._has_noted_age:  # The expired claims may be the only sign that the table is old.
                 await self._note_age()
@@ -134,10 +135,15 @@ class DbIdempotencyStore(TableStore):
         """Delete at most `batch` expired claims and return their number. It only saves room: correctness does not
         depend on it."""
         check_range("batch", batch, 1)
-        given = {"most": batch}
-        return await self._engine.run_urgently(
-            lambda connection: connection.execute(self._statements.purge, given).rowcount
-        )
+
+        def delete(connection: Connection) -> int:
+            return connection.execute(self._statements.purge, {"most": batch}).rowcount
+
+        deleted = await self._engine.run_urgently(delete)
+        if self._tenants.to_purge:
+            most = batch - deleted
+            deleted += await self._engine.run_urgently(lambda connection: self._tenants.purge(connection, most))
+        return deleted
 
     # Claims in the caller's transaction
 
@@ -218,57 +224,72 @@ class DbIdempotencyStore(TableStore):
 
     def _claim_in_transaction(self, connection: Connection, given: dict[str, Any], key: str) -> IdempotencyClaim:
         self._use_home_schema(connection)
-        sql = self._statements
-        with self._engine.translate_errors(self._table), short_lock_waits(connection, sql.kind) as undoes_all:
+        kind = self._engine.kind
+        with self._engine.translate_errors(self._table), short_lock_waits(connection, kind) as session:
             try:
-                given = {**given, "key": sql.key_parameter(connection, key)}
-                legacy = self._legacy_claims.legacy_key(connection, key)
-                if sql.try_lock is not None:
-                    given["lock"] = stable_hash(self._table.fullname, key)
-                    both_keys = () if legacy is None else (key, legacy)
-                    for each in both_keys:
-                        lock = {"lock": stable_hash(self._table.fullname, each)}
-                        if not connection.execute(sql.try_lock, lock).scalar_one():
-                            # Another transaction is claiming it now. A committed claim can already be read.
-                            return self._existing_claim(connection, given, key) or IdempotencyClaim("in_progress")
-                claim = self._claim_in_copy(connection, given) if self._home.has_copies else None
-                claim = claim or self._try_claim(connection, sql.claim_within, given, key, legacy)
+                schema = visible_schema(connection, self.name) if self._home.has_copies else session.database
+                claims = self._copy_in(connection, schema) or self._legacy_claims
+                claim = self._claim_among(claims, connection, given, key)
+                may_have_new_copy = claim is None and kind == "postgresql" and schema is None
+                if may_have_new_copy and (copy := self._copy_in(connection, visible_schema(connection, self.name))):
+                    self._home.has_copies = True
+                    claim = self._claim_among(copy, connection, given, key)
                 return claim or IdempotencyClaim("in_progress")
             except OperationalError as error:
                 # If the caller's transaction was rolled back, too, the caller must know.
-                if undoes_all or not is_lock_timeout(error):
+                if session.undoes_all or not is_lock_timeout(error):
                     raise
                 return IdempotencyClaim("in_progress")
 
-    def _claim_in_copy(self, connection: Connection, given: dict[str, Any]) -> IdempotencyClaim | None:
-        """Find a claim of a released version, which has followed the caller's `search_path` to a tenant's table."""
-        if visible_schema(connection, self.name) in (None, self._home.name):
+    def _copy_in(self, connection: Connection, schema: str | None) -> LegacyClaims | None:
+        if schema is None or schema == self._home.name or self._table.schema is not None:
             return None
-        assert self._statements.try_lock is not None
-        if not connection.execute(self._statements.try_lock, {"lock": given["lock"]}).scalar_one():
-            return IdempotencyClaim("in_progress")
-        row = connection.execute(self._without_schema.read_claim, {"key": given["key"]}).first()
-        if row is None:
-            return None
-        return IdempotencyClaim("duplicate" if row.state == CONFIRMED else "in_progress")
+        return self._tenants.use(connection, schema)
+
+    def _claim_among(
+        self, claims: LegacyClaims, connection: Connection, given: dict[str, Any], key: str
+    ) -> IdempotencyClaim | None:
+        sql = claims.statements
+        given = {**given, **sql.table_names, "key": sql.key_parameter(connection, key)}
+        legacy = claims.legacy_key(connection, key)
+        if sql.try_lock is not None:
+            given["lock"] = stable_hash(self._table.fullname, key)
+            both_keys = () if legacy is None else (key, legacy)
+            for each in both_keys:
+                lock = {"lock": stable_hash(self._table.fullname, each)}
+                if not connection.execute(sql.try_lock, lock).scalar_one():
+                    # Another transaction is claiming it now. A committed claim can already be read.
+                    return self._existing_claim(connection, sql, given, key)
+        return self._try_claim(connection, sql, sql.claim_within, given, key, legacy)
 
     def _try_claim(
-        self, connection: Connection, taking: Upsert, given: dict[str, Any], key: str, legacy: str | None
+        self,
+        connection: Connection,
+        sql: IdempotencyStatements,
+        taking: Upsert,
+        given: dict[str, Any],
+        key: str,
+        legacy: str | None,
     ) -> IdempotencyClaim | None:
         """Claim the key once. `None`: the claim that was in the way is gone; try again."""
-        token = self._upsert(connection, taking, given)
+        token = self._upsert(connection, sql, taking, given)
         if token is None:
-            return self._existing_claim(connection, given, key)
+            return self._existing_claim(connection, sql, given, key)
         if legacy is None:
             return IdempotencyClaim("claimed", token)
-        return self._mark_legacy(connection, given, key, legacy, token)
+        return self._mark_legacy(connection, sql, given, key, legacy, token)
 
     def _mark_legacy(
-        self, connection: Connection, given: dict[str, Any], key: str, legacy: str, token: int
+        self,
+        connection: Connection,
+        sql: IdempotencyStatements,
+        given: dict[str, Any],
+        key: str,
+        legacy: str,
+        token: int,
     ) -> IdempotencyClaim | None:
         """Mark the claim for the released version. If that version has a claim itself, undo ours and report the
         other."""
-        sql = self._statements
         marked = {
             **given,
             "key": sql.key_parameter(connection, legacy),
@@ -277,7 +298,7 @@ class DbIdempotencyStore(TableStore):
         }
         undo = {"key": given["key"], "token": token}
         try:
-            if self._upsert(connection, sql.mark_legacy, marked) is not None:
+            if self._upsert(connection, sql, sql.mark_legacy, marked) is not None:
                 return IdempotencyClaim("claimed", token)
             row = connection.execute(sql.read_claim, {"key": marked["key"]}).first()
         except OperationalError as error:
@@ -287,10 +308,12 @@ class DbIdempotencyStore(TableStore):
         if row is None or row.token < 0:
             return IdempotencyClaim("claimed", token)
         connection.execute(sql.undo, undo)
-        return self._existing_claim(connection, marked, key)
+        return self._existing_claim(connection, sql, marked, key)
 
-    def _existing_claim(self, connection: Connection, given: dict[str, Any], key: str) -> IdempotencyClaim | None:
-        row = connection.execute(self._statements.read_claim, {"key": given["key"]}).first()
+    def _existing_claim(
+        self, connection: Connection, sql: IdempotencyStatements, given: dict[str, Any], key: str
+    ) -> IdempotencyClaim | None:
+        row = connection.execute(sql.read_claim, {"key": given["key"]}).first()
         if row is None:
             return None
         fingerprint = given["fingerprint"]
@@ -299,7 +322,9 @@ class DbIdempotencyStore(TableStore):
             raise IdempotencyConflictError(key)
         return IdempotencyClaim("duplicate" if row.state == CONFIRMED else "in_progress")
 
-    def _upsert(self, connection: Connection, taking: Upsert, given: dict[str, Any]) -> int | None:
+    def _upsert(
+        self, connection: Connection, sql: IdempotencyStatements, taking: Upsert, given: dict[str, Any]
+    ) -> int | None:
         """Return the new token, or `None` if another consumer holds the row."""
         if taking.update is None:
             return _int_or_none(connection.execute(taking.insert, given).scalar())
@@ -310,12 +335,12 @@ class DbIdempotencyStore(TableStore):
                 raise
             # All transactions that met the row now share its lock, and two that want it alone would deadlock. So only a
             # transaction that sees an expired claim asks for that.
-            if connection.execute(self._statements.read_claim, {"key": given["key"]}).first() is not None:
+            if connection.execute(sql.read_claim, {"key": given["key"]}).first() is not None:
                 return None
             made = connection.execute(taking.update, given)
         if made.rowcount != 1:
             return None
-        return _int_or_none(connection.execute(self._statements.read_token, {"key": given["key"]}).scalar())
+        return _int_or_none(connection.execute(sql.read_token, {"key": given["key"]}).scalar())
 
     async def _update_held(
         self, statement: TextClause, key: str, token: int, length: timedelta, *, is_urgent: bool = False

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from typing import Any
 
 import msgspec
-from sqlalchemy import BigInteger, Connection, LargeBinary, Table, TextClause, bindparam, text
+from sqlalchemy import BigInteger, Connection, LargeBinary, Table, Text, TextClause, bindparam, text
 
 from acemq.stores import hashed_key
 from acemq.stores.sql.store_engine import NOW_MILLISECONDS, StoreEngine, quoted_name
@@ -39,6 +39,8 @@ class IdempotencyStatements:
             "key": table.c.message_id.type,
             "fingerprint": LargeBinary(),
             "state": table.c.state.type,
+            "table": Text(),
+            "own_table": Text(),
         }
 
         def sql(statement: str) -> TextClause:
@@ -74,7 +76,12 @@ class IdempotencyStatements:
         self.claim = self.claim_within = taking(now, next_token)
         if kind == "postgresql":
             # Without the lock, it would wait for the end of another transaction that is claiming the key.
-            self.claim_within = taking(now, next_token, "SELECT {} WHERE pg_try_advisory_xact_lock(:lock)")
+            condition = "pg_try_advisory_xact_lock(:lock)"
+            if schema != table.schema:
+                # It makes no claim if the caller sees another copy of the table, which may be a new tenant's.
+                condition += " AND COALESCE(to_regclass(quote_ident(:table)) = to_regclass(:own_table), true)"
+            self.claim_within = taking(now, next_token, f"SELECT {{}} WHERE {condition}")
+        self.table_names = {"table": table.name, "own_table": t}
         self.mark_legacy = taking(":token", ":token")
         self.read_token = sql(f"SELECT token FROM {t} WHERE message_id = :key")
         self.read_claim = sql(
@@ -131,17 +138,25 @@ def _python_encoding(encoding: str) -> str:
         return "utf-8"
 
 
+class MySqlSession(msgspec.Struct, frozen=True):
+    """The settings of a connection to MySQL. Other databases have the defaults."""
+
+    undoes_all: bool = False
+    """Whether a lock timeout rolls back the whole transaction."""
+    database: str | None = None
+
+
 @contextmanager
-def short_lock_waits(connection: Connection, kind: str) -> Generator[bool]:
-    """Let MySQL wait one second at most for a lock. Yields whether a timeout rolls back the whole transaction."""
+def short_lock_waits(connection: Connection, kind: str) -> Generator[MySqlSession]:
+    """Let MySQL wait one second at most for a lock."""
     if kind != "mysql":
-        yield False
+        yield MySqlSession()
         return
-    asked = "SELECT @@innodb_lock_wait_timeout, @@innodb_rollback_on_timeout"
-    limit, undoes_all = connection.exec_driver_sql(asked).one()
+    asked = "SELECT @@innodb_lock_wait_timeout, @@innodb_rollback_on_timeout, DATABASE()"
+    limit, undoes_all, database = connection.exec_driver_sql(asked).one()
     connection.exec_driver_sql("SET SESSION innodb_lock_wait_timeout = 1")
     try:
-        yield bool(undoes_all)
+        yield MySqlSession(bool(undoes_all), database)
     finally:
         if not connection.invalidated:
             connection.exec_driver_sql(f"SET SESSION innodb_lock_wait_timeout = {int(limit)}")

@@ -81,8 +81,8 @@ class LegacyClaims:
             and not connection.execute(sql.try_lock, {"lock": stable_hash(marker)}).scalar_one()
         ):
             return
-        with short_lock_waits(connection, sql.kind) as undoes_all:
-            if undoes_all and is_callers:
+        with short_lock_waits(connection, sql.kind) as session:
+            if session.undoes_all and is_callers:
                 return
             try:
                 connection.execute(sql.write_marker, {"key": sql.key_parameter(connection, marker), "length": left})

@@ -1,0 +1,48 @@
+"""Copies of the table of claims, which a migration has made in the schema of each tenant.
+
+A claim in a caller's transaction goes to the copy that the caller sees. So two tenants may use the same message id, and
+released versions, which follow the caller's schema too, find the claims of this one.
+"""
+
+from __future__ import annotations
+
+from sqlalchemy import Connection, Table, inspect
+
+from acemq.stores.sql.idempotency_statements import IdempotencyStatements
+from acemq.stores.sql.legacy_claims import LegacyClaims
+from acemq.stores.sql.store_engine import StoreEngine
+
+
+class TenantClaims:
+    """The copies that the callers of one store have used."""
+
+    def __init__(self, table: Table, engine: StoreEngine) -> None:
+        self._table = table
+        self._engine = engine
+        self._copies: dict[str, LegacyClaims] = {}
+        self.to_purge: set[str] = set()
+        """Schemas with a claim since the last purge."""
+
+    def use(self, connection: Connection, schema: str) -> LegacyClaims | None:
+        """Return the statements and the age of the copy in this schema, or `None` if it has none."""
+        if schema not in self._copies:
+            if not self._exists(connection, schema):
+                return None
+            self._copies[schema] = LegacyClaims(IdempotencyStatements(self._table, self._engine, schema))
+        self.to_purge.add(schema)
+        return self._copies[schema]
+
+    def purge(self, connection: Connection, most: int) -> int:
+        """Delete up to `most` expired claims, and return their number."""
+        deleted = 0
+        for schema in tuple(self.to_purge):
+            self.to_purge.discard(schema)
+            if self._exists(connection, schema):  # The tenant may have been removed.
+                deleted += connection.execute(self._copies[schema].statements.purge, {"most": most - deleted}).rowcount
+            if deleted == most:
+                self.to_purge.add(schema)
+                break
+        return deleted
+
+    def _exists(self, connection: Connection, schema: str) -> bool:
+        return self._table.name in inspect(connection).get_table_names(schema)
