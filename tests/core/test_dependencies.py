@@ -443,6 +443,25 @@ async def test_a_plain_dependency_of_fastapi_has_a_thread_and_passes_on_its_cont
     assert "the commit is refused" in await run(handle, "conflict", kind)
 
 
+async def test_a_variable_that_a_dependency_resets_in_its_thread_is_reset_for_the_handler() -> None:
+    tenant = ContextVar("tenant", default="nobody")
+
+    async def outer():
+        yield
+        events.append(tenant.get())
+
+    def of_tenant():
+        token = tenant.set("ada")
+        yield
+        tenant.reset(token)
+
+    async def handle(order: str, first=fastapi.Depends(outer), second=fastapi.Depends(of_tenant)) -> None:
+        events.append(tenant.get())
+
+    await run(handle, "o-1", "handler")
+    assert events == ["ada", "nobody"]
+
+
 async def test_a_time_limit_cancels_an_async_handler_behind_a_plain_decorator(mq: AceMQ, queue: str) -> None:
     async def handle(order: str, session: Session) -> None:
         await asyncio.Event().wait()

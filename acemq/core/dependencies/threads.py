@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncGenerator, Callable, Generator
 from contextlib import ExitStack, closing, contextmanager
-from contextvars import copy_context
+from contextvars import ContextVar, Token, copy_context
 from functools import partial
 from inspect import iscoroutine
 from typing import Any
@@ -20,6 +20,7 @@ class _DependencyThread:
     def __init__(self) -> None:
         self._thread = SingleThreadExecutor("acemq dependency")
         self._context = copy_context()
+        self._tokens: dict[ContextVar[Any], Token[Any]] = {}
 
     async def call(self, function: Callable[[], object]) -> Any:
         """A thread cannot be cancelled, so a cancelled caller waits for it."""
@@ -28,7 +29,10 @@ class _DependencyThread:
         await wait_until_done(outcome)
         for variable, value in self._context.items():
             if before.get(variable, before) is not value:
-                variable.set(value)  # The handler must see these values too, such as the tenant.
+                # The handler must see these values too, such as the tenant.
+                self._tokens.setdefault(variable, variable.set(value))
+        for variable in self._tokens.keys() - self._context.keys():
+            variable.reset(self._tokens.pop(variable))
         return outcome.result()
 
     def close(self) -> None:
