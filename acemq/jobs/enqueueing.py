@@ -17,6 +17,7 @@ from msgspec.structs import replace
 
 from acemq._util.inspection import implements
 from acemq.core.clock import Duration, check_duration
+from acemq.core.direct_calls import DIRECT_CALL_WATCHER
 from acemq.errors import (
     CapabilityError,
     ConfigurationError,
@@ -191,6 +192,10 @@ class Enqueuer:
         return await self.enqueue_all(given) if given else []
 
     async def enqueue_all(self, calls: Sequence[Call]) -> list[JobHandle]:
+        if (watcher := DIRECT_CALL_WATCHER.get()) is not None:
+            for call in calls:
+                if call.options.dedupe is None:
+                    watcher.before_enqueue(call.task, can_join=self.runtime.store.capabilities.transactional)
         with self._span(calls[0]):
             jobs = self._jobs(calls)
             ordered = sorted(jobs, key=attrgetter("id"))  # differs if a call waits for a later one

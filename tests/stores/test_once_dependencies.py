@@ -363,3 +363,20 @@ async def test_the_metric_counts_its_claims(bank, provide):
         await h.run_until_idle()
         counted = {each.attributes["answer"]: each.value for each in points(reader)["acemq.idempotency.total"]}
     assert (counted["claimed"], counted["duplicate"]) == (2, 1)
+
+
+@on_sqlite
+async def test_a_direct_enqueue_is_refused_and_a_direct_send_is_reported(bank, caplog):
+    async def pay_out(cents: int, unit):
+        await bank.app.mq.send("debits", cents, **options)
+        with suppress(Exception):
+            await bank.notify.enqueue()
+
+    async with MessageHarness(bank.app) as h:
+        for options in ({"message_id": "d-1"}, {}):
+            with pytest.raises(Exception, match=r"enqueues 'notify' outside.*enqueue_in"):
+                await bank.deliver(pay_out)
+            assert ("'pay_out' sends outside" in caplog.text) is not bool(options)
+        assert (h.enqueued(bank.notify), await bank.found()) == ([], NOTHING)
+        await bank.deliver(pay_out, session=bank.sessions)
+        assert (len(h.enqueued(bank.notify)), "enqueues 'notify' outside" in caplog.text) == (1, True)

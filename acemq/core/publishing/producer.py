@@ -24,6 +24,7 @@ from acemq._util.dicts import drop_oldest
 from acemq.core import headers as h
 from acemq.core.clock import SYSTEM, Clock, check_duration
 from acemq.core.codec import Codecs
+from acemq.core.direct_calls import DIRECT_CALL_WATCHER
 from acemq.core.publishing.checks import check_payloads, check_priority
 from acemq.core.publishing.draft import Draft, build_draft
 from acemq.core.publishing.encoding import CheckedPublish, Encoder, choose_lane
@@ -53,6 +54,9 @@ WRONG_LOOP_TEXT = (
     "this connection belongs to another event loop; make one connection for each loop and after a fork, "
     "or call the connection's `blocking` from a thread without one"
 )
+
+_SAFE_TO_REPEAT = frozenset({"transaction", "message_id", "envelope", "reply_to"})
+"""With one of these options, a send is rolled back, can be known as a duplicate, or is a request that cannot wait."""
 
 MAX_COUNTED_QUEUES = 10_000
 """Queues whose sends are counted. With more, the oldest count is dropped."""
@@ -237,6 +241,8 @@ class Producer:
             raise LoopError(WRONG_LOOP_TEXT)
         within = check_duration("timeout", options["timeout"]) if "timeout" in options else self.timeout
         transaction = self._check_transaction(options) if "transaction" in options else None
+        if (watcher := DIRECT_CALL_WATCHER.get()) is not None and _SAFE_TO_REPEAT.isdisjoint(options):
+            watcher.before_send()
         return within, transaction
 
     def _check_transaction(self, options: PublishOptions) -> object:

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import AsyncExitStack
-from typing import TypeAlias
+from typing import TypeAlias, cast
 
 from sqlalchemy import Engine
-from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, async_sessionmaker
-from sqlalchemy.orm import Session
+from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, async_scoped_session, async_sessionmaker
+from sqlalchemy.orm import Session, scoped_session
 
 from acemq._drivers.sql.address import endpoint_of
 from acemq._drivers.sql.joining import database_identity, is_same_database, writing_engine
@@ -76,7 +76,7 @@ class OnceDatabase:
     def choose_session(self, handler: str, stages: Stages, values: Sequence[object]) -> AsyncSession | Session:
         """Return the session for the claim: one of the values of `stages.before`, or else a new one."""
         kind = stages.session_class
-        offered = {at: each for _, at in stages.before.arguments if isinstance(each := values[at], kind)}
+        offered = {at: each for _, at in stages.before.arguments if isinstance(each := _unscoped(values[at]), kind)}
         if self.is_session_given:
             # Another engine of the same database may lack the isolation level that `session=` asks for.
             own = self._new_session(handler, stages)
@@ -120,6 +120,13 @@ class OnceDatabase:
     def outbox_of(self, session: AsyncSession) -> BoundOutbox | None:
         bind = self._outbox_on(engine_of(session))
         return None if bind is None else bind(session)
+
+
+def _unscoped(value: object) -> object:
+    """Return the current session of a registry of scoped sessions, and any other value as it is."""
+    if isinstance(value, async_scoped_session | scoped_session):
+        return cast("Callable[[], object]", value)()
+    return value
 
 
 def engine_of(session: AsyncSession | Session) -> Engine:

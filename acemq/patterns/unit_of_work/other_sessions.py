@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+import logging
 import re
 from collections.abc import Callable, Iterable
-from contextvars import ContextVar
-from functools import partial
+from functools import cache, partial
 from os.path import realpath
 from typing import Any, Self
 
@@ -15,7 +15,10 @@ from sqlalchemy.orm import Session
 
 from acemq._drivers import django
 from acemq._drivers.sql.joining import is_same_database
+from acemq.core.direct_calls import DIRECT_CALL_WATCHER
 from acemq.errors import FatalError
+
+log = logging.getLogger("acemq")
 
 _WRITE = re.compile(
     r"""(?: \s | --[^\n]* | /\*.*?\*/ )*+
@@ -23,7 +26,6 @@ _WRITE = re.compile(
       | WITH \b .* [()] \s* (?: INSERT | UPDATE | DELETE | MERGE ) \b )""",
     re.IGNORECASE | re.DOTALL | re.VERBOSE,
 )
-_CURRENT: ContextVar[OtherSessions | None] = ContextVar("acemq_other_sessions", default=None)
 
 
 class OtherSessions:
@@ -42,12 +44,12 @@ class OtherSessions:
         self._is_over = False
 
     def __enter__(self) -> Self:
-        self._outer = _CURRENT.get()
-        _CURRENT.set(self)
+        self._outer = DIRECT_CALL_WATCHER.get()
+        DIRECT_CALL_WATCHER.set(self)
         return self
 
     def __exit__(self, *_: object) -> None:
-        _CURRENT.set(self._outer)
+        DIRECT_CALL_WATCHER.set(self._outer)
         self.end()
 
     def begin(self, claim: Connection, owner: object) -> None:
@@ -118,6 +120,35 @@ class OtherSessions:
         )
         raise self._refused
 
+    def before_enqueue(self, task: str, *, can_join: bool) -> None:
+        if not self._is_handler_running:
+            return
+        reason = (
+            f"handler {self._handler!r} enqueues {task!r} outside of the transaction of once(), so each attempt "
+            "would add a job"
+        )
+        if not can_join:
+            _warn_once(f"{reason}. Give the job a dedupe key")
+            return
+        text = f"{reason}. Use enqueue_in(session, …), or a dedupe key for a job in another database"
+        if self._is_lenient:
+            _warn_once(text)
+        else:
+            self._refused = FatalError(text)
+            raise self._refused
+
+    def before_send(self) -> None:
+        """A direct send is allowed, as a report of progress or of a failure must not wait for the commit."""
+        if self._is_handler_running:
+            _warn_once(
+                f"handler {self._handler!r} sends outside of the transaction of once(), so each attempt sends again, "
+                "also one that is rolled back. Use outbox.bind(session).send(…), or give the message a message_id="
+            )
+
+    @property
+    def _is_handler_running(self) -> bool:
+        return self._claim is not None and not (self._has_handler_ended or self._is_over)
+
     def _refusal(self) -> FatalError:
         return FatalError(
             f"handler {self._handler!r} writes in a second transaction, which once() cannot commit together with its "
@@ -126,15 +157,20 @@ class OtherSessions:
 
 
 def _note_session(session: Session, _: object, connection: Connection) -> None:
-    if (others := _CURRENT.get()) is not None:
+    if isinstance(others := DIRECT_CALL_WATCHER.get(), OtherSessions):
         others.watch(connection, session)
 
 
 def _check_django_query(execute: Callable[..., object], statement: object, *rest: Any) -> object:
-    if (others := _CURRENT.get()) is not None:
+    if isinstance(others := DIRECT_CALL_WATCHER.get(), OtherSessions):
         *_, context = rest
         others.before_django_query(context["connection"], str(statement))
     return execute(statement, *rest)
+
+
+@cache
+def _warn_once(text: str) -> None:
+    log.warning("%s", text)
 
 
 DJANGO_QUERIES = django.QueryWrapper(_check_django_query)

@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Callable, Sequence
 from contextlib import AsyncExitStack
 from datetime import timedelta
+from functools import partial
 from typing import TYPE_CHECKING
 
 from sqlalchemy.ext.asyncio import AsyncSession
@@ -38,9 +39,15 @@ class SessionWork:
         if isinstance(session, Session):
             self._end.enter_context(session)
         else:
-            await self._end.enter_async_context(session)
+            self._end.push_async_exit(partial(self._close, session))
         self.inbox = self._database.inbox_of(session)
         return self.inbox
+
+    async def _close(self, session: AsyncSession, error_class: type[BaseException] | None, *_: object) -> None:
+        # In older versions of SQLAlchemy, a cancelled `sessions.begin()` block commits and closes in a task of its own.
+        if error_class is asyncio.CancelledError and self._transaction and self._transaction.is_block_committing:
+            return
+        await session.__aexit__(None, None, None)  # Unlike `close`, this is not ended by a cancellation.
 
     async def claim(self, key: str, retention: timedelta) -> IdempotencyClaim:
         session = self._session
@@ -70,6 +77,8 @@ class SessionWork:
 
     async def prepare_commit(self) -> None:
         assert self._transaction is not None
+        # The dependency may reset the tenant, or expunge the rows, before the commit would write them.
+        await self._in_session(lambda session: session.flush())
         self._transaction.allow_commit()
         if not self._transaction.outlives_dependency:
             await self.commit()

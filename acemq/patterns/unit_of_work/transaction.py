@@ -20,7 +20,12 @@ class ClaimTransaction:
         self._may_commit = False
         self._has_tried_commit = False
         self._is_committed = False
+        self._is_rolled_back = False
+        self._of_connection = self.connection.get_transaction()
         refuse_commit_after_rollback(self.connection)
+        if isinstance(session.bind, Connection):
+            # If the connection has begun first, the commit of its session commits nothing.
+            event.listen(self.connection, "rollback", self._before_rollback)
         event.listen(session, "before_commit", self._before_commit)
         event.listen(session, "after_commit", self._after_commit)
 
@@ -34,6 +39,11 @@ class ClaimTransaction:
         """False if the dependency has no `begin()` block, and is going to close the connection under its session."""
         return self._has_begin_block or not isinstance(self._session.bind, Connection)
 
+    @property
+    def is_block_committing(self) -> bool:
+        """Whether the `begin()` block of the dependency has begun its commit, and has not ended it."""
+        return self._has_begin_block and self._may_commit and self._has_tried_commit and self._is_current
+
     def allow_commit(self) -> None:
         """Let the dependency that has opened the session write its last rows and commit. Then ask `needs_commit`."""
         self._may_commit = True
@@ -44,6 +54,11 @@ class ClaimTransaction:
 
     def needs_commit(self) -> bool:
         """Whether the dependency has left the commit to its caller. Raises if the transaction is lost."""
+        if self._is_committed and self._is_rolled_back:
+            raise AcemqError(
+                f"nothing of handler {self._handler!r} is committed: the dependency of its session has closed the "
+                "connection without a commit. Open that connection with engine.begin()"
+            )
         if self._is_committed:
             return False
         if self._has_tried_commit or not self._is_current:
@@ -62,6 +77,8 @@ class ClaimTransaction:
         vars(self._session).pop("close", None)
         event.remove(self._session, "before_commit", self._before_commit)
         event.remove(self._session, "after_commit", self._after_commit)
+        if isinstance(self._session.bind, Connection):
+            event.remove(self.connection, "rollback", self._before_rollback)
 
     @property
     def _is_current(self) -> bool:
@@ -80,6 +97,10 @@ class ClaimTransaction:
     def _after_commit(self, session: Session) -> None:
         if self._is_current and not session.in_nested_transaction():
             self._is_committed = True
+
+    def _before_rollback(self, connection: Connection) -> None:
+        if connection.get_transaction() is self._of_connection:
+            self._is_rolled_back = True
 
     def _ended_error(self) -> FatalError:
         return FatalError(

@@ -1,0 +1,18 @@
+"""Lets `once` see the sends and enqueues of its handler that are not part of its transaction."""
+
+from __future__ import annotations
+
+from contextvars import ContextVar
+from typing import Protocol
+
+
+class DirectCallWatcher(Protocol):
+    """Is told of each call whose effect a second attempt of the handler would have again."""
+
+    def before_send(self) -> None: ...
+
+    def before_enqueue(self, task: str, *, can_join: bool) -> None:
+        """`can_join`: whether the job store has `enqueue_in`."""
+
+
+DIRECT_CALL_WATCHER: ContextVar[DirectCallWatcher | None] = ContextVar("acemq_direct_call_watcher", default=None)
