@@ -9,6 +9,9 @@ from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
 from acemq._drivers.sql.joining import writing_connection
 from acemq.errors import AcemqError, FatalError
 
+_WATCHER = "acemq.claim_transaction"
+"""Key in the `info` of a session. Listeners for each session would cost hundreds of calls for each message."""
+
 
 class ClaimTransaction:
     """The transaction of a session, from its claim on. It refuses a commit until `allow_commit`, but no savepoint."""
@@ -26,8 +29,7 @@ class ClaimTransaction:
         if isinstance(session.bind, Connection):
             # If the connection has begun first, the commit of its session commits nothing.
             event.listen(self.connection, "rollback", self._before_rollback)
-        event.listen(session, "before_commit", self._before_commit)
-        event.listen(session, "after_commit", self._after_commit)
+        session.info[_WATCHER] = self
 
     def check_open(self) -> None:
         """Raise if the handler has ended the transaction: its later writes are not in that of the claim."""
@@ -75,8 +77,7 @@ class ClaimTransaction:
     def close(self) -> None:
         """Stop watching."""
         vars(self._session).pop("close", None)
-        event.remove(self._session, "before_commit", self._before_commit)
-        event.remove(self._session, "after_commit", self._after_commit)
+        self._session.info.pop(_WATCHER, None)
         if isinstance(self._session.bind, Connection):
             event.remove(self.connection, "rollback", self._before_rollback)
 
@@ -88,13 +89,13 @@ class ClaimTransaction:
     def _has_begin_block(self) -> bool:
         return self._transaction is not None and self._transaction.origin is SessionTransactionOrigin.BEGIN
 
-    def _before_commit(self, session: Session) -> None:
+    def before_commit(self, session: Session) -> None:
         if not session.in_nested_transaction():
             self._has_tried_commit = True
             if not self._may_commit:
                 raise self._ended_error()
 
-    def _after_commit(self, session: Session) -> None:
+    def after_commit(self, session: Session) -> None:
         if self._is_current and not session.in_nested_transaction():
             self._is_committed = True
 
@@ -111,3 +112,17 @@ class ClaimTransaction:
 
 def _stay_open() -> None:
     """Stands in for the `close` of a session, which would roll back."""
+
+
+def _before_commit(session: Session) -> None:
+    if (watcher := session.info.get(_WATCHER)) is not None:
+        watcher.before_commit(session)
+
+
+def _after_commit(session: Session) -> None:
+    if (watcher := session.info.get(_WATCHER)) is not None:
+        watcher.after_commit(session)
+
+
+event.listen(Session, "before_commit", _before_commit)
+event.listen(Session, "after_commit", _after_commit)
