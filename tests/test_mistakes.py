@@ -632,6 +632,18 @@ async def test_one_payload_in_place_of_many_is_sent_in_its_parts_with_a_warning(
     assert "is sent as a payload; to send it whole, pass [payload]" in caplog.text
 
 
+async def test_one_model_in_place_of_many_is_refused_unless_it_holds_the_payloads() -> None:
+    class Numbers(pydantic.RootModel[list[int]]):
+        def __iter__(self) -> Any:
+            return iter(self.root)
+
+    async with acemq.connect("memory://") as mq:
+        await mq.declare(Topology().queue("q"))
+        with pytest.raises(ConfigurationError, match="not one Entry; pass a list"):
+            await mq.send_many("q", pydantic.create_model("Entry", cents=(int, 5))())
+        assert len(await mq.send_many("q", Numbers([1, 2]))) == 2
+
+
 async def test_a_topology_whose_verbs_were_taken_for_changes_is_told(caplog: pytest.LogCaptureFixture) -> None:
     topology = Topology()
     with pytest.warns(RuntimeWarning, match="changed copy"):

@@ -10,6 +10,7 @@ from typing import Any, TypeVar
 from acemq._util.checks import check_option_names, check_switch
 from acemq.core import headers as h
 from acemq.core.clock import check_duration
+from acemq.core.codec.class_parts import is_model
 from acemq.core.envelope import Envelope
 from acemq.core.publishing.options import ENVELOPE_FIELDS, PUBLISH_OPTIONS, PublishOptions
 from acemq.core.topology import check_key, check_name
@@ -91,7 +92,7 @@ def check_payloads(what: str, given: Iterable[T]) -> Iterator[T]:
 
 def _check_iterable(what: str, given: object) -> None:
     kind = given.__class__.__name__
-    if not isinstance(given, Iterable):
+    if not isinstance(given, Iterable) or _iterates_over_fields(given):
         step = "read it first: [each async for each in …]" if isinstance(given, AsyncIterable) else "pass a list"
         raise ConfigurationError(f"{what} must be an iterable, not one {kind}; {step}")
     if isinstance(given, str | bytes | Mapping):
@@ -99,3 +100,9 @@ def _check_iterable(what: str, given: object) -> None:
         log.warning(
             "each %s of a %s is sent as a payload; to send it whole, pass [payload], or use send()", parts, kind
         )
+
+
+def _iterates_over_fields(given: Iterable[object]) -> bool:
+    """Whether it is a model of pydantic, which yields names and values unless its class has its own `__iter__`."""
+    kind = type(given)
+    return is_model(kind) and kind.__iter__.__module__.startswith("pydantic.")
