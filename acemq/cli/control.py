@@ -162,6 +162,8 @@ def _show_halt(halt: HaltStatus, output: Output) -> None:
         ("park" if halt.is_undecodable else "dead-letter", skip),
     ]
     output.table(("HALTED", f"{halt.name}, partition {halt.partition}"), facts)
+    if halt.is_retried:
+        output.line("The message is retried at least once a minute, and the halt ends when it succeeds.")
 
 
 @command(ordered, "resume", example="acemq ordered resume ledger 5", codes=ACT_CODES, without=["topology", "wide"])

@@ -21,6 +21,6 @@ def busiest_key(load: PartitionLoad) -> str:
 
 
 def remedy(load: PartitionLoad) -> str:
-    if load.busiest_key is not None and load.busiest_share > HOT_SHARE:
+    if load.waits_for_keys or (load.busiest_key is not None and load.busiest_share > HOT_SHARE):
         return "make the handler quicker or the key finer, since the messages of one key run one at a time"
     return "run more keys at once with consume(concurrency=…), or add processes with sharing()"

@@ -101,6 +101,39 @@ async def test_a_late_partition_is_listed_with_its_busiest_key(mq, keys, options
 
 
 @pytest.mark.virtual_time
+@pytest.mark.parametrize(
+    ("keys", "concurrency", "expected"),
+    [("b", 4, "'b' (100% of the time)"), ("abc", 4, "make the handler quicker"), ("abc", 2, "run more keys at once")],
+)
+async def test_hot_keys_are_hidden_neither_by_earlier_runs_nor_by_each_other(mq, keys, concurrency, expected):
+    ledger = await mq.ordered("ledger", int).partitions(1).declare()
+    consumer = await ledger.consume(lasting(5), concurrency=concurrency)
+    for number in range(20):
+        await ledger.send(number, key=f"earlier-{number}")
+    await live(mq, 60)
+    for number in range(90):
+        await ledger.send(number, key=keys[number % len(keys)])
+    await live(mq, 72)
+    (entry,) = await entries(mq)
+    await consumer.close()
+    assert expected in entry.detail
+
+
+@pytest.mark.virtual_time
+@pytest.mark.parametrize("error", [OSError, FatalError])
+async def test_a_halt_says_whether_it_is_retried(mq, error):
+    async def book(number: int):
+        raise error("away")
+
+    ledger = await mq.ordered("ledger", int).partitions(1).declare()
+    await ledger.send(1, key="a")
+    await ledger.consume(book)
+    await live(mq, 4)
+    (entry,) = await entries(mq)
+    assert (entry.what, "it is retried" in entry.detail) == ("halted", error is OSError)
+
+
+@pytest.mark.virtual_time
 async def test_partitions_that_all_processes_have_left_are_listed_with_the_failure_of_the_store(mq):
     class Away(acemq.MemoryIdempotencyStore):
         async def claim(self, *_, **__):

@@ -50,7 +50,8 @@ def service(h):
 
 
 @pytest.mark.parametrize("options", [{}, {"hold": 30}, {"concurrency": 4}], ids=str)
-async def test_a_halted_partition_tries_again_with_growing_pauses_and_alerts_once(h, service, options):
+async def test_a_halted_partition_tries_again_with_growing_pauses_and_alerts_once(h, service, options, caplog):
+    caplog.set_level("INFO", "acemq")
     ledger = await service.start(**options)
     since = ledger.halted_partitions[0].since
     assert service.tries == [0, 1, 2]
@@ -61,6 +62,7 @@ async def test_a_halted_partition_tries_again_with_growing_pauses_and_alerts_onc
     service.error = None
     await h.advance(60)
     assert (service.done, ledger.halted_partitions) == ([1, 2], {})
+    assert caplog.messages.count("partition 0 of 'ledger' is no longer halted") == 1
 
 
 @pytest.mark.parametrize(("h", "mode"), [({}, PartitionFailure.STOP), ({"interop": True}, None)], indirect=["h"])

@@ -41,6 +41,8 @@ def broker_findings(survey: BrokerSurvey, sources: Sources) -> Findings:
 def _halts(survey: BrokerSurvey) -> Iterator[Entry]:
     for halt in survey.processes.halts:
         detail = f"{halt.name}, partition {halt.partition}, at message {quoted(halt.message_id)}: {quoted(halt.error)}"
+        if halt.is_retried:
+            detail += "; it is retried at least once a minute"
         yield Entry("broker", "halted", halt.name, detail, step_for(halt), max(survey.at - halt.since, timedelta()))
 
 

@@ -131,6 +131,7 @@ class HaltStatus(msgspec.Struct, frozen=True, kw_only=True):
     attempts: int
     since: datetime
     is_undecodable: bool = False
+    is_retried: bool = False
 
 
 class OrderedStatus(msgspec.Struct, frozen=True, kw_only=True):

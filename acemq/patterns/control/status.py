@@ -94,7 +94,7 @@ def _consumer_status(consumer: AnyConsumer) -> ConsumerStatus:
 def _load_of(consumer: AnyConsumer) -> PartitionLoad | None:
     if not (isinstance(consumer, PartitionConsumer) and consumer.owns):
         return None
-    load = consumer.head.samples.load
+    load = consumer.head.load
     if load is None or load.busiest_key is None:
         return load
     return replace(load, busiest_key=plain(load.busiest_key)[:MAX_ERROR_CHARS])
@@ -120,4 +120,5 @@ def _halt_status(name: str, halt: Halt) -> HaltStatus:
         attempts=halt.attempts,
         since=halt.since,
         is_undecodable=halt.is_undecodable,
+        is_retried=halt.is_retried,
     )

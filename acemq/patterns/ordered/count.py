@@ -42,7 +42,7 @@ async def check_change(runtime: Runtime, name: str, count: int) -> None:
         found = await _count(runtime, name, count)
         raise PartitionCountError(
             f"ordered queue {name!r} has more than {count} partitions: {more!r} exists. Stop its "
-            f"senders, wait until depths() are 0, delete {more!r} and those after it, then change the count",
+            f"senders, wait until it is empty, delete {more!r} and those after it, then change the count",
             name=name, wanted=count, found=found,
         )  # fmt: skip
     consumed_here = runtime.consumers.ordered_queues.get(name)
@@ -59,7 +59,7 @@ async def check_change(runtime: Runtime, name: str, count: int) -> None:
     if use is not None and await _count(runtime, name, count) != count:
         raise PartitionCountError(
             f"ordered queue {name!r} has {found} of {count} partitions, and {use}, whose keys would move. Go back to "
-            f"{found}; or stop its senders, wait until depths() are 0, stop its consumers, then change the count "
+            f"{found}; or stop its senders, wait until it is empty, stop its consumers, then change the count "
             "everywhere. repartitioning() gives up the order",
             name=name, wanted=count, found=found,
         )  # fmt: skip

@@ -8,6 +8,7 @@ again. Another process knows nothing of it, and tries the message anew.
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections.abc import Callable, Collection, Iterator
 from datetime import timedelta
 from typing import Any, Literal
@@ -22,6 +23,8 @@ from acemq.core.transport import Delivery
 from acemq.errors import ClosedError
 from acemq.patterns.ordered.keys import key_hash_in
 from acemq.patterns.ordered.partition import Halt, PartitionContext, halt_text
+
+log = logging.getLogger("acemq")
 
 HALT_PAUSE_SECONDS = (5.0, 60.0)
 """Shortest and longest pause before a halted message is tried again by itself."""
@@ -138,6 +141,8 @@ class Failures:
             if failed.skipping is not None:
                 failed.skipping.set_result(failed.message_id if is_skipped else None)
             self.forget(failed)
+            if failed.halt is not None and self.halted is None:
+                log.info("partition %d of %r is no longer halted", self._partition.number, self._partition.name)
 
     def forget(self, failed: FailedMessage) -> None:
         del self.by_key[self._key_of(failed.delivery)]

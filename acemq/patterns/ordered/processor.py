@@ -43,7 +43,7 @@ from acemq.patterns.ordered.failures import FailedMessage, Failures
 from acemq.patterns.ordered.head_queue import PartitionSubscription
 from acemq.patterns.ordered.partition import Halt, PartitionContext, PartitionFailure
 from acemq.patterns.ordered.redelivery import Redelivery
-from acemq.patterns.ordered.samples import RunSamples
+from acemq.patterns.ordered.samples import PartitionLoad, RunSamples
 from acemq.patterns.ordered.scheduler import KeyScheduler
 from acemq.patterns.ordered.stop_marks import StopMarks
 
@@ -143,6 +143,12 @@ class PartitionProcessor(Processor):
     def held(self) -> int:
         """Number of deliveries whose workers wait for a retry or a permit."""
         return len(self._waits)
+
+    @property
+    def load(self) -> PartitionLoad | None:
+        permits = self.partition.permits
+        waits = self._scheduler is not None and self._scheduler.waits_for_keys
+        return self.samples.summary(waits_for_keys=waits and permits is not None and permits.has_free)
 
     def next_work(self) -> Delivery | None:
         if self._scheduler is None:

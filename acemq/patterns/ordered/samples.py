@@ -19,6 +19,8 @@ from acemq.patterns.ordered.partition import PartitionContext
 RUNS_PER_SECOND = 10
 """Further runs are not sampled, and so cost nothing."""
 RUNS_KEPT = 100
+RECENT_SECONDS = 60.0
+"""A run that ended this long before the latest one began does not explain why the partition is late now."""
 MISPLACED_SECONDS = 300.0
 """Time for which a message in the wrong partition degrades the health."""
 
@@ -32,6 +34,8 @@ class PartitionLoad(msgspec.Struct, frozen=True, kw_only=True):
     """Its part of the time of all handlers, from 0 to 1."""
     handler_seconds: float
     """Mean time of a run."""
+    waits_for_keys: bool = False
+    """Whether `concurrency` allows more handlers, but the prefetched messages wait behind others of their keys."""
 
 
 class SampledRun(msgspec.Struct):
@@ -65,11 +69,11 @@ class RunSamples:
     def end(self, run: SampledRun) -> None:
         run.ended = self._clock.monotonic()
 
-    @property
-    def load(self) -> PartitionLoad | None:
+    def summary(self, *, waits_for_keys: bool) -> PartitionLoad | None:
         now = self._clock.monotonic()
+        recent = [run for run in self._runs if run.ended > self._runs[-1].began - RECENT_SECONDS]
         seconds = defaultdict[str | None, float](float)
-        for run in self._runs:
+        for run in recent:
             seconds[run.key] += min(run.ended, now) - run.began
         total = sum(seconds.values())
         if not total:
@@ -78,7 +82,8 @@ class RunSamples:
         return PartitionLoad(
             busiest_key=key,
             busiest_share=round(seconds[key] / total, 2),
-            handler_seconds=round(total / len(self._runs), 6),
+            handler_seconds=round(total / len(recent), 6),
+            waits_for_keys=waits_for_keys,
         )
 
     # Messages of a sender with another number of partitions

@@ -38,6 +38,10 @@ class HandlerPermits:
         self._free = count
         self._requests: deque[asyncio.Future[bool]] = deque()
 
+    @property
+    def has_free(self) -> bool:
+        return self._free > 0
+
     def request(self) -> asyncio.Future[bool]:
         """Return a future that becomes true with the permit. The caller may end it earlier, and must `release` it."""
         request: ClockWait[bool] = ClockWait()
@@ -75,6 +79,13 @@ class KeyScheduler:
         self._alone: Delivery | None = None
         self._has_begun = False
         self._stagger: Timer | None = None
+
+    @property
+    def waits_for_keys(self) -> bool:
+        """Whether messages are prefetched, and workers have the keys of all of them."""
+        waiting = {key_hash_in(each.headers, self._name) for each in self._buffer.ready}
+        busy = {key_hash_in(each.headers, self._name) for each in self._running}
+        return bool(waiting) and waiting <= busy - {None}
 
     def next_work(self) -> Delivery | None:
         buffer = self._buffer
