@@ -251,16 +251,25 @@ class Run:
                 jobs.add_health_to(self._runtime)
             for work in self._program.workers:
                 if len(self._program.jobs) == 1:
-                    self.workers.append(await work.opening(self.time_left))
+                    await self._open_on_only_store(work)
                 else:
                     self._opening_workers.start(self._open_when_available(work))
-            if self._opening_workers:
+            if self._opening_workers and len(self._program.jobs) > 1:
                 ended, _ = await asyncio.wait(self._opening_workers, timeout=_JOB_STORES_SECONDS)
                 for task in ended:
                     task.result()
 
+    async def _open_on_only_store(self, work: JobWork) -> None:
+        try:
+            self.workers.append(await work.opening(self.time_left))
+        except StoreUnavailableError:
+            if self._program.database is None or not self._parts:
+                raise
+            # Handlers with a backlog may hold all connections of the pool, and would do so again after a restart.
+            self._opening_workers.start(self._open_when_available(work))
+
     async def _open_when_available(self, work: JobWork) -> None:
-        """Start the worker of one job store among several. A store that is away holds up no other."""
+        """Start a worker whose job store may be away, without holding up the rest of the `App`."""
         pauses = Pauses(1.0, 15.0)
         while True:
             try:

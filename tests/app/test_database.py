@@ -1,5 +1,7 @@
 """An `App` that names its database once: its outbox, inbox, jobs and tables."""
 
+import asyncio
+
 import pytest
 from alembic.autogenerate import compare_metadata
 from alembic.migration import MigrationContext
@@ -19,6 +21,7 @@ from acemq import (
     UnitOfWork,
 )
 from acemq.app import program_of
+from acemq.errors import StoreUnavailableError
 from acemq.testing import JobsHarness, MessageHarness
 from acemq.transports.memory import Profile
 from tests.stores.places import DATABASES, url_for
@@ -96,6 +99,29 @@ async def test_a_database_that_is_away_does_not_stop_a_start(tmp_path, caplog):
     app.outbox()
     async with app.lifespan(consume=False):
         assert "could not be checked" in caplog.text
+
+
+async def test_a_backlog_that_takes_the_whole_pool_does_not_stop_a_start(engine, monkeypatch):
+    app, is_pool_free, has_run = App("memory://", database=engine), asyncio.Event(), asyncio.Event()
+    app.outbox()
+    jobs = app.jobs()
+    work = jobs.work
+
+    def work_if_pool_is_free(*queues, **options):
+        if not is_pool_free.is_set():
+            raise StoreUnavailableError("no answer in time")
+        return work(*queues, **options)
+
+    @jobs.task("notify")
+    async def notify() -> None:
+        has_run.set()
+
+    monkeypatch.setattr(jobs, "work", work_if_pool_is_free)
+    await app.create_tables()
+    async with app.lifespan():
+        is_pool_free.set()
+        await notify.enqueue()
+        await until(has_run.is_set)
 
 
 async def test_its_tables_are_those_of_all_stores_in_its_database(engine, tmp_path):
