@@ -92,7 +92,7 @@ def check_payloads(what: str, given: Iterable[T]) -> Iterator[T]:
 
 def _check_iterable(what: str, given: object) -> None:
     kind = given.__class__.__name__
-    if not isinstance(given, Iterable) or _iterates_over_fields(given):
+    if _iterates_over_fields(type(given)) or not isinstance(given, Iterable):
         step = "read it first: [each async for each in …]" if isinstance(given, AsyncIterable) else "pass a list"
         raise ConfigurationError(f"{what} must be an iterable, not one {kind}; {step}")
     if isinstance(given, str | bytes | Mapping):
@@ -102,7 +102,6 @@ def _check_iterable(what: str, given: object) -> None:
         )
 
 
-def _iterates_over_fields(given: Iterable[object]) -> bool:
-    """Whether it is a model of pydantic, which yields names and values unless its class has its own `__iter__`."""
-    kind = type(given)
-    return is_model(kind) and kind.__iter__.__module__.startswith("pydantic.")
+def _iterates_over_fields(kind: Any) -> bool:
+    """Whether it is a model of pydantic, which yields names and values unless it has its own `__iter__`."""
+    return is_model(kind) and str(kind.__iter__.__module__).startswith("pydantic.")
