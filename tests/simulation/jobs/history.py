@@ -187,7 +187,7 @@ class History:
     saga_calls: list[SagaCall] = field(default_factory=list)
     waits: list[Wait] = field(default_factory=list)
     signals: list[Signalled] = field(default_factory=list)
-    progress: set[tuple[str, int]] = field(default_factory=set)
+    progress: list[tuple[str, int]] = field(default_factory=list)
     """Label and fencing token of each run of which the store has a record."""
     turns: list[Turn] = field(default_factory=list)
     hooks: list[Hook] = field(default_factory=list)

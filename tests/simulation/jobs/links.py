@@ -39,7 +39,7 @@ class Link:
             if answer.jobs and self._world.has_groups:
                 await record_turns(self._world, self._process, arguments[0], answer)
         elif call == "record_step" and answer:
-            self._world.history.progress.add((self._world.labels[arguments[0].id], arguments[0].fence))
+            self._world.history.progress.append((self._world.labels[arguments[0].id], arguments[0].fence))
         elif call in CHANGING_CALLS and (call != "recover" or answer.total):
             await self._world.observe(call, self._process)
         return answer
