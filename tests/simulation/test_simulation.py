@@ -69,9 +69,14 @@ def test_a_count_that_could_not_be_set_back_is_not_charged_to_the_message():
     assert AWS.violations_of(Scenario(538, "aws", 1, (Queue("orders"),), (Send("orders", 0),), events)) == []
 
 
-def test_leases_that_end_before_the_handler_starts_halt_no_partition():
-    ledger = Ordered("ledger", attempts=1, prefetch=3)
-    sends, events = (Send("ledger", 1, work_seconds=0.3),), (Event("expire_leases", times=25),)
+@pytest.mark.parametrize(
+    ("prefetch", "trouble", "stop_at"),
+    [(3, {}, 20), (3, {}, 12.5), (1, {"trouble": "retry_later", "times": ALWAYS}, 14)],
+)
+def test_leases_that_end_before_the_handler_starts_halt_no_partition(prefetch, trouble, stop_at):
+    ledger = Ordered("ledger", attempts=1, prefetch=prefetch)
+    sends = (Send("ledger", 1, **(trouble or {"work_seconds": 0.3})),)
+    events = (Event("expire_leases", times=25), Event("stop", at=stop_at))
     assert MESSAGES.violations_of(Scenario(10641, "leased", 1, (ledger,), sends, events)) == []
 
 

@@ -210,6 +210,9 @@ class PoisonDetector:
         """Note that the message is delivered again for a reason that is not its own, such as a lost connection."""
         self._remember(delivery, is_at_fault=False)
 
+    def is_excused(self, delivery: Delivery) -> bool:
+        return self._is_at_fault.get(message_key(delivery)) is False
+
     def _remember(self, delivery: Delivery, *, is_at_fault: bool) -> None:
         if self.is_suspect(delivery):
             key = message_key(delivery)

@@ -304,7 +304,8 @@ class Settlements:
         count_resets.return_uncounted(cancelled, keeps_earlier=True)
         # A partition that is taken and offered again at once has learnt nothing about earlier crashes, so they count.
         is_untried = self._settler.in_place and not self.settled
-        self._unhandled = [*count_resets.return_uncounted(self._unhandled, keeps_earlier=is_untried)]
+        keeps_earlier = is_untried and not any(map(self._poison.is_excused, self._unhandled))
+        self._unhandled = [*count_resets.return_uncounted(self._unhandled, keeps_earlier=keeps_earlier)]
 
     # What a stop waits for
 

@@ -491,6 +491,8 @@ class PartitionProcessor(Processor):
             # The message keeps its count, so that the next process halts at it, too.
             self._settlements.count_as_given_back()
         else:
+            if failed is not None:
+                self.excuse(delivery)  # it has run here without a crash
             self._settlements.give_back((delivery,))
 
     async def _redeliver(self, delivery: Delivery) -> None:

@@ -58,10 +58,11 @@ class Redelivery:
 
     async def redeliver(self, delivery: Delivery) -> None:
         """Have the broker deliver the partition again from its first unsettled message, after a pause."""
+        if not self._is_redelivered_anyway(delivery):
+            await sleep(self._env.clock, self._pause_seconds)
         if self._is_redelivered_anyway(delivery):
-            return
-        await sleep(self._env.clock, self._pause_seconds)
-        if self._is_redelivered_anyway(delivery):
+            if self._poison.is_excused(delivery) and not self._settlements.is_taken_back(delivery):
+                self._settlements.give_back((delivery,))  # so that the stop sets its count back
             return
         subscription = self._subscriber.subscription
         if implements(subscription, GivesBack):
