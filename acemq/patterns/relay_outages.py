@@ -43,7 +43,7 @@ def destination_of(record: OutboxRecord) -> str:
     return record.exchange or record.routing_key
 
 
-class Outages:
+class RelayOutages:
     """The destinations that do not answer one relay, although it is connected."""
 
     def __init__(self, runtime: Runtime) -> None:

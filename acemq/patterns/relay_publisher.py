@@ -38,7 +38,7 @@ from acemq.core.publishing import publish_error
 from acemq.core.telemetry import OUTBOX_RETIRED, OUTBOX_RETRYING, Diagnostic
 from acemq.core.transport import MessageRefused, Outgoing, Published, PublishResult
 from acemq.errors import AcemqError, PublishRefusedError
-from acemq.patterns.relay_outages import OUTAGE_PAUSE, Outages, destination_of, is_outage
+from acemq.patterns.relay_outages import OUTAGE_PAUSE, RelayOutages, destination_of, is_outage
 from acemq.patterns.relay_targets import RelayTargets
 from acemq.stores import (
     OutboxBatch,
@@ -126,7 +126,7 @@ class OutboxPublisher:
         self.limits_due_checks = True
         self.counters = RelayCounters()
         self._postponing = store if implements(store, OutboxPostponing) else None
-        self.outages = Outages(runtime)
+        self.outages = RelayOutages(runtime)
         self.holds = TaskSet()
         """Tasks that keep the leases of records whose publish may still be under way. They keep no bodies."""
 

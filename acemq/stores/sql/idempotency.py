@@ -120,7 +120,7 @@ class DbIdempotencyStore(TableStore):
         self._claims_until_purge = _CLAIMS_PER_PURGE
         with suppress(DBAPIError):  # the next purge deletes them
             # On SQLite, even a purge that deletes nothing would wait for the transactions of all handlers.
-            if not (self._tenants.to_purge or await self._engine.run_urgently(self._has_expired)):
+            if not self._tenants.to_purge and not await self._engine.run_urgently(self._has_expired):
                 return
             if not self._has_noted_age:  # The expired claims may be the only sign that the table is old.
                 await self._note_age()
