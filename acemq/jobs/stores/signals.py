@@ -97,8 +97,8 @@ class AcceptedSignal(NamedTuple):
 
 
 def is_progress(name: str) -> bool:
-    """Whether an entry gives its job new attempts. A step that fails after each enqueue must not run for ever."""
-    return not name.startswith(ENQUEUED)
+    """Whether an entry gives its job new attempts. Those that each failing run may write must not."""
+    return not name.startswith((ENQUEUED, RENEWED))
 
 
 def as_entry(value: object) -> EncodedResult:

@@ -5,8 +5,8 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import JobContext, JobIdempotency, JobRefusedError, NotWaitingError
-from acemq.jobs import JobStep
+from acemq import JobContext, JobIdempotency, JobRefusedError, NotWaitingError, RetryPolicy
+from acemq.jobs import Failure, JobStep
 from acemq.jobs.values import Progress
 from acemq.ops.attention.stalled_jobs import stalled_findings
 from acemq.ops.facts import job_facts
@@ -154,3 +154,11 @@ async def test_a_wrong_wait_says_what_to_write(world, start, wait, text):
 
     job = await world.run(await start(handler))
     assert (job.reason, text in job.last_error) == ("fatal", True), job.last_error
+
+
+async def test_a_timeout_that_the_task_calls_transient_uses_up_the_attempts(world, start):
+    async def handler(job: JobContext):
+        await job.wait_for("approval", None, timeout=1)
+
+    handle = await start(handler, classify=lambda error: Failure.TRANSIENT, retry=RetryPolicy.fixed(3, 60))
+    assert (await world.run(handle, HOUR)).reason == "transient"
