@@ -144,3 +144,20 @@ async def test_the_largest_batch_fits_into_one_step_and_one_wait(world, jobs, st
         )
 
     assert await world.result(await start(handler), 0)
+
+
+async def test_a_call_is_known_again_whatever_the_order_of_its_sets_and_keys(world, jobs, start):
+    @jobs.task("child")
+    async def child(accounts: set[int], cents: dict[int, int]):
+        await world.do("child")
+
+    async def fan_out(accounts):
+        await child.enqueue(set(accounts), dict.fromkeys(accounts, 1))
+        if accounts == [0, 8]:
+            raise ConnectionError
+
+    async def handler(job: JobContext):
+        await job.step("start", fan_out, [0, 8] if job.fence == 1 else [8, 0])
+
+    await world.result(await start(handler))
+    assert world.calls == ["child"]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 from collections import Counter
 from collections.abc import Generator, Sequence
 from contextlib import contextmanager, suppress
@@ -15,7 +16,7 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._util.inspection import implements
-from acemq.errors import JobRefusedError, NotWaitingError, StoreFullError, UnreadableResultError
+from acemq.errors import DecodeError, JobRefusedError, NotWaitingError, StoreFullError, UnreadableResultError
 from acemq.jobs.deaths import error_line
 from acemq.jobs.enqueueing import IDS_OF_STEP, Enqueuer, JobHandle
 from acemq.jobs.ids import derived_job_id
@@ -83,12 +84,22 @@ class ChildIds:
         return list(changed.values())
 
     def _key_of(self, job: NewJob, after: tuple[str, ...]) -> str:
-        arguments: object = job.payload
-        if job.content_type != "application/json" and (task := self._worker.runtime.tasks.get(job.task)):
-            arguments = task.arguments.decode(job.payload, job.content_type)  # An encrypted payload is never the same.
+        arguments = self._arguments_of(job)
         call = _digest(job.task, arguments, job.queue, job.lock, job.group, job.dedupe and job.dedupe.key, after)
         self._counts[call] += 1
         return f"{call} {self._counts[call]}"
+
+    def _arguments_of(self, job: NewJob) -> object:
+        """Return the arguments in a form that is the same in each process."""
+        decoded = None
+        if task := self._worker.runtime.tasks.get(job.task):
+            with suppress(DecodeError):  # Another `Jobs` may have a task of the same name.
+                decoded = task.arguments.decode(job.payload, job.content_type)
+        if decoded is None:
+            return job.payload
+        # An encrypted payload is never the same.
+        text = job.payload if job.content_type == "application/json" else msgspec.json.encode(decoded, enc_hook=repr)
+        return _in_one_order(json.loads(text), decoded)
 
 
 class AwaitedJobs:
@@ -202,6 +213,18 @@ def make_wake_task(worker: WorkerContext) -> Task[..., Any]:
         queue="default", priority=0, retry=JOB_RETRY, max_age=None, timeout=TIMEOUT, retry_after_crash=True
     )
     return Task(WAKE_TASK, wake, options, Enqueuer(worker.runtime))
+
+
+def _in_one_order(plain: Any, value: Any) -> object:
+    """Sort the keys and sets in the JSON form of a value. A set of texts has another order in each process."""
+    if plain.__class__ is dict:
+        read = value.get if value.__class__ is dict else partial(getattr, value)
+        return {key: _in_one_order(plain[key], read(key, None)) for key in sorted(plain)}
+    if plain.__class__ is list and value.__class__ in (set, frozenset):
+        return sorted(plain, key=repr)
+    if plain.__class__ is list and value.__class__ in (list, tuple) and len(value) == len(plain):
+        return list(map(_in_one_order, plain, value))
+    return plain
 
 
 def _digest(*parts: object) -> str:
