@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from decimal import Decimal
 from functools import partial
+from urllib.error import URLError
 
 import httpx
 import pydantic
@@ -19,7 +20,7 @@ from acemq.jobs.values import FencedId
 HOUR, DAY = timedelta(hours=1), timedelta(days=1)
 
 
-@dataclass
+@dataclass(slots=True)
 class DeclinedError(Exception):
     amount: Decimal
 
@@ -46,7 +47,10 @@ async def fail(world, error=ConnectionError):
         (partial(throw, KeyError("a")), KeyError, lambda error: error.args),
         (partial(throw, ExceptionGroup("g", [KeyError(1)])), ExceptionGroup, lambda error: repr(error.exceptions)),
         (decline, httpx.HTTPStatusError, lambda error: error.response.status_code),
-        (lambda: b"\xff".decode(), UnicodeDecodeError, lambda error: error.args),
+        (lambda: b"\xff".decode(), UnicodeDecodeError, lambda error: (error.args, error.reason)),
+        (partial(throw, URLError(TimeoutError("slow"))), URLError, lambda e: (type(e.reason), str(e.reason))),
+        (decline, httpx.HTTPStatusError, lambda error: isinstance(error.response, httpx.Response)),
+        (partial(throw, DeclinedError(range(0))), DeclinedError, lambda error: bool(error.amount)),
     ],
 )
 async def test_a_replay_gets_the_same_error(world, start, call, kind, read):
@@ -78,13 +82,14 @@ async def test_an_error_of_a_final_class_or_with_a_huge_text_is_recorded(world, 
     assert world.calls == world.calls[:1] * 2
 
 
-async def test_a_replay_that_needs_more_of_an_error_than_is_recorded_takes_no_other_path(world, start):
+@pytest.mark.parametrize("read", [lambda response: response.json(), lambda response: response == 402])
+async def test_a_replay_that_needs_more_of_an_error_than_is_recorded_takes_no_other_path(world, start, read):
     async def handler(job: JobContext):
         try:
             try:
                 await job.step("a", decline)
             except httpx.HTTPStatusError as error:
-                error.response.json()
+                read(error.response)
                 await job.sleep("nap", HOUR)
         except BaseException:
             await job.step("other", world.do, "other")

@@ -10,6 +10,7 @@ import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import reduce
+from types import MemberDescriptorType
 from typing import Any, NoReturn, TypeAlias, cast
 
 import msgspec
@@ -25,16 +26,22 @@ from acemq.jobs.values import EncodedResult
 MAX_VALUE_BYTES = 16_000
 """The room for the arguments and attributes of one error, with its causes and members."""
 MAX_CAUSES = 3
-_NOT_IN_VARS = ("errno", "strerror", "filename")
+_WITHOUT_SLOTS_TO_KEEP = (BaseExceptionGroup, AttributeError, SyntaxError)
+"""Members are recorded apart, `obj` may hold secrets, and a traceback must be able to print a `SyntaxError`."""
 
 Refuse: TypeAlias = Callable[[Exception], NoReturn]
 """Ends the run with an error that the handler cannot catch."""
 
 
 class _Value(msgspec.Struct, frozen=True, array_like=True):
-    kind: str | None
-    """The class of the value. `None`: JSON cannot hold it, and `plain` has only its numbers, such as `status_code`."""
-    plain: Any
+    kind: str
+    """The class of the value."""
+    plain: Any = None
+    is_whole: bool = True
+    """`False`: JSON cannot hold the value, and `plain` has only its numbers, such as `status_code`."""
+    is_true: bool = True
+    error: _Error | None = None
+    """The value, if it is an error itself, such as that of a driver."""
 
 
 class _Error(msgspec.Struct, frozen=True):
@@ -69,25 +76,28 @@ class ErrorCodec:
     def _pack(self, error: Exception, causes: int) -> _Error:
         kind = type(error)
         cause = error.__cause__
-        attributes = vars(error).copy()
-        if isinstance(error, OSError):
-            attributes |= {name: value for name in _NOT_IN_VARS if (value := getattr(error, name)) is not None}
+        attributes = _slots_of(error) | vars(error)
         members = cast("ExceptionGroup[Exception]", error).exceptions if issubclass(kind, ExceptionGroup) else ()
         text = cut(storable(text_of(error)), ERROR_LIMIT)
-        self._room -= len(text)
+        classes = [class_name(each) for each in kind.__mro__ if issubclass(each, Exception)]
+        self._room -= len(text) + sum(map(len, classes))
         return _Error(
-            classes=[class_name(each) for each in kind.__mro__ if issubclass(each, Exception)],
+            classes=classes,
             is_global=_global(class_name(type(error))) is kind,
             text=text,
-            args=[self._pack_value(each) for each in error.args],
-            attributes={name: self._pack_value(value) for name, value in attributes.items()},
+            args=[self._pack_value(each, causes) for each in error.args],
+            attributes={name: self._pack_value(value, causes) for name, value in attributes.items()},
             members=[self._pack(each, 0) for each in _some_of_each_class(members)],
             cause=self._pack(cause, causes - 1) if causes and isinstance(cause, Exception) else None,
         )
 
-    def _pack_value(self, value: object) -> _Value:
+    def _pack_value(self, value: object, causes: int) -> _Value:
         kind = type(value)
+        if isinstance(value, Exception) and causes and self._room > 0:
+            return _Value(class_name(kind), error=self._pack(value, causes - 1))
+        is_true = True
         with suppress(Exception):  # A comparison may raise anything.
+            is_true = bool(value)
             text = msgspec.json.encode(value)
             is_whole = _global(class_name(kind)) is kind and msgspec.json.decode(text, type=kind) == value
             if is_whole and len(text) <= max(self._room, 20):
@@ -95,21 +105,22 @@ class ErrorCodec:
                 return _Value(class_name(kind), msgspec.Raw(text))
         # The texts of such an object stay out of the store: those of a request have its credentials.
         fields: dict[str, object] = getattr(value, "__dict__", {})
-        return _Value(None, {name: each for name, each in fields.items() if isinstance(each, int) and name[0] != "_"})
+        numbers = {name: each for name, each in fields.items() if isinstance(each, int) and name[0] != "_"}
+        return _Value(class_name(kind), numbers, is_whole=False, is_true=is_true)
 
     def _unpack(self, packed: _Error) -> Exception:
         kind = self._class_of(packed)
-        error = self._make(kind, packed)
+        error, read_only = self._make(kind, packed)
         values = (*packed.args, *packed.attributes.values())
         # The text of an error may need a value that was not kept.
-        if any(each.kind is None for each in values) or text_of(error) != packed.text:
+        if read_only or not all(each.is_whole for each in values) or text_of(error) != packed.text:
 
             def text(_: object) -> str:
                 return packed.text
 
             with suppress(TypeError):  # A class that is written in C or Rust may be final.
                 names = {"__module__": kind.__module__, "__qualname__": kind.__qualname__, "__str__": text}
-                error = self._make(type(kind.__name__, (kind,), names), packed)
+                error, _ = self._make(type(kind.__name__, (kind,), names | dict.fromkeys(read_only)), packed)
         return error
 
     def _class_of(self, packed: _Error) -> type[Exception]:
@@ -129,7 +140,8 @@ class ErrorCodec:
             raise UnreadableResultError(f"{self._what} is of class {name}, which is gone; keep that name as an alias")
         return nearest
 
-    def _make(self, kind: type[Exception], packed: _Error) -> Exception:
+    def _make(self, kind: type[Exception], packed: _Error) -> tuple[Exception, list[str]]:
+        """Return the error, and the attributes that its class has refused. A subclass can hide those."""
         args = tuple(self._unpack_value("args", each) for each in packed.args)
         if packed.members:
             args = (packed.text.rpartition(" (")[0], [self._unpack(each) for each in packed.members])
@@ -137,10 +149,13 @@ class ErrorCodec:
         # A frozen dataclass would refuse an assignment.
         BaseException.__setattr__(error, "args", args)
         BaseException.__setattr__(error, "__cause__", packed.cause and self._unpack(packed.cause))
+        read_only: list[str] = []
         for name, value in packed.attributes.items():
-            with suppress(AttributeError):  # The class has made it a property.
+            try:
                 BaseException.__setattr__(error, name, self._unpack_value(name, value))
-        return error
+            except AttributeError:
+                read_only.append(name)
+        return error, read_only
 
     def _new(self, kind: type[Exception], args: tuple[object, ...], text: str) -> Exception:
         forms: list[tuple[object, ...]] = [args, (text, [])]  # The second is that of pydantic's `ValidationError`.
@@ -150,22 +165,40 @@ class ErrorCodec:
         raise UnreadableResultError(f"{self._what} cannot be made again as {kind.__name__}; catch it inside the step")
 
     def _unpack_value(self, name: str, value: _Value) -> object:
-        if value.kind is not None and isinstance(kind := _global(value.kind), type):
+        if value.error is not None:
+            with suppress(UnreadableResultError):  # The handler may never read it.
+                return self._unpack(value.error)
+        elif value.is_whole and isinstance(kind := _global(value.kind), type):
             with suppress(msgspec.ValidationError, TypeError):
                 return cast("object", msgspec.convert(value.plain, kind, str_keys=True))
         why = (
             f"the handler reads {name!r} of {self._what}, which is not recorded whole; "
             "catch the error inside the step, and return what the handler needs"
         )
-        return _NotRecorded({} if value.kind else value.plain, lambda: self._refuse(UnreadableResultError(why)))
+        return _NotRecorded(value, lambda: self._refuse(UnreadableResultError(why)))
 
 
 class _NotRecorded:
     """Stands in for a value of an error. A replay that needs more than its numbers would take another path."""
 
-    def __init__(self, numbers: dict[str, int], refuse: Callable[[], NoReturn]) -> None:
-        vars(self).update(numbers)
+    def __init__(self, value: _Value, refuse: Callable[[], NoReturn]) -> None:
+        vars(self).update({} if value.is_whole else value.plain)
+        self._value = value
         self._refuse = refuse
+
+    def __getattribute__(self, name: str) -> object:
+        if name == "__class__" and isinstance(kind := _global(self._value.kind), type):  # `isinstance` reads it.
+            return kind
+        return super().__getattribute__(name)
+
+    def __bool__(self) -> bool:
+        return self._value.is_true
+
+    def __eq__(self, other: object) -> NoReturn:
+        self._refuse()
+
+    def __hash__(self) -> NoReturn:
+        self._refuse()
 
     def __getattr__(self, name: str) -> NoReturn:
         if name.startswith("_"):
@@ -177,6 +210,19 @@ class _NotRecorded:
 
     def __repr__(self) -> str:
         return "<not recorded>"
+
+
+def _slots_of(error: Exception) -> dict[str, object]:
+    """Return the attributes that `vars` lacks, such as `errno`."""
+    slots: dict[str, object] = {}
+    for kind in type(error).__mro__:
+        if kind not in _WITHOUT_SLOTS_TO_KEEP:
+            for name, slot in vars(kind).items():
+                if isinstance(slot, MemberDescriptorType) and not name.startswith("__") and hasattr(error, name):
+                    value = getattr(error, name)
+                    if value is not None or "__slots__" in vars(kind):  # In C, an empty slot reads as `None`.
+                        slots[name] = value
+    return slots
 
 
 def _global(name: str) -> object:
