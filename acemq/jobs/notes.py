@@ -35,6 +35,8 @@ class Note(msgspec.Struct, frozen=True, omit_defaults=True):
     name: str
     data: EncodedResult = EncodedResult("", "")
     error_type: str | None = None
+    beside_busy_parent: bool = False
+    """A task that has started branches was awaiting something else, so a replay need not wait for it."""
 
 
 class StepRetry(msgspec.Struct, frozen=True):

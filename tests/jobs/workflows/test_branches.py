@@ -1,6 +1,7 @@
 """Branches of a handler: none is cut off, and a replay decides each race as the first run did."""
 
 import asyncio
+from contextlib import suppress
 from datetime import timedelta
 
 import anyio
@@ -180,3 +181,98 @@ async def test_the_background_tasks_of_a_library_are_no_branches(world, start):
             await asyncio.gather(job.sleep("a", HOUR), job.sleep("b", HOUR))
 
     await world.result(await start(handler, retry=RetryPolicy.none()))
+
+
+async def test_many_branches_keep_their_order_behind_a_slow_first_read(world, start):
+    orders = []
+
+    async def steps(job_id):
+        await turns()
+        return await world.link.store.steps(job_id)
+
+    async def visit(job, number):
+        await job.step(f"visit {number}", asyncio.sleep, (30 - number) / 100)
+        orders[-1].append(number)
+
+    async def handler(job: JobContext):
+        orders.append([])
+        await asyncio.gather(*(visit(job, number) for number in range(30)))
+        await job.sleep("nap", HOUR)
+
+    world.link.steps = steps
+    await world.result(await start(handler))
+    assert orders == [orders[0]] * 2
+
+
+@pytest.mark.virtual_time
+async def test_a_task_in_the_background_makes_no_step_miss_its_time_limit(world, start):
+    async def handler(job: JobContext):
+        background = asyncio.create_task(asyncio.sleep(60))
+        try:
+            for name in ("withdraw", "deposit", "mail"):
+                await asyncio.wait_for(job.step(name, world.do, name), 2)
+                if (name, job.fence) == ("deposit", 1):
+                    raise ConnectionError
+        except TimeoutError:
+            await job.step("refund", world.do, "refund")
+        finally:
+            background.cancel()
+
+    await world.result(await start(handler))
+    assert world.calls == ["withdraw", "deposit", "mail"]
+
+
+@pytest.mark.virtual_time
+@pytest.mark.parametrize(("cents", "slow_runs"), [("1", [2]), ("wrong", [2]), ("1", range(9))])
+async def test_a_slow_replay_turns_no_recorded_outcome_into_a_timeout(world, start, cents, slow_runs):
+    async def deposit():
+        return int(await world.do(cents))
+
+    async def transfer(job):
+        try:
+            with suppress(ValueError):
+                await asyncio.wait_for(job.step("deposit", deposit), 2)
+        except TimeoutError:
+            await job.step("refund", world.do, "refund")
+
+    async def handler(job: JobContext):
+        task = asyncio.create_task(transfer(job))
+        await asyncio.sleep(3 if job.fence in slow_runs else 0)
+        await task
+        await job.sleep("nap", HOUR)
+
+    await world.result(await start(handler))
+    assert world.calls == [cents]
+
+
+@pytest.mark.virtual_time
+@pytest.mark.parametrize("late", ["handler", "quick"])
+async def test_a_replay_waits_for_a_busy_task_that_decides_a_race(world, start, late):
+    async def quote(job, name, seconds):
+        await asyncio.sleep(0.1 if name == late else 0)
+        await job.step(name, asyncio.sleep, seconds)
+
+    async def handler(job: JobContext):
+        tasks = [asyncio.create_task(quote(job, *each)) for each in (("slow", 2), ("quick", 1))]
+        await asyncio.sleep(0.1 if late == "handler" else 0)
+        done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        world.calls.append([task in done for task in tasks])
+        await job.sleep("nap", HOUR)
+
+    await world.result(await start(handler))
+    assert world.calls == [[False, True]] * 2
+
+
+async def test_a_suspension_spares_a_task_that_serves_the_whole_program(world, start):
+    tasks = []
+
+    async def serve(job=None):
+        await asyncio.Queue().get()
+
+    async def handler(job: JobContext):
+        tasks.extend(map(asyncio.create_task, (serve(), serve(job))))
+        await job.sleep("nap", HOUR)
+
+    await start(handler)
+    await world.advance(1)
+    assert [task.cancel() for task in tasks] == [True, False]

@@ -19,7 +19,7 @@ from typing import Any, TypeAlias, cast
 
 from acemq._util.aio.loop_methods import wrap_method
 from acemq._util.annotations import layers_of
-from acemq.jobs.context import CURRENT_JOB, run_of
+from acemq.jobs.context import CURRENT_JOB, JobContext, run_of
 
 AnyTask: TypeAlias = asyncio.Task[Any]
 
@@ -53,6 +53,10 @@ class Branches:
         self._free: dict[AnyTask, None] = {self.root: None}
         """The tasks that are in no step or wait."""
         self._calling: set[AnyTask] = set()
+        self.parents: set[AnyTask] = {root}
+        """The tasks that have started branches, and may look at their outcomes."""
+        self.callers: set[AnyTask] = set()
+        """The tasks that have come to a step or wait."""
         self._events = 0
 
     def __contains__(self, task: object) -> bool:
@@ -65,6 +69,11 @@ class Branches:
     def others(self) -> list[AnyTask]:
         return [task for task in (*self._free, *self._calling) if task is not self.root]
 
+    def works_for_job(self, task: AnyTask) -> bool:
+        """A task that has never had the job may serve the whole program, like the sender of a shared client."""
+        values = (value for frame in _stack_of(task)[0] for value in frame.f_locals.values())
+        return task in self.callers or any(type(value) is JobContext for value in values)
+
     def note_new(self, task: AnyTask) -> None:
         """A task that a library starts for itself, such as the reader of a connection, is no branch."""
         if (parent := asyncio.current_task(task.get_loop())) is None or parent not in self._free:
@@ -74,6 +83,7 @@ class Branches:
         callers = (frame for frame, _ in traceback.walk_stack(inspect.currentframe()) if not _starts_tasks(frame))
         own_frames, _ = _stack_of(task)
         if is_helper or any(_is_of_program(frame, self._packages) for frame in (*own_frames, *islice(callers, 1))):
+            self.parents.add(parent)
             self._add(task)
 
     @cached_property
@@ -90,6 +100,8 @@ class Branches:
     def _remove(self, task: AnyTask) -> None:
         self._events += 1
         self._free.pop(task, None)
+        self.parents.discard(task)
+        self.callers.discard(task)
 
     @contextmanager
     def calling(self) -> Generator[None]:
@@ -99,6 +111,7 @@ class Branches:
         self._events += 1
         del self._free[task]
         self._calling.add(task)
+        self.callers.add(task)
         try:
             yield
         finally:
@@ -118,11 +131,11 @@ class Branches:
         """Return a value that changes whenever a branch moves, also from one lock or queue to the next."""
         return [self._events, *(_stack_of(task)[1] for task in self._free)]
 
-    def busy(self) -> dict[AnyTask, str]:
+    def busy(self, among: set[AnyTask] | None = None) -> dict[AnyTask, str]:
         """Return the branches that await I/O or a timer outside of a step, each with its place in the program."""
         packages = self._packages
         found: dict[AnyTask, str] = {}
-        for task in self._free:
+        for task in self._free if among is None else self._free.keys() & among:
             frames, awaited = _stack_of(task)
             if frames and not _waits_for_tasks(frames, awaited, packages):
                 own = [frame for frame in frames if _is_of_program(frame, packages)] or frames[:1]

@@ -45,13 +45,15 @@ class Journal:
         self.read_at = worker.clock.monotonic()
         self._notes: defaultdict[str, list[Note]] = defaultdict(list)
         self._last_number = 0
+        self.earlier_outcomes: dict[float, Note] = {}
+        """The notes on what branches have got in earlier runs, by number."""
         self._new_notes: list[Note] = []
         self._packed_notes: dict[str, EncodedResult] = {}
         """A write that was cancelled may have arrived, so the next flush must repeat the same entries."""
         self._later: dict[str, EncodedResult] = {}
         self._earlier_runs: Sequence[AttemptRecord] | None = () if self.is_read else None
         self._is_lost = False
-        self._reading = asyncio.Lock()
+        self._end_of_read: asyncio.Event | None = None
         self._flushing = asyncio.Lock()
         self._calls: dict[asyncio.Timeout, Timer | None] = {}
         """The time limit of each call of the store, and the timer that ends it."""
@@ -61,12 +63,18 @@ class Journal:
     # Reading
 
     async def read(self) -> Entries:
+        """All callers go on together. Behind a lock, the last branches would come too late for their turns."""
+        while self._end_of_read is not None:
+            await self._end_of_read.wait()
         if not self.is_read:
-            async with self._reading:
-                if not self.is_read:
-                    await self.read_signals()
-                    self._restore_notes()
-                    self.is_read = True
+            self._end_of_read = end = asyncio.Event()
+            try:
+                await self.read_signals()
+                self._restore_notes()
+                self.is_read = True
+            finally:
+                self._end_of_read = None
+                end.set()
         return self.entries
 
     async def read_signals(self) -> None:
@@ -78,6 +86,8 @@ class Journal:
         for note in notes_of(self.entries):
             self._notes[note.name].append(note)
             self._last_number = note.number
+            if note.kind in ("seen", "failed"):
+                self.earlier_outcomes[note.number] = note
             if note.kind == "seen":  # A crash may have come between the two parts of a flush.
                 self.write_later(note.name, note.data)
 
@@ -124,7 +134,8 @@ class Journal:
 
     def note(self, kind: NoteKind, name: str, data: EncodedResult = _NO_DATA, error_type: str | None = None) -> None:
         self._last_number += 1
-        note = Note(self._last_number, kind, name, data, error_type)
+        is_busy = (branches := self._run.branches) is not None and bool(branches.busy(among=branches.parents))
+        note = Note(self._last_number, kind, name, data, error_type, beside_busy_parent=is_busy)
         self._notes[name].append(note)
         self._new_notes.append(note)
 

@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from acemq._util.aio import wait_until_done
 from acemq._util.inspection import is_async
 from acemq.core.retry import RetryPolicy
-from acemq.errors import AcemqError, FatalError, HandlerTypeError, JobStoppedError, UnreadableResultError
+from acemq.errors import AcemqError, FatalError, HandlerTypeError, JobError, JobStoppedError, UnreadableResultError
 from acemq.jobs.context import WaitRequest
 from acemq.jobs.limits import MAX_AGE
 from acemq.jobs.notes import Note, StepRetry
@@ -92,9 +92,20 @@ class Steps:
         except asyncio.CancelledError:
             self._names.free(step.name)
             if step.outer is None and self._turns.has_handler_cancelled:
-                self._journal.note("cancelled", step.name, as_entry(self._worker.loop.time() - self._began_at))
+                self._note_cancel(step)
             raise
         return outcome
+
+    def _note_cancel(self, step: Step) -> None:
+        if self._journal.notes(step.name, "seen"):
+            self._refuse_cancel(step)
+        else:
+            self._journal.note("cancelled", step.name, as_entry(self._worker.loop.time() - self._began_at))
+
+    def _refuse_cancel(self, step: Step) -> None:
+        """An earlier run has acted on the outcome, so this one must not act on a timeout."""
+        text = f"step {step.name!r} was cancelled before it could give its recorded outcome"
+        self._turns.fail(JobError(f"{text}; make slow calls and set time limits inside of steps"))
 
     # Replay
 
@@ -119,6 +130,10 @@ class Steps:
                 await self._until_cancelled(step, float(failure.data.payload))
             await self._turns.for_recorded(failure.number)
             return CallOutcome(error=self._errors_of(step).decode(failure.data))
+        except asyncio.CancelledError:
+            if failure.kind == "failed" and self._turns.has_handler_cancelled:
+                self._refuse_cancel(step)
+            raise
         finally:
             self._names.free(step.name)  # The handler may try it again.
 

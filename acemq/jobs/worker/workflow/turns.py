@@ -73,6 +73,7 @@ class BranchTurns:
         self._patience = BUSY_SECONDS
         """The time that busy branches may still delay outcomes in this run."""
         self._has_replayed = False
+        self._last_replayed = 0.0
         self._is_leaving = False
         self.is_closed = False
         self._cancelled_root: AnyTask | None = None
@@ -110,6 +111,8 @@ class BranchTurns:
         """Return when the caller may have the recorded outcome whose note has this number."""
         if self.is_among_branches and not self.is_over_for_caller:
             await self._block(self._replayed, number)
+        if number < inf:
+            self._last_replayed = number
 
     async def for_entry(self, name: str) -> None:
         """Return when the caller may have a recorded entry. One that no branch has acted on comes last."""
@@ -209,7 +212,7 @@ class BranchTurns:
                 await self._changed.wait()
             else:
                 self._leave()
-        elif self._needs_rest and self._patience > 0 and self._busy():
+        elif self._patience > 0 and self._needs_rest():
             self._patience -= await self._pause_for_busy()
         elif self._replayed:
             self._has_replayed = True
@@ -225,15 +228,25 @@ class BranchTurns:
         elif self._waiting:
             await self._end_wait_or_suspend()
 
-    @property
     def _needs_rest(self) -> bool:
         """Whether a busy branch could change the next turn.
 
-        It may yet come to an earlier record, or carry a failure out of the handler. New steps do not wait for it.
+        It may yet come to an earlier record, decide a race, or carry a failure out of the handler. Steps wait for no
+        other branch, since the delay counts against the handler's own time limits.
         """
-        if self._replayed or self._has_replayed or self._journal.new_failures:
-            return True
-        return not (self._starting or self._finished)
+        if (branches := self._run.branches) is None or self._has_thread_in_wait(branches):
+            return False
+        outcomes = self._journal.earlier_outcomes
+        reached = min(self._replayed.values(), default=inf)
+        is_replay = self._replayed or self._has_replayed
+        is_one_missing = is_replay and any(self._last_replayed < number < reached for number in outcomes)
+        if is_one_missing or not (self._replayed or self._starting or self._finished):
+            return bool(branches.busy())
+        if self._journal.new_failures:
+            return bool(branches.busy(among=branches.parents | branches.callers))
+        if reached in outcomes and not outcomes[reached].beside_busy_parent:
+            return bool(branches.busy(among=branches.parents))
+        return False
 
     async def _end_wait_or_suspend(self) -> None:
         callers = {wait: caller for caller, wait in self._waiting.items()}
@@ -273,10 +286,6 @@ class BranchTurns:
         log.warning("job %s is suspended although, %s", self._journal.job.id, text)
         return True
 
-    def _busy(self) -> bool:
-        branches = self._run.branches
-        return branches is not None and not self._has_thread_in_wait(branches) and bool(branches.busy())
-
     def _has_thread_in_wait(self, branches: Branches) -> bool:
         """The task that awaits such a thread is not busy, and gets the suspension from it."""
         return any(caller.task not in branches for caller in (*self._waiting, *self._starting))
@@ -308,7 +317,7 @@ class BranchTurns:
             busy = branches.busy()
             for task in branches.others():
                 self._left_behind.add(task)
-                if task not in busy:
+                if task not in busy and branches.works_for_job(task):
                     task.cancel()
         self._raise_in_all(
             Suspended(f"job {self._journal.job.id} {self.snooze.note if self.snooze else 'cannot go on'}")
