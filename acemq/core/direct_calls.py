@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from contextvars import ContextVar
 from typing import Protocol
 
@@ -9,7 +10,7 @@ from typing import Protocol
 class DirectCallWatcher(Protocol):
     """Is told of each call whose effect a second attempt of the handler would have again."""
 
-    def before_send(self) -> None: ...
+    def before_send(self, options: Iterable[str]) -> None: ...
 
     def before_enqueue(self, task: str, *, can_join: bool) -> None:
         """`can_join`: whether the job store has `enqueue_in`."""

@@ -10,6 +10,7 @@ import uuid
 
 from acemq.core import headers as h
 from acemq.core.connection import Runtime
+from acemq.core.direct_calls import DIRECT_CALL_WATCHER
 from acemq.core.envelope import Envelope
 from acemq.core.message import current_message
 from acemq.core.publishing import Encoder, MessageAddress, PublishOptions, Receipt, with_envelope
@@ -26,6 +27,8 @@ _HOP_IDS = uuid.UUID("6f1c3b0e-5a0d-4c47-9d1e-8b7a2f64c9d3")
 async def send_along(runtime: Runtime, slip: Slip, payload: object, options: PublishOptions) -> Receipt:
     """Start the route: publish to the current stop."""
     to = first_address(runtime.producer.encoder, slip, options)
+    if (watcher := DIRECT_CALL_WATCHER.get()) is not None:
+        watcher.before_send(options)  # The producer cannot tell that the id of this envelope is new.
     return await runtime.producer.publish(to.exchange, to.routing_key, payload, to.options)
 
 

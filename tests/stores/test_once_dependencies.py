@@ -5,6 +5,7 @@ import sqlite3
 import threading
 from collections.abc import AsyncIterator
 from contextlib import suppress
+from functools import partial
 from typing import Annotated
 
 import pytest
@@ -366,17 +367,31 @@ async def test_the_metric_counts_its_claims(bank, provide):
 
 
 @on_sqlite
-async def test_a_direct_enqueue_is_refused_and_a_direct_send_is_reported(bank, caplog):
+async def test_a_direct_send_is_refused_unless_it_has_an_id(bank, caplog):
+    async def step(cents: int) -> None: ...
+
     async def pay_out(cents: int, unit):
-        await bank.app.mq.send("debits", cents, **options)
+        await send(cents)
+
+    async with MessageHarness(bank.app) as h, h.mq.pipeline("payouts", int).step("pay", step).start() as payouts:
+        for send in (payouts.send, partial(h.mq.send, "debits")):  # noqa: B007
+            with pytest.raises(Exception, match=r"'pay_out' sends outside.*outbox.bind"):
+                await bank.deliver(pay_out)
+        assert (payouts.counters.entered, await bank.found()) == (0, NOTHING)
+        await bank.deliver(pay_out, session=bank.sessions)
+        assert "'pay_out' sends outside" in caplog.text
+
+
+@on_sqlite
+async def test_a_direct_enqueue_is_refused(bank, caplog):
+    async def pay_out(cents: int, unit):
+        await bank.app.mq.send("debits", cents, message_id="d-1")
         with suppress(Exception):
             await bank.notify.enqueue()
 
     async with MessageHarness(bank.app) as h:
-        for options in ({"message_id": "d-1"}, {}):
-            with pytest.raises(Exception, match=r"enqueues 'notify' outside.*enqueue_in"):
-                await bank.deliver(pay_out)
-            assert ("'pay_out' sends outside" in caplog.text) is not bool(options)
+        with pytest.raises(Exception, match=r"enqueues 'notify' outside.*enqueue_in"):
+            await bank.deliver(pay_out)
         assert (h.enqueued(bank.notify), await bank.found()) == ([], NOTHING)
         await bank.deliver(pay_out, session=bank.sessions)
         assert (len(h.enqueued(bank.notify)), "enqueues 'notify' outside" in caplog.text) == (1, True)

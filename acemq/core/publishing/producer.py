@@ -55,8 +55,6 @@ WRONG_LOOP_TEXT = (
     "or call the connection's `blocking` from a thread without one"
 )
 
-_SAFE_TO_REPEAT = frozenset({"transaction", "message_id", "envelope", "reply_to"})
-"""With one of these options, a send is rolled back, can be known as a duplicate, or is a request that cannot wait."""
 
 MAX_COUNTED_QUEUES = 10_000
 """Queues whose sends are counted. With more, the oldest count is dropped."""
@@ -241,8 +239,8 @@ class Producer:
             raise LoopError(WRONG_LOOP_TEXT)
         within = check_duration("timeout", options["timeout"]) if "timeout" in options else self.timeout
         transaction = self._check_transaction(options) if "transaction" in options else None
-        if (watcher := DIRECT_CALL_WATCHER.get()) is not None and _SAFE_TO_REPEAT.isdisjoint(options):
-            watcher.before_send()
+        if (watcher := DIRECT_CALL_WATCHER.get()) is not None:
+            watcher.before_send(options)
         return within, transaction
 
     def _check_transaction(self, options: PublishOptions) -> object:

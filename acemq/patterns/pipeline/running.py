@@ -17,6 +17,7 @@ from acemq.core.ack import Ack, Verdict
 from acemq.core.clock import Duration
 from acemq.core.connection import runtime_of
 from acemq.core.consuming import Consumer, DrainResult, drain_all
+from acemq.core.direct_calls import DIRECT_CALL_WATCHER
 from acemq.core.envelope import Envelope
 from acemq.core.headers import HeaderValue
 from acemq.core.message import Message
@@ -96,6 +97,8 @@ class RunningPipeline(Closable, Generic[In, Out]):
         if via is not None:
             check_route(payload, [self._step(name) for name in via])
         to = self._first_address(self._runtime.producer.encoder, payload, self.steps if via is None else via, options)
+        if (watcher := DIRECT_CALL_WATCHER.get()) is not None:
+            watcher.before_send(options)  # The producer cannot tell that the id of this envelope is new.
         receipt = await self._runtime.producer.publish(to.exchange, to.routing_key, payload, to.options)
         self._counters = replace(self._counters, entered=self._counters.entered + 1)
         return receipt

@@ -20,6 +20,9 @@ from acemq.errors import FatalError
 
 log = logging.getLogger("acemq")
 
+_SAFE_TO_REPEAT = frozenset({"transaction", "message_id", "envelope", "reply_to"})
+"""With one of these options, a send is rolled back, can be known as a duplicate, or is a request that cannot wait."""
+
 _WRITE = re.compile(
     r"""(?: \s | --[^\n]* | /\*.*?\*/ )*+
     (?: (?: INSERT | UPDATE | DELETE | MERGE | REPLACE ) \b
@@ -130,20 +133,21 @@ class OtherSessions:
         if not can_join:
             _warn_once(f"{reason}. Give the job a dedupe key")
             return
-        text = f"{reason}. Use enqueue_in(session, …), or a dedupe key for a job in another database"
+        self._refuse_call(f"{reason}. Use enqueue_in(session, …), or a dedupe key for a job in another database")
+
+    def before_send(self, options: Iterable[str]) -> None:
+        if self._is_handler_running and _SAFE_TO_REPEAT.isdisjoint(options):
+            self._refuse_call(
+                f"handler {self._handler!r} sends outside of the transaction of once(), so each attempt sends again, "
+                "also one that is rolled back. Use outbox.bind(session).send(…), or give the message a message_id="
+            )
+
+    def _refuse_call(self, text: str) -> None:
         if self._is_lenient:
             _warn_once(text)
         else:
             self._refused = FatalError(text)
             raise self._refused
-
-    def before_send(self) -> None:
-        """A direct send is allowed, as a report of progress or of a failure must not wait for the commit."""
-        if self._is_handler_running:
-            _warn_once(
-                f"handler {self._handler!r} sends outside of the transaction of once(), so each attempt sends again, "
-                "also one that is rolled back. Use outbox.bind(session).send(…), or give the message a message_id="
-            )
 
     @property
     def _is_handler_running(self) -> bool:
