@@ -17,11 +17,13 @@ from acemq.jobs.values import EncodedResult
 NOTES = f"{PREFIX}notes "
 """Begins the name of an entry with a list of notes. The number of the first one follows."""
 
-NoteKind: TypeAlias = Literal["seen", "failed", "cancelled", "retry", "progress", "plan"]
+NoteKind: TypeAlias = Literal["seen", "failed", "cancelled", "called", "withdrawn", "retry", "progress", "plan"]
 """
 - `seen`: one of several branches has got the entry `name`. For the end of a wait, `data` is that entry.
 - `failed`: the step `name` has raised the error in `data`, and the handler has gone on.
 - `cancelled`: the handler has cancelled the step `name`. `data` has the seconds since the start of that run.
+- `called`: the handler, or the step `name` of a saga, has made the call in `data` while a step was running.
+- `withdrawn`: the note whose number is `name` no longer counts.
 - `retry`: the step `name` has failed, and runs again by its own policy. `data` is a `StepRetry`.
 - `progress`: `data` is the last `Progress` before a suspension.
 - `plan`: `data` has the names of the steps with which a saga goes on.
@@ -57,7 +59,8 @@ class WaitEnd(msgspec.Struct, frozen=True, omit_defaults=True):
 def notes_of(entries: Entries) -> list[Note]:
     lists = (entry.payload for name, entry in entries.items() if name.startswith(NOTES))
     notes = [note for each in lists for note in msgspec.json.decode(each, type=list[Note])]
-    return sorted(notes, key=attrgetter("number"))
+    withdrawn = {int(note.name) for note in notes if note.kind == "withdrawn"}
+    return sorted((note for note in notes if note.number not in withdrawn), key=attrgetter("number"))
 
 
 def end_of_wait(wait: str, entries: Entries) -> WaitEnd:

@@ -34,6 +34,8 @@ BEGAN = f"{_OF_WAIT} "
 ENDED = f"{_OF_WAIT}ed "
 LEFT = f"{_OF_WAIT}-left "
 """The handler has cancelled the wait, as the loser of a race."""
+RESUMED = f"{_OF_WAIT}-resumed "
+"""The handler has come back to a wait that it had left."""
 RENEWED = f"{_OF_WAIT}-again "
 """The timeout of the wait has made the job dead. After a requeue, the wait begins anew."""
 
@@ -41,6 +43,12 @@ SIGNAL = f"{PREFIX}signal "
 _RECEIPT = f"{PREFIX}receipt "
 ENQUEUED = f"{PREFIX}enqueued "
 """Has the ids of the jobs that a step is about to enqueue."""
+CAUGHT = f"{PREFIX}caught "
+"""Has the note on a failed call of a step within another step."""
+ESCAPED = f"{PREFIX}escaped "
+"""The failure whose note has this number has ended a run."""
+UPHELD = f"{PREFIX}upheld "
+"""That failure stays, as the handler has acted on it."""
 
 TIMED_OUT = EncodedResult("", "timeout")
 """The value that is stored in place of a signal when a single wait times out."""
@@ -98,7 +106,7 @@ class AcceptedSignal(NamedTuple):
 
 def is_progress(name: str) -> bool:
     """Whether an entry gives its job new attempts. Those that each failing run may write must not."""
-    return not name.startswith((ENQUEUED, RENEWED))
+    return not name.startswith((ENQUEUED, RENEWED, ESCAPED, UPHELD))
 
 
 def as_entry(value: object) -> EncodedResult:
@@ -133,8 +141,14 @@ def begun_waits(steps: Entries) -> dict[str, StoredWait]:
     return {name.removeprefix(BEGAN): StoredWait.of(entry) for name, entry in steps.items() if name.startswith(BEGAN)}
 
 
+def visit_of(wait: str, earlier_calls: int) -> str:
+    """Return what follows `LEFT` and `RESUMED`. A loop can leave one wait many times."""
+    return f"{wait}\n\n{earlier_calls}" if earlier_calls else wait
+
+
 def is_open(wait: str, steps: Entries) -> bool:
-    return not any(prefix + wait in steps for prefix in (ENDED, LEFT, RENEWED))
+    last = next(number for number in count() if RESUMED + visit_of(wait, number + 1) not in steps)
+    return not any(name in steps for name in (ENDED + wait, RENEWED + wait, LEFT + visit_of(wait, last)))
 
 
 # The rule

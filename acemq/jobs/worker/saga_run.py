@@ -352,6 +352,7 @@ class SagaJobRun:
         name = step if what == "step" else f"{step}/undo"
         workflow = self._workflow
         reached = workflow.names.reached()
+        workflow.turns.path.begin(name)
         span = nullcontext() if self._spans is None else self._spans.span(what, step, self._report)
         try:
             with within_step(name, function, of_saga=True), span, workflow.steps.enqueueing_once(name):
@@ -370,6 +371,7 @@ class SagaJobRun:
                 raise
             workflow.turns.take_snooze()
             workflow.names.go_back_to(reached)
+            await workflow.turns.path.record_escape(error)
             self._journal.forget_failures()
             return error
         if (wait := workflow.turns.take_snooze()) is not None:

@@ -2,6 +2,7 @@
 
 import asyncio
 import errno
+from concurrent import futures
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import timedelta
@@ -114,6 +115,17 @@ async def test_each_call_of_one_name_keeps_its_own_outcome(world, start):
         return number
 
     assert await world.result(await start(handler)) == 2
+
+
+async def test_the_failure_of_a_thread_that_is_awaited_late_is_retried(world, start):
+    def handler(job: JobContext):
+        with futures.ThreadPoolExecutor() as pool:
+            late = pool.submit(job.step_sync, "late", int, "wrong" if job.fence == 1 else "1")
+            job.step_sync("slow", lambda: bool(late.exception()))
+            job.step_sync("mail", lambda: world.calls.append("mail"))
+            late.result()
+
+    assert (await world.result(await start(handler)), world.calls) == (None, ["mail"])
 
 
 async def test_a_step_that_the_handler_has_timed_out_does_not_run_in_a_replay(world, start):

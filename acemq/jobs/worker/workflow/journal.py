@@ -132,12 +132,18 @@ class Journal:
     def is_stored(self, name: str) -> bool:
         return name in self.entries and name not in self._later
 
-    def note(self, kind: NoteKind, name: str, data: EncodedResult = _NO_DATA, error_type: str | None = None) -> None:
+    def note(self, kind: NoteKind, name: str, data: EncodedResult = _NO_DATA, error_type: str | None = None) -> Note:
         self._last_number += 1
         is_busy = (branches := self._run.branches) is not None and bool(branches.busy(among=branches.parents))
         note = Note(self._last_number, kind, name, data, error_type, beside_busy_parent=is_busy)
         self._notes[name].append(note)
         self._new_notes.append(note)
+        return note
+
+    def withdraw(self, note: Note) -> None:
+        self._notes[note.name].remove(note)
+        self.earlier_outcomes.pop(note.number, None)
+        self.note("withdrawn", str(note.number))
 
     def note_seen(self, name: str) -> None:
         if not self.notes(name, "seen"):
@@ -149,7 +155,7 @@ class Journal:
 
     def forget_failures(self) -> None:
         """Drop the failures on which the handler has not acted, so that their steps run again."""
-        for note in self.new_failures:
+        for note in [*self.new_failures, *(each for each in self._new_notes if each.kind == "called")]:
             self._new_notes.remove(note)
             self._notes[note.name].remove(note)
 

@@ -5,10 +5,12 @@ from __future__ import annotations
 import asyncio
 import copy
 import inspect
+import sys
 from collections.abc import Callable, Generator
 from contextlib import AbstractContextManager, contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field
+from math import inf
 from typing import TYPE_CHECKING, Any, NoReturn
 
 import msgspec
@@ -26,6 +28,7 @@ from acemq.jobs.values import Retry
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.failures import GivenUp, decide, has_timeout
 from acemq.jobs.worker.workflow.child_jobs import ChildIds
+from acemq.jobs.worker.workflow.inner_steps import InnerSteps
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.names import Names
 from acemq.jobs.worker.workflow.step_codec import StepCodec
@@ -63,7 +66,10 @@ class Step:
     call: Callable[[], Any]
     retry: RetryPolicy | None
     outer: Step | None = field(default_factory=RUNNING_STEP.get)
-    """A step within another one records only its result. The handler sees the outer one."""
+    """The handler sees only the outermost step."""
+    handled: BaseException | None = field(default_factory=sys.exception)
+    """The error of the `except` block that makes this call."""
+    attempt: InnerSteps = field(init=False)
     inner: list[str] = field(default_factory=list[str])
     codec: StepCodec = field(init=False)
 
@@ -79,7 +85,7 @@ class Steps:
         self._began_at = worker.loop.time()
 
     async def run(self, step: Step) -> CallOutcome:
-        if (failure := self.reach(step)) is not None:
+        if (failure := await self.reach(step)) is not None:
             return await self.replay_failure(step, failure)
         try:
             outcome = await self.replay_result(step)
@@ -89,18 +95,22 @@ class Steps:
                     outcome = await self.conclude(step, await self._call(step))
                 if outcome is not None:
                     await self.give_out(step, outcome)
-        except asyncio.CancelledError:
+        except asyncio.CancelledError as error:
             self._names.free(step.name)
-            if step.outer is None and self._turns.has_handler_cancelled:
-                self._note_cancel(step)
+            if self._turns.has_handler_cancelled:
+                self._note_cancel(step, error)
             raise
         return outcome
 
-    def _note_cancel(self, step: Step) -> None:
-        if self._journal.notes(step.name, "seen"):
+    def _note_cancel(self, step: Step, error: BaseException) -> None:
+        seconds = as_entry(self._worker.loop.time() - self._began_at)
+        is_held_back = step.name in self._journal.entries and self._turns.path.missing_before(inf)
+        if step.outer is not None:
+            step.outer.attempt.add_failure(Note(0, "cancelled", step.name, seconds), error)
+        elif is_held_back or self._journal.notes(step.name, "seen"):
             self._refuse_cancel(step)
         else:
-            self._journal.note("cancelled", step.name, as_entry(self._worker.loop.time() - self._began_at))
+            self._journal.note("cancelled", step.name, seconds)
 
     def _refuse_cancel(self, step: Step) -> None:
         """An earlier run has acted on the outcome, so this one must not act on a timeout."""
@@ -109,7 +119,7 @@ class Steps:
 
     # Replay
 
-    def reach(self, step: Step) -> Note | None:
+    async def reach(self, step: Step) -> Note | None:
         """Take the name of a step. Returns the record of this call, if it has failed."""
         try:
             step.codec = StepCodec(step.name, step.call, self._worker.runtime)
@@ -122,20 +132,36 @@ class Steps:
         while outer is not None:
             outer.inner.append(step.name)
             outer = outer.outer
-        return next(iter(self._journal.notes(step.name, "failed", "cancelled")[earlier_calls:]), None)
+        if step.outer is not None:
+            return step.outer.attempt.reach(step.name)
+        self._turns.note_call(step.name, earlier_calls)
+        failure = next(iter(self._journal.notes(step.name, "failed", "cancelled")[earlier_calls:]), None)
+        if failure is not None and self._turns.path.open_trial(failure):
+            await self._turns.for_withdrawal()
+            return None
+        return failure
 
     async def replay_failure(self, step: Step, failure: Note) -> CallOutcome:
         try:
             if failure.kind == "cancelled":
                 await self._until_cancelled(step, float(failure.data.payload))
-            await self._turns.for_recorded(failure.number)
-            return CallOutcome(error=self._errors_of(step).decode(failure.data))
+            error = self._errors_of(step).decode(failure.data)
+            if step.outer is None:
+                await self._turns.for_recorded(failure.number)
+                self._follow(step, failure, error)
+            return CallOutcome(error=error)
         except asyncio.CancelledError:
             if failure.kind == "failed" and self._turns.has_handler_cancelled:
                 self._refuse_cancel(step)
             raise
         finally:
             self._names.free(step.name)  # The handler may try it again.
+
+    def _follow(self, step: Step, failure: Note, error: BaseException) -> None:
+        """The handler's own task sees a failure at once, and a step's own retries are final. Neither needs a trial."""
+        is_root = (branches := self._run.branches) is not None and asyncio.current_task() is branches.root
+        if not is_root and step.retry is None:
+            self._turns.path.add_failure(failure, error, is_of_branch=self._turns.is_among_branches)
 
     async def _until_cancelled(self, step: Step, seconds: float) -> NoReturn:
         """The step has lost a race, or has met an `asyncio.timeout`. The same code will cancel it again."""
@@ -169,7 +195,11 @@ class Steps:
 
     async def until_start(self, step: Step) -> None:
         self._names.check_room(f"step {step.name!r}")
+        step.attempt = InnerSteps(self._journal)
         if step.outer is not None:
+            if step.outer.attempt.has_failures and self._run.branches is not None:
+                await self._run.branches.until_quiet()  # A failure may be on its way out of the outer step.
+            await step.outer.attempt.record_caught(step.handled)
             if self._turns.fault is not None:
                 raise Suspended(str(self._turns.fault))
             self._journal.check_may_begin()
@@ -187,6 +217,7 @@ class Steps:
             with self.enqueueing_once(step.name):
                 yield
         finally:
+            step.attempt.has_ended = True
             RUNNING_STEP.reset(token)
 
     def enqueueing_once(self, step: str) -> AbstractContextManager[None]:
@@ -236,7 +267,10 @@ class Steps:
             if error is None and step.name in self._journal.entries:
                 self._turns.note_seen(step.name)
             elif isinstance(error, Exception) and not self._turns.is_over_for_caller:
-                self._journal.note("failed", step.name, self._errors_of(step).encode(error), type(error).__qualname__)
+                data = self._errors_of(step).encode(error)
+                self._follow(step, self._journal.note("failed", step.name, data, type(error).__qualname__), error)
+        elif isinstance(error, Exception) and self._run.cancelled is None:
+            step.outer.attempt.add_failure(Note(0, "failed", step.name, self._errors_of(step).encode(error)), error)
         if error is not None:
             self._names.free(step.name)
 

@@ -4,6 +4,7 @@ A branch blocks here before a step begins, before it gets an outcome, and in a w
 the first of these things happens:
 
 1. The recorded outcome that came first is given out. So the loser of a race is cancelled before it could run again.
+   Each outcome waits for the calls that came before it. After the last one, failures on trial are judged.
 2. The journal is flushed, and the new steps begin.
 3. The outcome of a new step is given out.
 4. The wait that was due first ends.
@@ -28,6 +29,7 @@ from acemq.jobs.values import Snooze
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.workflow.branches import AnyTask, Branches
 from acemq.jobs.worker.workflow.journal import Journal
+from acemq.jobs.worker.workflow.path import Calls, HandlerPath
 from acemq.jobs.worker.workflow.waits import LOOK_SECONDS, Wait, Waits
 
 if TYPE_CHECKING:
@@ -38,6 +40,7 @@ log = logging.getLogger("acemq")
 BUSY_SECONDS = 5.0
 """Longest time for which the other branches wait for one that awaits something outside of a step."""
 _BUSY_CHECK_SECONDS = 0.01
+_UPHELD = "the handler has acted on the failure of a step, so the job runs again with that failure"
 
 
 class Suspended(BaseException):
@@ -63,6 +66,10 @@ class BranchTurns:
         """The outcome of the run, once the job is suspended."""
         self.fault: Exception | None = None
         """An error of acemq's own, which ends the run whatever the handler does."""
+        self.path = HandlerPath(journal, worker.loop.time)
+        self._awaited_since: dict[Calls, float] = {}
+        self._is_starting = False
+        self._on_trial: dict[_Caller, None] = {}
         self._replayed: dict[_Caller, float] = {}
         self._starting: dict[_Caller, None] = {}
         self._finished: dict[_Caller, None] = {}
@@ -98,10 +105,26 @@ class BranchTurns:
         task = asyncio.current_task()
         return task is not None and task.cancelling() > 0 and not self.is_over_for_caller
 
+    def note_call(self, name: str, earlier_calls: int) -> None:
+        is_beside_step = self.is_among_branches and bool(self.running or self._finished or self._is_starting)
+        is_new = name not in self._journal.entries and not self.is_over_for_caller
+        self.path.add_call(name, earlier_calls, needs_note=is_beside_step and is_new)
+
+    async def for_withdrawal(self) -> None:
+        """Return when the caller's failure on trial is withdrawn. If it is upheld, the handler is left."""
+        try:
+            await self._block(self._on_trial, None)
+        finally:
+            self._end_trial()
+
+    def _end_trial(self) -> None:
+        if self.path.on_trial and self._run.cancelled is None:
+            self.fail(JobError(_UPHELD))
+
     async def for_start(self) -> None:
         """Return when a step without a record may begin."""
         self._check_open()
-        if self.is_among_branches or self.fault is not None:
+        if self.is_among_branches or self.path.on_trial or self.fault is not None:
             await self._block(self._starting, None)
         else:
             await self._journal.flush()
@@ -190,7 +213,7 @@ class BranchTurns:
 
     async def _drive(self) -> None:
         try:
-            while self._replayed or self._starting or self._finished or self._waiting:
+            while self._replayed or self._on_trial or self._starting or self._finished or self._waiting:
                 if (branches := self._run.branches) is not None and branches.are_several:
                     await branches.until_quiet()
                 self._changed.clear()
@@ -214,19 +237,58 @@ class BranchTurns:
                 self._leave()
         elif self._patience > 0 and self._needs_rest():
             self._patience -= await self._pause_for_busy()
-        elif self._replayed:
+        elif caller := self._next_replayed():
             self._has_replayed = True
-            _resume(min(self._replayed, key=self._replayed.__getitem__))
-        elif self._starting:
-            self._has_replayed = False
-            starting = list(self._starting)
-            await self._journal.flush()
-            for caller in starting:
-                _resume(caller)
+            _resume(caller)
+        elif self._on_trial:
+            await self._judge()
+        elif self._starting and not self._replayed:
+            await self._start_steps()
+        elif self._blocked() and (missing := self.path.missing_before(inf)):
+            if not await self._pause_for(missing):
+                self.path.give_up_missing()
         elif self._finished:
             _resume(next(iter(self._finished)))
         elif self._waiting:
             await self._end_wait_or_suspend()
+
+    def _next_replayed(self) -> _Caller | None:
+        """The handler's own task waits for no call: it may have been alone, and then its outcome has no number."""
+        if (first := min(self._replayed, key=self._replayed.__getitem__, default=None)) is None:
+            return None
+        is_root = (branches := self._run.branches) is not None and first.task is branches.root
+        return first if is_root or not self.path.missing_before(self._replayed[first]) else None
+
+    async def _start_steps(self) -> None:
+        self._has_replayed = False
+        starting = list(self._starting)
+        self._is_starting = True
+        try:
+            await self._journal.flush()
+            for caller in starting:
+                _resume(caller)
+            await asyncio.sleep(0)  # Now they count as running.
+        finally:
+            self._is_starting = False
+
+    async def _judge(self) -> None:
+        if (missing := self.path.missing_for_trial()) is None:
+            self.path.withdraw_failures()
+            for caller in self._on_trial:
+                _resume(caller)
+            return
+        is_busy = (branches := self._run.branches) is None or branches.busy()
+        may_go_on = is_busy or self.running or self._run.has_executor_calls or self.path.missing_before(inf)
+        if not (may_go_on and await self._pause_for(missing)):
+            self._end_trial()
+
+    async def _pause_for(self, calls: Calls) -> bool:
+        """`False`: the same code would have made these calls by now."""
+        now = self._worker.loop.time()
+        if now - self._awaited_since.setdefault(calls, now) > calls.seconds + 2 * BUSY_SECONDS:
+            return False
+        await self._pause_for_busy()
+        return True
 
     def _needs_rest(self) -> bool:
         """Whether a busy branch could change the next turn.
@@ -235,6 +297,8 @@ class BranchTurns:
         other branch, since the delay counts against the handler's own time limits.
         """
         if (branches := self._run.branches) is None or self._has_thread_in_wait(branches):
+            return False
+        if self._on_trial:
             return False
         outcomes = self._journal.earlier_outcomes
         reached = min(self._replayed.values(), default=inf)
@@ -324,7 +388,7 @@ class BranchTurns:
         )
 
     def _blocked(self) -> list[_Caller]:
-        callers = (*self._replayed, *self._starting, *self._finished, *self._waiting)
+        callers = (*self._replayed, *self._on_trial, *self._starting, *self._finished, *self._waiting)
         return [caller for caller in callers if not caller.future.done()]
 
     def _raise_in_all(self, error: BaseException) -> None:
@@ -345,6 +409,7 @@ class BranchTurns:
         if self._cancelled_root is not None:
             self._cancelled_root.uncancel()
             self._cancelled_root = None
+        self._end_trial()
         self._left_behind.update(branches.others())
         if self.snooze is None:
             for wait in self._waiting.values():
@@ -360,6 +425,7 @@ class BranchTurns:
         return snooze
 
     def close(self) -> None:
+        self._end_trial()
         self.is_closed = True
         self._stop_driver()
         self._cancel_all()

@@ -36,6 +36,7 @@ from acemq.jobs.stores.signals import (
     ENDED,
     LEFT,
     RENEWED,
+    RESUMED,
     TIMED_OUT,
     SignalType,
     StoredWait,
@@ -45,6 +46,7 @@ from acemq.jobs.stores.signals import (
     receipt_of,
     signal_entry,
     signals_for,
+    visit_of,
 )
 from acemq.jobs.values import MAX_RESULT_BYTES, Acted, Actor, Signal, Snooze
 from acemq.jobs.worker.context import WorkerContext
@@ -74,6 +76,7 @@ class Wait:
     codecs: Mapping[str, ResultCodec] = field(default_factory=dict[str, ResultCodec])
     """The codec of each signal that it takes."""
     jobs: AwaitedJobs | None = None
+    earlier_calls: int = 0
     has_looked: bool = False
 
     @property
@@ -118,7 +121,7 @@ class Waits:
 
     # One wait
 
-    def reach(self, request: WaitRequest) -> Wait:
+    def reach(self, request: WaitRequest, earlier_calls: int) -> Wait:
         """Return the wait for a call of the handler. Raises if the call is wrong, or does not fit the record."""
         name = request.name
         self._check_store(request)
@@ -128,11 +131,13 @@ class Waits:
             raise FatalError(f"wait {name!r} cannot decode its signal: {error}") from error
         jobs = None if request.jobs is None else AwaitedJobs(name, request.jobs, self._run, self._worker, self._journal)
         key = self._key_of(name)
+        if earlier_calls:
+            self._journal.write_later(RESUMED + visit_of(key, earlier_calls), as_entry(None))
         if BEGAN + key not in self._entries:
             self._names.check_room(f"wait {name!r}")
-            return Wait(request, key, None, codecs, jobs)
+            return Wait(request, key, None, codecs, jobs, earlier_calls)
         _check_same(request, stored := StoredWait.of(self._entries[BEGAN + key]))
-        return Wait(request, key, stored, codecs, jobs)
+        return Wait(request, key, stored, codecs, jobs, earlier_calls)
 
     def _check_store(self, request: WaitRequest) -> None:
         store = self._worker.store
@@ -163,7 +168,7 @@ class Waits:
     def leave(self, wait: Wait) -> None:
         """Tell operators and senders that the handler no longer waits here."""
         if wait.key and wait.stored is not None:
-            self._journal.write_later(LEFT + wait.key, as_entry(None))
+            self._journal.write_later(LEFT + visit_of(wait.key, wait.earlier_calls), as_entry(None))
 
     def outcome_of(self, wait: Wait) -> object:
         """Return the result of a wait that has ended, or the error that the handler is to get."""

@@ -8,6 +8,7 @@ import threading
 from collections.abc import Awaitable, Callable
 from concurrent import futures
 from contextlib import AbstractContextManager, nullcontext
+from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -15,6 +16,7 @@ from acemq.core.retry import RetryPolicy
 from acemq.errors import FatalError, JobError, JobStoppedError, LeaseLostError
 from acemq.jobs.context import CancelReason, WaitRequest
 from acemq.jobs.stores.signals import BEGAN, ENDED
+from acemq.jobs.values import Snooze
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.names import Names
@@ -55,8 +57,11 @@ class Workflow:
             return (await self._guarded(partial(self._wait, request))).unwrap()
 
     def _calling(self) -> AbstractContextManager[None]:
+        self.turns.path.threads.add(threading.get_ident())
+        if (outer := RUNNING_STEP.get()) is not None:
+            return outer.attempt.calling()
         branches = self._run.branches
-        return nullcontext() if branches is None or RUNNING_STEP.get() is not None else branches.calling()
+        return nullcontext() if branches is None else branches.calling()
 
     async def _guarded(self, work: Callable[[], Awaitable[T]]) -> T:
         """Keep an error of acemq's own from the handler, which would take it for the failure of its step."""
@@ -88,8 +93,9 @@ class Workflow:
 
     async def _wait(self, request: WaitRequest) -> CallOutcome:
         await self._enter(what := f"wait {request.name!r}")
-        self.names.take(BEGAN + request.name, what)
-        wait = self.waits.reach(request)
+        earlier_calls = self.names.take(BEGAN + request.name, what)
+        self.turns.note_call(BEGAN + request.name, earlier_calls)
+        wait = self.waits.reach(request, earlier_calls)
         if wait.stored is not None:
             self._inserted_step = self.steps.first_new
         try:
@@ -124,7 +130,7 @@ class Workflow:
 
     async def _before_first_attempt(self, step: Step) -> CallOutcome | asyncio.Future[None]:
         await self._enter(f"step {step.name!r}")
-        if (failure := self.steps.reach(step)) is not None:
+        if (failure := await self.steps.reach(step)) is not None:
             return await self.steps.replay_failure(step, failure)
         return await self.steps.replay_result(step) or await self._begin_attempt(step)
 
@@ -151,6 +157,7 @@ class Workflow:
 
     def _in_loop(self, work: Callable[[], Awaitable[T]]) -> T:
         self.journal.check_not_lost()  # the event loop of an abandoned run may have ended
+        self.turns.path.threads.add(threading.get_ident())
         try:
             return asyncio.run_coroutine_threadsafe(self._guarded(work), self._worker.loop).result()
         except futures.CancelledError:  # `except Exception` would take this for the failure of the step.
@@ -162,13 +169,20 @@ class Workflow:
         """Return the result of the run. `result` is what the handler has returned or raised."""
         self.turns.close()
         await self.steps.until_none_runs()
-        if self.turns.fault is not None:
-            return self.turns.fault
+        try:
+            return await self._conclude(result)
+        except (Exception, JobStoppedError, asyncio.CancelledError) as error:
+            return error
+
+    async def _conclude(self, result: object) -> object:
+        if (fault := self.turns.fault) is not None:
+            if not self.turns.path.on_trial:
+                return fault
+            await self.turns.path.uphold_failures()
+            return Snooze(job=self.journal.job, delay=timedelta(), note=str(fault), suspends=True)
         if isinstance(result, BaseException) and not (self.turns.snooze and is_suspension(result)):
-            try:
-                await self.waits.renew_after(result)
-            except (Exception, JobStoppedError, asyncio.CancelledError) as error:
-                return error
+            await self.waits.renew_after(result)
+            await self.turns.path.record_escape(result)
             return result
         self._warn_of_renamed_step()
         if any(name.startswith(BEGAN) for name in self.journal.entries):

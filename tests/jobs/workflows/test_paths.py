@@ -1,0 +1,158 @@
+"""A failure counts only if the code has acted on it, and a replay keeps calls and outcomes in their order."""
+
+import asyncio
+from datetime import timedelta
+
+import pytest
+
+from acemq import JobContext, RetryPolicy, Saga, current_job
+from acemq.jobs.values import FencedId
+
+pytestmark = pytest.mark.virtual_time
+
+HOUR = timedelta(hours=1)
+
+
+async def deposit(world, failures=1):
+    await world.do("try")
+    if world.calls.count("try") <= failures:
+        raise ConnectionError
+
+
+@pytest.fixture(params=["task", "saga", "step"])
+def run(request, world, jobs, start):
+    async def run(code):
+        async def handler(job: JobContext):
+            await (job.step("outer", code, job) if request.param == "step" else code(job))
+
+        async def step(order):
+            await code(current_job())
+
+        retry = RetryPolicy.fixed(3, 1)
+        if request.param == "saga":
+            return await world.run(await jobs.saga(Saga("s", int).step("s", step), retry=retry).enqueue(1))
+        return await world.run(await start(handler, retry=retry))
+
+    return run
+
+
+@pytest.mark.parametrize(("failures", "state"), [(1, "succeeded"), (2, "succeeded"), (9, "dead")])
+async def test_a_failure_that_is_awaited_late_is_retried(world, run, failures, state):
+    async def code(job):
+        task = asyncio.create_task(job.step("deposit", deposit, world, failures))
+        await job.step("slow", asyncio.sleep, 0.05)
+        await asyncio.sleep(0.05)
+        await job.step("mail", world.do, "mail")
+        await task
+
+    assert ((await run(code)).state, world.calls[:3]) == (state, ["try", "mail", "try"])
+
+
+@pytest.mark.parametrize("how", ["except", "gather", "race"])
+async def test_a_failure_that_is_raised_again_after_a_refund_stays(world, run, how):
+    async def code(job):
+        task = asyncio.create_task(job.step("deposit", deposit, world))
+        slow = job.step("slow", asyncio.sleep, 0.05)
+        if how == "except":
+            await slow
+            try:
+                await task
+            except ConnectionError:
+                await job.step("refund", world.do, "refund")
+                raise
+        elif how == "gather":
+            await asyncio.gather(task, slow, return_exceptions=True)
+        else:
+            await asyncio.wait([task, asyncio.create_task(slow)], return_when=asyncio.FIRST_COMPLETED)
+        if task.done() and task.exception():
+            await job.step("refund", world.do, "refund")
+            await task
+
+    job = await run(code)
+    assert (job.state, world.calls) == ("dead", ["try", "refund"])
+    assert job.reason in ("transient", "compensated")
+
+
+async def test_the_next_in_line_does_not_make_a_failure_final(world, run):
+    async def code(job):
+        room = asyncio.Semaphore()
+
+        async def visit(name):
+            async with room:
+                await asyncio.wait_for(job.step(name, deposit, world), 9)
+
+        await asyncio.gather(*map(visit, "ab"))
+
+    assert (await run(code)).state == "succeeded"
+
+
+@pytest.mark.parametrize("retry", [None, RetryPolicy.fixed(2, 0.001)])
+@pytest.mark.parametrize("how", ["fails", "times out"])
+async def test_a_failure_that_an_outer_step_has_caught_stays(world, start, how, retry):
+    async def call():
+        await asyncio.sleep(2 if how == "times out" and not world.calls else 0)
+        await deposit(world)
+
+    async def outer(job):
+        is_first = not world.calls
+        try:
+            await asyncio.wait_for(job.step("deposit", call), 1)
+        except OSError:
+            await asyncio.wait_for(job.step("refund", world.do, "refund"), 1)
+        if is_first:
+            raise OSError
+
+    async def handler(job: JobContext):
+        await job.step("outer", outer, job, **({"retry": retry} if retry else {}))
+
+    await world.result(await start(handler))
+    assert world.calls == (["try", "refund"] if how == "fails" else ["refund"])
+
+
+@pytest.mark.parametrize("then", ["sleeps", "is slow", "fails", "is killed"])
+async def test_a_timeout_beside_a_running_step_comes_again(world, start, then):
+    async def act(job, name):
+        await world.do(name)
+        await asyncio.sleep(1 if then == "is slow" else 0)
+        if (then, job.fence) == ("is killed", 1):
+            await world.link.kill(FencedId(job.id, 1))
+
+    async def handler(job: JobContext):
+        task = asyncio.create_task(job.step("check", asyncio.sleep, 0.3 if job.fence == 1 else 0))
+        done, _ = await asyncio.wait([task], timeout=0.1)
+        name = "ship" if done else "refund"
+        await job.step(name, act, job, name)
+        if (then, job.fence) == ("fails", 1):
+            raise ConnectionError
+        await job.sleep("nap", HOUR)
+
+    await world.result(await start(handler))
+    assert set(world.calls) == {"refund"}
+
+
+async def test_a_call_that_a_deploy_has_removed_holds_up_one_run(world, start, caplog):
+    async def handler(job: JobContext):
+        task = asyncio.create_task(job.step("slow", asyncio.sleep, 1))
+        for name in "ab" if job.fence == 1 else "a":
+            await job.step(name, world.do, name)
+        await task
+        for name in "cd":
+            await job.sleep(name, HOUR)
+
+    await world.result(await start(handler))
+    assert caplog.text.count("has waited in vain") == 1
+
+
+async def test_a_wait_to_which_a_loop_comes_back_is_open(world, jobs, start):
+    async def handler(job: JobContext):
+        for month in range(3):
+            cancel = asyncio.create_task(job.wait_for("cancel", None))
+            await job.sleep(f"month {month}", HOUR)
+            cancel.cancel()
+            await job.step(f"charge {month}", world.do, "charge")
+        await job.sleep("nap", HOUR)
+
+    handle = await start(handler)
+    for hours, names in ((2.5, ["cancel", "month 2"]), (1, ["nap"])):
+        await world.advance(hours * HOUR)
+        assert [each.name for each in await jobs.read.waits(handle.id)] == names
