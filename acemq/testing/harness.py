@@ -288,6 +288,9 @@ class MessageHarness:
     async def _look(self, aside_of: Callable[[str], str], queue: str, reader: Reader[T]) -> list[Message[T]]:
         parts = {queue, *(each for each in self.broker.queues if _is_part_of(each, queue))}
         asides = set(map(aside_of, parts))
+        source = queue.rpartition(".")[0]
+        if source and aside_of(source) == queue and asides.isdisjoint(self.broker.queues):
+            asides = {queue}  # the caller has named it in full, as the commands do
         stored = [each for each in self.broker.snapshot() if each.queue in asides]
         if not stored and not self.broker.queues.keys() & (parts | asides):
             raise TopologyError(f"there is no queue {queue!r}; {GENERAL_ADVICE}")

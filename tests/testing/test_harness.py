@@ -65,6 +65,7 @@ async def test_third_failure_goes_to_the_dead_letters(profile: Profile) -> None:
             letters = await h.dead_letters("shipping.orders", Order)
             assert [(m.payload, m.attempt) for m in letters] == [(Order("o-1"), 3)]
             assert letters[0].failure is not None
+            assert len(await h.dead_letters("shipping.orders.dlq", Order)) == 1
             outcomes = [each.handled.outcome for each in h.handled(Order)]
             assert outcomes == ["retried", "retried", "dead_lettered"]
             assert [sent.payload for sent in h.published(Order)] == [Order("o-1")]
