@@ -6,9 +6,10 @@ from contextlib import suppress
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
+from acemq._drivers import django
 from acemq._util.urls import read_variable
 from acemq.app.program import URL_VARIABLE, Program
-from acemq.errors import AcemqError, ClosedError
+from acemq.errors import AcemqError, ClosedError, ConfigurationError
 from acemq.mq import AceMQ
 from acemq.patterns.outbox import BoundOutbox, BoundSyncOutbox, Outbox
 from acemq.stores import OutboxStore
@@ -33,6 +34,9 @@ class AppOutbox:
 
     def bind(self, within: AsyncTransaction) -> BoundOutbox:
         """See `Outbox.bind`."""
+        if self._program.is_on_django and django.database_of(within) is not None:
+            # A view would not await the send, so an error of the store would never be raised.
+            raise ConfigurationError("bind() is for async sessions; with a connection of Django, call bind_sync()")
         return self._current().bind(within)
 
     def bind_sync(self, within: SyncTransaction) -> BoundSyncOutbox:

@@ -157,9 +157,18 @@ class Program:
         return AceMQ("memory://", **kept)
 
     @property
+    def is_on_django(self) -> bool:
+        return self.database is not None and self.database.django_alias is not None
+
+    @property
     def mq(self) -> AceMQ:
         """See `App.mq`."""
         run = self.current
+        if run is None and self.is_on_django:
+            raise ClosedError(
+                "this App is not started, as it runs in `manage.py acemq run`. "
+                "In a view, send with outbox.bind_sync(connection).send(…)"
+            )
         if run is None:
             raise ClosedError(
                 "this App is not started. Start it with `acemq run`, or enter app.lifespan() in the lifespan of the "

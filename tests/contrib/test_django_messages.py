@@ -147,3 +147,9 @@ async def test_the_commands_and_the_deck_see_messages_and_jobs(bank):
     assert bank.manage("acemq", "tables", "check").count("ready") == 4
     page = bank.manage("shell", "-c", CLIENT + "print(client.get('/deck/').content.decode())")
     assert [each for each in ("booking.confirm", "retired", "ledger") if each not in page] == []
+
+
+@pytest.mark.parametrize("database", ["sqlite"])
+def test_a_worker_warns_of_an_app_that_the_settings_do_not_name(bank):
+    (bank.folder / "unnamed.py").write_text("from branch.settings import *\ndel ACEMQ_APP")
+    assert "No handler and no relay" in bank.manage("acemq", "run", "--help", DJANGO_SETTINGS_MODULE="unnamed")

@@ -8,11 +8,11 @@ from uuid import UUID
 
 from asgiref.sync import sync_to_async
 
-from acemq._util.checks import check_kind, check_option_names
+from acemq._util.checks import check_option_names
 from acemq.contrib.django.declaring import checked_task, default_zone
 from acemq.contrib.django.project import DEFAULT_BACKEND, Project, project_of, project_of_task, project_with
 from acemq.core.clock import Duration
-from acemq.errors import JobRefusedError, UnknownScheduleError
+from acemq.errors import ConfigurationError, JobRefusedError, UnknownScheduleError
 from acemq.jobs import CancelResult, ConfiguredTask, JobHandle, JobRecord, Jobs, Misfire, Overlap, ScheduleRecord
 from acemq.jobs.limits import check_id
 
@@ -44,7 +44,11 @@ def enqueue(task: ConfiguredTask[P, object], /, *args: P.args, **kwargs: P.kwarg
     Within `transaction.atomic()`, the job exists once that commits. Otherwise it is committed on return.
     For another `Jobs` on the same database, call `task.enqueue_in_sync(connection.connection, …)` within `atomic()`.
     """
-    check_kind("task", task, ConfiguredTask)
+    if not isinstance(task, ConfiguredTask):  # pyright: ignore[reportUnnecessaryIsInstance]
+        raise ConfigurationError(
+            f"enqueue() takes a task of get_jobs(), not a {type(task).__name__}. "
+            "For a task of django.tasks, call task.enqueue(…), which also joins the transaction"
+        )
     return project_of_task(task).enqueue(task, *args, **kwargs)
 
 

@@ -13,7 +13,7 @@ from django.db import DatabaseError, connection, connections, transaction
 from django.test import TestCase, TransactionTestCase, override_settings
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 
-from acemq import Ack, App, ConfigurationError, DbOutboxStore, HandlerTypeError, Topology, UnitOfWork
+from acemq import Ack, App, ClosedError, ConfigurationError, DbOutboxStore, HandlerTypeError, Topology, UnitOfWork
 from acemq.contrib import django as contrib
 from acemq.contrib.django.testing import TaskHarness
 from acemq.testing import MessageHarness
@@ -178,6 +178,9 @@ class Databases(TestCase):
         self.assertRaisesMessage(HandlerTypeError, "Write a plain `def`", app.once(), later)
         self.assertRaisesMessage(HandlerTypeError, "Remove that parameter", app.once(), with_unit)
         self.assertRaisesMessage(ConfigurationError, "leave it out", app.once, session=async_sessionmaker())
+        self.assertRaisesMessage(ConfigurationError, "call bind_sync()", outbox.bind, connection)
+        self.assertRaisesMessage(ConfigurationError, "call task.enqueue(", contrib.enqueue, fail)
+        self.assertRaisesMessage(ClosedError, "In a view, send with", lambda: app.mq)
         self.assertRaisesMessage(ConfigurationError, "OPTIONS of TASKS", app.jobs, timeout=5)
         with override_settings(ACEMQ_APP="bank.messages"), self.assertRaisesMessage(ConfigurationError, "names no App"):
             TaskHarness().__enter__()

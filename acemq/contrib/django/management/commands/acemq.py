@@ -15,6 +15,7 @@ from acemq import app
 from acemq.contrib.django.management import apps
 from acemq.contrib.django.management.running import needing_cli, program_of, run_acemq
 from acemq.contrib.django.project import main_project
+from acemq.contrib.django.service import databases, named_app
 from acemq.errors import AcemqError
 from acemq.jobs.worker.options import WorkerSettings
 
@@ -52,6 +53,8 @@ class Command(BaseCommand):
                 check_django_pools(work.jobs, WorkerSettings(**work.options).concurrency)
         except AcemqError as error:
             raise CommandError(str(error), returncode=2) from error
+        if databases and named_app() is None:  # The checks have imported the views, and an App with them.
+            self.stderr.write("No handler and no relay will run. Name the App of the project in the setting ACEMQ_APP.")
         connections.close_all()  # This thread does not use the connections of the checks and imports again.
 
 
