@@ -1,17 +1,20 @@
 """Under `once`, a plain function has one thread and one synchronous session, from its claim to its commit."""
 
+import asyncio
 import threading
 from collections.abc import Iterator
 from typing import Annotated
 
 import pytest
+from sqlalchemy import event
 from sqlalchemy.orm import Session
 
 from acemq import Ack, App, Depends, HandlerTypeError, RetryPolicy, Topology, UnitOfWork
 from acemq.testing import MessageHarness
 from tests.jobs.databases import DATABASES, execute, new_database, sync_engine
+from tests.proxy import Proxy
 from tests.stores.test_once_dependencies import DEBIT, deadlock
-from tests.waiting import LIMIT, until
+from tests.waiting import LIMIT_SECONDS, until
 
 ALL, NOTHING = [1, 1, 1], [0, 0, 0]
 
@@ -86,7 +89,7 @@ async def test_a_failure_leaves_nothing_and_a_success_leaves_all_once(bank, styl
 async def test_a_thread_that_outlasts_its_time_limit_commits_nothing(bank):
     may_end = threading.Event()
     bank.consume(bank.begins, handler_timeout=5)
-    bank.endings.append(lambda _: may_end.wait(LIMIT) and None)
+    bank.endings.append(lambda _: may_end.wait(LIMIT_SECONDS) and None)
     async with MessageHarness(bank.app) as h:
         await h.mq.send("debits", [7])
         await until(lambda: bank.payloads)
@@ -94,6 +97,47 @@ async def test_a_thread_that_outlasts_its_time_limit_commits_nothing(bank):
         may_end.set()
         await h.run_until_idle()
     assert bank.found() == NOTHING
+
+
+async def test_the_wait_for_the_claim_is_outside_the_time_limit(bank):
+    is_claiming, may_claim = threading.Event(), threading.Event()
+
+    def slow_session() -> Iterator[Session]:
+        with Session(bank.engine) as session:
+            event.listen(session, "after_begin", lambda *_: is_claiming.set() or may_claim.wait(LIMIT_SECONDS))
+            yield session
+
+    bank.consume(slow_session, handler_timeout=5)
+    async with MessageHarness(bank.app) as h:
+        await h.mq.send("debits", [7])
+        await until(is_claiming.is_set)
+        await h.clock.advance(6)
+        may_claim.set()
+        await h.run_until_idle()
+    assert bank.found() == ALL
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("bank", DATABASES[1:], indirect=True)
+async def test_a_claim_gives_up_a_silent_connection(bank, monkeypatch):
+    monkeypatch.setattr("acemq.patterns.unit_of_work.silence.MAX_STORE_CALL_SECONDS", 1)
+    bank.consume(bank.begins)
+    async with MessageHarness(bank.app) as h, Proxy(bank.engine.url.host, bank.engine.url.port) as proxy:
+        await h.mq.send("debits", [1])
+        await h.run_until_idle()
+        bank.engine.dispose()
+        ports = [proxy.port]
+
+        @event.listens_for(bank.engine, "do_connect")
+        def first_through_proxy(dialect, record, arguments, options):
+            options["port"] = ports.pop() if ports else bank.engine.url.port
+
+        await asyncio.to_thread(lambda: bank.engine.connect().close())
+        proxy.swallow("to_server")
+        await h.mq.send("debits", [2])
+        await h.run_until_idle()
+        assert proxy.taken["to_server"] > proxy.passed["to_server"]
+        assert bank.found() == [2, 2, 2]
 
 
 async def test_a_function_without_a_session_is_refused(bank):

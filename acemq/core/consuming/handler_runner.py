@@ -158,8 +158,8 @@ class HandlerRunner:
         limit = self._time_limit
         assert limit is not None
         try:
-            handling = await self._call.begin(given)
-            return await HandlerTimeLimit(limit, self._clock, partial(self._report_late, given, limit)).run(handling)
+            on_late = partial(self._report_late, given, limit)
+            return await HandlerTimeLimit(limit, self._clock, on_late).run(self._call.begin(given))
         finally:
             self.stuck.discard(given)
 

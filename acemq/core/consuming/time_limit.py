@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from datetime import timedelta
 
-from acemq.core.clock import Clock
+from acemq.core.clock import Clock, Timer
 from acemq.errors import HandlerTimeoutError
 
 
@@ -22,13 +22,15 @@ class HandlerTimeLimit:
         self._task: asyncio.Task[object] | None = _current_task()
         self._limit, self._clock, self._on_late = limit, clock, on_late
         self._is_late = False
+        self._timers: tuple[Timer, ...] = ()
 
-    async def run(self, handling: Awaitable[object]) -> object:
-        """Return the handler's result, or raise `HandlerTimeoutError`."""
-        self._start(self._limit.total_seconds())
+    async def run(self, beginning: Awaitable[Awaitable[object]]) -> object:
+        """Return the handler's result, or raise `HandlerTimeoutError`. The time counts once the handler has begun."""
         outer = _CURRENT.get()
         _CURRENT.set(self)
         try:
+            handling = await beginning
+            self._start(self._limit.total_seconds())
             result = await handling
             if not self._is_late:
                 return result
@@ -48,24 +50,48 @@ class HandlerTimeLimit:
     def paused() -> Generator[None]:
         """Stop the time while the library works in a handler's task. That work does not count towards the limit."""
         limit = _CURRENT.get()
-        if limit is None or limit._is_late or limit._task is not asyncio.current_task():
+        if limit is None or limit._task is not asyncio.current_task():
             yield
             return
-        left = limit._ends_at - limit._clock.monotonic()
-        limit._stop()
+        limit._pause()
         try:
             yield
         finally:
-            limit._start(max(left, 0.0))
+            limit._resume()
+
+    @staticmethod
+    @contextmanager
+    def paused_from_thread(call_on_loop: Callable[[Callable[[], None]], None]) -> Generator[None]:
+        """`paused` for the thread of a plain function."""
+        if (limit := _CURRENT.get()) is None:
+            yield
+            return
+        call_on_loop(limit._pause)
+        try:
+            yield
+        finally:
+            call_on_loop(limit._resume)
+
+    def _pause(self) -> None:
+        if self._timers and not self._is_late:
+            self._left = max(self._ends_at - self._clock.monotonic(), 0.0)
+            self._stop()
+
+    def _resume(self) -> None:
+        if not self._timers and self._task is not None:  # a thread may outlast a stop
+            self._start(self._left)
 
     def _start(self, seconds: float) -> None:
         self._ends_at = self._clock.monotonic() + seconds
-        self._twice = self._clock.call_later(seconds + self._limit.total_seconds(), self._on_late)
-        self._once = self._clock.call_later(seconds, self._expire)
+        self._timers = (
+            self._clock.call_later(seconds + self._limit.total_seconds(), self._on_late),
+            self._clock.call_later(seconds, self._expire),
+        )
 
     def _stop(self) -> None:
-        self._once.cancel()
-        self._twice.cancel()
+        for timer in self._timers:
+            timer.cancel()
+        self._timers = ()
 
     def _expire(self) -> None:
         self._is_late = True

@@ -15,6 +15,7 @@ from acemq.errors import AcemqError, HandlerTypeError
 from acemq.patterns.unit_of_work.function import OnceFunction, Stages
 from acemq.patterns.unit_of_work.other_sessions import OtherSessions
 from acemq.patterns.unit_of_work.outages import is_connection_lost
+from acemq.patterns.unit_of_work.silence import ending_if_silent
 from acemq.patterns.unit_of_work.work import check_inbox
 from acemq.stores import IdempotencyClaim
 from acemq.stores.sql import DbIdempotencyStore
@@ -70,9 +71,10 @@ class DjangoWork:
                 f"database {self._alias!r} is in a transaction already, which once() cannot commit; "
                 "leave AUTOCOMMIT on, and end each atomic() block"
             )
-        self._block.enter_context(transaction.atomic(self._alias))
-        self._is_open = True
-        return self.inbox.claim_within_sync(key, self._database.connection, retention=retention)
+        with ending_if_silent(self._database.connection):
+            self._block.enter_context(transaction.atomic(self._alias))
+            self._is_open = True
+            return self.inbox.claim_within_sync(key, self._database.connection, retention=retention)
 
     async def drop_connection(self) -> None:
         await self.roll_back()

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine
-from contextlib import AbstractContextManager, nullcontext, suppress
+from contextlib import AbstractContextManager, suppress
 from typing import Any, TypeAlias
 
 from acemq._util.aio.no_loop import run_at_once
@@ -58,8 +58,7 @@ class InThread:
                 self._loop.call_soon_threadsafe(call)
 
     def outside_time_limit(self) -> AbstractContextManager[None]:
-        """The limit of a plain function counts all the time of its thread."""
-        return nullcontext()
+        return HandlerTimeLimit.paused_from_thread(self.call_on_loop)
 
 
 Place: TypeAlias = OnLoop | InThread

@@ -12,9 +12,11 @@ from typing import TYPE_CHECKING
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 
+from acemq._drivers.sql.joining import writing_connection
 from acemq.core.consuming import MAX_STORE_CALL_SECONDS
 from acemq.patterns.unit_of_work.function import Stages
 from acemq.patterns.unit_of_work.other_sessions import OtherSessions
+from acemq.patterns.unit_of_work.silence import ending_if_silent
 from acemq.patterns.unit_of_work.transaction import ClaimTransaction
 from acemq.patterns.unit_of_work.unit import UnitOfWork
 from acemq.stores import IdempotencyClaim
@@ -53,7 +55,8 @@ class SessionWork:
         session = self._session
         assert session is not None
         if isinstance(session, Session):
-            return self.inbox.claim_within_sync(key, session, retention=retention)
+            with ending_if_silent(writing_connection(session).connection.driver_connection):
+                return self.inbox.claim_within_sync(key, session, retention=retention)
         async with asyncio.timeout(MAX_STORE_CALL_SECONDS):
             return await self.inbox.claim_within(key, session, retention=retention)
 
