@@ -168,7 +168,7 @@ class App:
         start and rolled back, to check its database. `session`, `inbox` and `outbox` replace those of the `App`.
 
         A plain function runs in a thread, and asks for a synchronous `Session`. On a connection of Django it asks for
-        none, and runs within `atomic()`. Its wait for the claim counts towards `handler_timeout`.
+        none, and runs within `atomic()`.
 
         A direct call of the decorated function claims and commits nothing: a test gives it the session or the unit.
         """
@@ -215,6 +215,10 @@ class App:
         normalized(options)  # This refuses unknown options early.
         self._program.add_inbox(options.get("idempotency"))
         return AppBus(self._program, self._program.draft.bus(routes, group=group), options)
+
+    def inbox(self) -> DbIdempotencyStore:
+        """Return the store of claims in the database of the `App`, for `idempotency=` of a handler or a step."""
+        return self._program.database_for("inbox()").inbox
 
     def outbox(
         self, store: OutboxStore | None = None, *, relay: bool = True, **options: Unpack[RelayOptions]

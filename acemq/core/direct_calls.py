@@ -15,5 +15,8 @@ class DirectCallWatcher(Protocol):
     def before_enqueue(self, task: str, *, can_join: bool) -> None:
         """`can_join`: whether the job store has `enqueue_in`."""
 
+    def before_django_enqueue(self, task: str, database: object) -> None:
+        """`database`: the connection of Django that stores the job."""
+
 
 DIRECT_CALL_WATCHER: ContextVar[DirectCallWatcher | None] = ContextVar("acemq_direct_call_watcher", default=None)

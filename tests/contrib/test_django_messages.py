@@ -86,7 +86,8 @@ def test_the_tests_of_the_project_pass_and_leave_its_real_outbox_alone(bank):
     bank.manage("migrate", "--run-syncdb")
     bank.manage("shell", "-c", CLIENT + "client.post('/deposits/real/1')")
     output = bank.manage("test", "bank", "branch.message_tests", "--noinput", BANK_APP="branch.messages.app")
-    assert "Ran 28 tests" in output
+    assert "Ran 30 tests" in output
+    bank.manage("test", "branch.bare_tests")
     assert bank.count("acemq_outbox") == bank.count("acemq_outbox WHERE published_at IS NULL") == 1
 
 
@@ -117,6 +118,12 @@ async def test_600_entries_are_booked_once_and_in_order_despite_five_kills(bank,
 def test_a_lost_connection_uses_no_attempt(bank):
     bank.manage("migrate", "--run-syncdb")
     assert "rows: 1" in bank.manage("shell", "-c", "from branch.outages import main; main()", BROKER_URL="memory://")
+
+
+@pytest.mark.parametrize("database", SERVERS)
+def test_a_claim_gives_up_a_silent_connection(bank):
+    bank.manage("migrate", "--run-syncdb")
+    assert "rows: 2" in bank.manage("shell", "-c", "from branch.silence import main; main()", BROKER_URL="memory://")
 
 
 @pytest.mark.parametrize("database", DATABASES)

@@ -108,7 +108,7 @@ class AppOfTest(MessageHarness):
 
         with ExitStack() as stack:
             for store in self._stores:
-                stack.enter_context(store.on_connection_of_test())
+                stack.enter_context(store.on_connection_of_test(self.clock))
             for database in shared:
                 database.inc_thread_sharing()
                 stack.callback(database.dec_thread_sharing)

@@ -19,6 +19,7 @@ from acemq.contrib.django.address import VENDORS, driver_connection
 from acemq.contrib.django.history import History
 from acemq.contrib.django.store import is_testing
 from acemq.core.clock import SYSTEM, Clock
+from acemq.core.direct_calls import DIRECT_CALL_WATCHER
 from acemq.errors import ConfigurationError, SchemaMissingError
 from acemq.jobs.stores.deaths import Death
 from acemq.jobs.stores.rules import check_new_jobs
@@ -67,6 +68,10 @@ class DjangoJobDatabase:
     def insert(self, jobs: Sequence[NewJob], max_payload: int) -> list[Inserted]:
         """Store jobs in the open transaction, or commit them."""
         check_new_jobs(jobs, max_payload)
+        if (watcher := DIRECT_CALL_WATCHER.get()) is not None:
+            for job in jobs:
+                if job.dedupe is None:
+                    watcher.before_django_enqueue(job.task, self._database)
         is_single = self.vendor == "postgresql" and self.clock is None and len(jobs) == 1
         if is_single and (statement := self._single(self._found_tables()).of(jobs[0])):
             with self._errors(), transaction.mark_for_rollback_on_error(self.alias), self._database.cursor() as cursor:

@@ -16,7 +16,7 @@ import sqlalchemy as sa
 from asgiref.sync import sync_to_async
 from django.db import DEFAULT_DB_ALIAS, DatabaseError, connections
 
-from acemq._drivers.django import database_of
+from acemq._drivers.django import database_of, installed_app
 from acemq._drivers.sql.borrowed_connection import borrow, engine_on
 from acemq._drivers.sql.ddl import TableLocation
 from acemq._drivers.sql.dialects import ErrorKind, find_dialect
@@ -24,8 +24,10 @@ from acemq._util.aio.no_loop import run_at_once
 from acemq.contrib.django.address import driver_connection, url_of
 from acemq.contrib.django.project import projects
 from acemq.contrib.django.store import is_testing
+from acemq.core.clock import Clock
 from acemq.errors import ConfigurationError, TopologyError
 from acemq.stores import MAX_ATTEMPTS, IdempotencyClaim, OutboxRecord
+from acemq.stores.memory import MemoryIdempotencyStore
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
 
 S = TypeVar("S", DbOutboxStore, DbIdempotencyStore)
@@ -50,7 +52,7 @@ class DjangoStore(Generic[S]):
         self.alias = alias
         self._kind: type[S] = kind
         self._own: S | None = None
-        self._of_test: S | None = None
+        self._of_test: object = None
         self._writers: dict[str, S] = {}
 
     def __getattr__(self, name: str) -> Callable[..., Any]:
@@ -100,21 +102,34 @@ class DjangoStore(Generic[S]):
             await self._own.close()
 
     @contextmanager
-    def on_connection_of_test(self) -> Generator[None]:
+    def on_connection_of_test(self, clock: Clock) -> Generator[None]:
         """Within the block, make all calls on this thread's connection."""
-        self._of_test = self._kind(engine_on(driver_connection(self.alias)))
+        connection = driver_connection(self.alias)
+        if (project := installed_app()) and project.is_closed_to_test(self._database_name):
+            raise ConfigurationError(
+                f"database {self.alias!r} is the real one, whose messages this test would lose. Derive the test from "
+                "django.test.TestCase. If that database is meant for tests, repeat its NAME under TEST"
+            )
+        self._of_test = self._store_of_test(connection, clock)
         try:
             yield
         finally:
             self._of_test = None
 
+    def _store_of_test(self, connection: object, clock: Clock) -> object:
+        return self._kind(engine_on(connection))
+
     @property
     def _writer(self) -> S:
         """The store for the transactions of Django. It cannot connect."""
-        database = str(connections[self.alias].settings_dict["NAME"])
+        database = self._database_name
         if database not in self._writers:
             self._writers[database] = self._kind(borrow(driver_connection(self.alias)).engine)
         return self._writers[database]
+
+    @property
+    def _database_name(self) -> str:
+        return str(connections[self.alias].settings_dict["NAME"])
 
     def _url(self) -> str:
         """The options `url` and `listen` of the tasks say how to reach their database, so they hold here, too."""
@@ -130,12 +145,17 @@ class DjangoStore(Generic[S]):
 
 class DjangoInbox(DjangoStore[DbIdempotencyStore]):
     name = "acemq_idempotency"
+    finds_legacy_claims = DbIdempotencyStore.finds_legacy_claims
 
     def __init__(self, alias: str) -> None:
         super().__init__(alias, DbIdempotencyStore)
 
     def claim_within_sync(self, key: str, within: Any, /, **options: Any) -> IdempotencyClaim:
         return self._writer.claim_within_sync(key, within, **options)
+
+    def _store_of_test(self, connection: object, clock: Clock) -> object:
+        """`idempotency=` claims a message on its arrival, when the test may be using the connection."""
+        return MemoryIdempotencyStore(clock=clock)
 
 
 class DjangoOutbox(DjangoStore[DbOutboxStore]):

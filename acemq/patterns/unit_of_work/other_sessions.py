@@ -135,6 +135,14 @@ class OtherSessions:
             return
         self._refuse_call(f"{reason}. Use enqueue_in(session, …), or a dedupe key for a job in another database")
 
+    def before_django_enqueue(self, task: str, database: object) -> None:
+        if self._is_handler_running and database is not self._owner:
+            self._refuse_call(
+                f"handler {self._handler!r} enqueues {task!r} on another connection than that of once(), so each "
+                "attempt would add a job. Use one alias for the App's database= and for 'database' in OPTIONS of "
+                "TASKS, or give the job a dedupe key"
+            )
+
     def before_send(self, options: Iterable[str]) -> None:
         if self._is_handler_running and _SAFE_TO_REPEAT.isdisjoint(options):
             self._refuse_call(

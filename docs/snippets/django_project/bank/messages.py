@@ -31,5 +31,5 @@ def book(entry: Entry) -> None:
 statement = (
     app.pipeline("statement", str)
     .step("add_up", statements.add_up)
-    .step("mail", statements.mail)
+    .step("mail", statements.mail, idempotency=app.inbox())
 )

@@ -112,6 +112,13 @@ class InTestCase(OnceCases, TestCase):
         self.harness.advance(timedelta(days=1, minutes=1))
         assert self.effects() == ALL
 
+    def test_a_step_with_the_inbox_skips_a_duplicate(self):
+        self.client.post("/statements/ada")
+        self.harness.run()
+        execute("UPDATE acemq_outbox SET published_at = NULL, leased_until = NULL")
+        self.harness.run_until_idle()
+        assert (len(self.harness.handled(str, queue="statement.add_up")), len(mail.outbox)) == (2, 1)
+
     def test_a_replay_goes_on_at_the_failed_step(self):
         self.client.post("/statements/ada")
         with patch("bank.statements.send_mail", side_effect=ConnectionError):
@@ -139,6 +146,16 @@ class Databases(TestCase):
         with TaskHarness() as harness:
             harness.run()
         assert Booking.objects.using("archive").get().cents == 2
+
+    @override_settings(ACEMQ_APP="branch.messages:archive")
+    def test_a_task_in_another_database_is_refused(self):
+        endings.append(lambda: contrib.enqueue(confirm, 1) and fail())
+        archive_outbox.bind_sync(connections["archive"]).send("old", 2)
+        with TaskHarness() as harness:
+            harness.run()
+            assert harness.enqueued(confirm) == []
+            (dead,) = harness.dead_letters("old", int)
+        assert "'database' in OPTIONS of TASKS" in dead.envelope.error
 
     async def test_no_harness_reaches_a_real_database(self):
         with self.assertRaisesMessage(ConfigurationError, "past the transaction of the test"):

@@ -28,10 +28,11 @@ async def file(cents: int):
 
 archive = App(database=connections["archive"])
 archive_outbox = archive.outbox()
-archive.declare(Topology().queue("old"))
+archive.declare(Topology().queue("old", dead_letter=True))
 
 
 @archive.consume("old", int)
 @archive.once()
 def keep(cents: int):
     Booking.objects.using("archive").create(account="old", cents=cents)
+    return endings.pop(0)() if endings else None
