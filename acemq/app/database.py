@@ -40,6 +40,7 @@ class ProgramDatabase(Protocol):
     def outbox(self) -> DbOutboxStore: ...
     def make_jobs(self, of_app: ConnectOptions, options: JobsOptions) -> Jobs: ...
     async def check(self, used: Container[object], within: float) -> None: ...
+    def use_own_pools(self, used: Container[object]) -> None: ...
     async def create(self, owner: Any) -> None: ...
     async def close(self) -> None: ...
 
@@ -103,6 +104,15 @@ class AppDatabase:
         if isinstance(store, DbOutboxStore) and dialect in ("mysql", "mariadb"):
             await store.create()  # a generated migration has the tables, but not the rows that keys lock
 
+    def use_own_pools(self, used: Container[object]) -> None:
+        """Keep the relay and the job workers out of the engine's pool, which slow handlers may use up.
+
+        A start calls this, and not the constructor: a new pool gets only the listeners that the engine has by then.
+        """
+        for store in self._stores:
+            if store in used and not isinstance(store, DbIdempotencyStore):
+                store.use_own_pool()
+
     async def create(self, owner: Any) -> None:
         """Create the tables of a store or a transport in this database."""
         if isinstance(owner, DbJobStore) and owner in self._stores:
@@ -122,4 +132,6 @@ class AppDatabase:
 
     async def close(self) -> None:
         """Close the idle connections, which belong to this event loop. The engine stays usable."""
+        if self._outbox is not None:
+            await self._outbox.close()
         await drop_idle(self.engine)

@@ -192,8 +192,8 @@ class Program:
         if idempotency is not None:
             self.inboxes.append(idempotency.store if isinstance(idempotency, Idempotency) else idempotency)
 
-    async def check_database(self, *, consume: bool, runs_jobs: bool) -> None:
-        """Refuse to start with missing tables, or with a session on another database."""
+    async def prepare_database(self, *, consume: bool, runs_jobs: bool) -> None:
+        """Refuse to start with missing tables, or with a session on another database. Then set pools apart."""
         used: list[object] = [each.store for each in self.outboxes]
         if consume:
             used += self.inboxes
@@ -205,6 +205,8 @@ class Program:
             if runs_jobs and self.own_jobs is not None:
                 used.append(self.own_jobs.store)
             await self.database.check(used, _CHECK_SECONDS)
+            if consume:
+                self.database.use_own_pools(used)
 
     def answers_on(self, transport: str) -> bool:
         """Whether its consumers answer operators."""

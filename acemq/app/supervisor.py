@@ -199,7 +199,7 @@ class Run:
         self._opened.set_result(None)
         with rules.in_force():
             await self._start_services()
-        await self._program.check_database(consume=self._consume, runs_jobs=self._runs_jobs)
+        await self._program.prepare_database(consume=self._consume, runs_jobs=self._runs_jobs)
         self.has_handlers = True
         # Patterns wait for the first connection, which jobs do not need.
         steps = (self._start_parts, self._start_workers)
@@ -265,7 +265,7 @@ class Run:
         except StoreUnavailableError:
             if self._program.database is None or not self._parts:
                 raise
-            # Handlers with a backlog may hold all connections of the pool, and would do so again after a restart.
+            # Handlers with a backlog may hold the lock of a SQLite file, or the pool of a store that was made by hand.
             self._opening_workers.start(self._open_when_available(work))
 
     async def _open_when_available(self, work: JobWork) -> None:

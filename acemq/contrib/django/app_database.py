@@ -75,6 +75,9 @@ class DjangoDatabase:
             for store in stores:
                 await store.check()
 
+    def use_own_pools(self, used: Container[object]) -> None:
+        """Its stores never use the pool of Django."""
+
     async def close(self) -> None:
         for store in self.stores:
             await store.close()

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 
 from acemq._util.aio import TaskSet
 from acemq.core.connection import HealthPart, Runtime
+from acemq.core.consuming import Consumer
 from acemq.core.telemetry import IDEMPOTENCY_FAILED, Diagnostic
 from acemq.patterns.ordered.served import ServedPartitions
 
@@ -59,7 +60,7 @@ class StoreWatch:
         while True:
             settled = self._settled
             await asyncio.sleep(CHECK_SECONDS)
-            probe = next(filter(None, map(_probe_for, self._served.consumers.values())), None)
+            probe = next(filter(None, map(self._probe_for, self._served.consumers.values())), None)
             if probe is None or settled != self._settled:
                 still = 0.0
             elif (still := still + CHECK_SECONDS) >= PATIENCE_SECONDS:
@@ -114,15 +115,19 @@ class StoreWatch:
                 if 0 < consumer.in_flight <= consumer.claim_failures.unanswered:
                     consumer.within(timedelta())
 
-
-def _probe_for(consumer: PartitionConsumer) -> Probe | None:
-    """Return a call that tests the store, if messages of the consumer wait for it."""
-    claims = consumer.claim_failures
-    if claims.store is None:
-        return None
-    if claims.in_a_row and (consumer.in_flight or consumer.held):
-        return partial(claims.store.release, _PROBE_KEY, 0)
-    if claims.unanswered:
-        # Slow handlers may have all connections of the pool. A renewal does not wait for those.
+    def _probe_for(self, consumer: PartitionConsumer) -> Probe | None:
+        """Return a call that tests the store, if messages of the consumer wait for it."""
+        claims = consumer.claim_failures
+        has_failed = claims.in_a_row and (consumer.in_flight or consumer.held)
+        if claims.store is None or not (has_failed or claims.unanswered):
+            return None
+        if has_failed and not self._has_running_handlers:
+            return partial(claims.store.release, _PROBE_KEY, 0)
+        # Slow handlers may have all connections of the pool. A renewal does not wait for those, unlike a release.
         return partial(claims.store.renew, _PROBE_KEY, 0, lease=timedelta(seconds=PROBE_SECONDS))
-    return None
+
+    @property
+    def _has_running_handlers(self) -> bool:
+        """Whether a handler of any queue is past its claim."""
+        consumers = self._runtime.consumers
+        return any(isinstance(each, Consumer) and each.in_flight > each.claim_failures.unanswered for each in consumers)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from contextlib import AsyncExitStack, suppress
+from contextlib import AsyncExitStack, ExitStack, suppress
 from datetime import timedelta
 from functools import partial
 from typing import Any
@@ -41,12 +41,15 @@ class OnceRun:
         self._has_sessions = False
         self._is_waiting = False
         self._may_commit = False
+        self._until_claim = ExitStack()
 
     async def run(self) -> Ack | None:
         async with AsyncExitStack() as end:
             self._work = self._database.new_work(self._function, self._stages, end)
             self._note(self._begin_wait)
             end.callback(self._note, self._end_wait)
+            # The dependency of the session may already wait for the pool, which must cost the message no attempt.
+            end.enter_context(self._until_claim).enter_context(self._place.outside_time_limit())
             try:
                 await self._purge_before_session()
             except Exception as error:
@@ -87,7 +90,7 @@ class OnceRun:
 
     async def _claim_and_work(self, **_: object) -> Ack | None:
         self._has_sessions = True
-        with self._place.outside_time_limit():
+        with self._until_claim:
             try:
                 await self._purge_of_tenant(await self._work.choose(self._values))
                 claim = await self._work.claim(self._key, self._retention)
@@ -148,12 +151,11 @@ class OnceRun:
 
     async def _purge_before_session(self) -> None:
         """On SQLite, a purge would wait for the run's own session. So a tenant's file is left to the next run."""
-        with self._place.outside_time_limit():
-            if self._stages.has_fixed_session:
-                await self._purge(self._database.inbox)
-            elif self._database.files_to_purge:
-                with suppress(Exception):  # this message may be that of another tenant
-                    await self._purge(self._database.files_to_purge.pop())
+        if self._stages.has_fixed_session:
+            await self._purge(self._database.inbox)
+        elif self._database.files_to_purge:
+            with suppress(Exception):  # this message may be that of another tenant
+                await self._purge(self._database.files_to_purge.pop())
 
     async def _purge_of_tenant(self, inbox: DbIdempotencyStore) -> None:
         if self._stages.has_fixed_session:

@@ -402,8 +402,13 @@ class DbOutboxStore:
         """Refuse an engine of another database: `ConfigurationError`, beginning with `what`."""
         self._engine.check_same(engine, what)
 
+    def use_own_pool(self) -> None:
+        """Until `close`, give relays a pool with the settings of the engine's, which handlers cannot use up."""
+        self._engine.use_own_pool()
+
     async def close(self) -> None:
-        """Close the connections of a store that was made from a URL. An engine stays the caller's."""
+        """Close the store's own connections, such as those made from a URL. An engine stays the caller's."""
+        await self._engine.close_own_pool()
         await self._source.close()
 
     # The table

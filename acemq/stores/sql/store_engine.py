@@ -62,10 +62,22 @@ class StoreEngine:
             )
         self.identity = database_identity(self.sync_engine)
         self.callers = CallerTransactions(lambda engine: self.check_same(engine, f"{GIVEN} is on"))
-        self.engine = engine
+        self.engine = self._given = engine
         self._file = PooledFile(engine) if self.kind == "sqlite" else None
+        self._own_file: PooledFile | None = None
         self._spare = engine
         self._spare_users = 0
+
+    def use_own_pool(self) -> None:
+        """Run the store's own transactions in a pool apart from the engine's, until `close_own_pool`."""
+        if self.engine is self._given:
+            self.engine = with_own_pool(self._given)
+            self._own_file = self._file and PooledFile(self.engine)
+
+    async def close_own_pool(self) -> None:
+        if (own := self.engine) is not self._given:
+            self.engine = self._given
+            await drop_idle(own)
 
     async def run(self, work: Work[R], isolation: IsolationLevel | None = None) -> R:
         """Run `work` in a short transaction of the store's own, and again after a deadlock or a conflict.

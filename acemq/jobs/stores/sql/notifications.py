@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import timedelta
+from typing import cast
 
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
@@ -41,8 +42,8 @@ class Notifications:
         self._task: asyncio.Task[None] | None = None
         if listen and database.dialect == "postgresql":
             self.channel = channel_of(tables)
-            if isinstance(engine := database.engine, AsyncEngine):
-                self._listener = PostgresListener(lambda: engine, self.channel, self.wake)
+            if isinstance(database.engine, AsyncEngine):
+                self._listener = PostgresListener(lambda: cast("AsyncEngine", database.engine), self.channel, self.wake)
         self.hears_other_processes = self._listener is not None or database.writer is not None
 
     def send(self, tx: JobTransaction) -> None:

@@ -129,6 +129,7 @@ class DbJobStore(SqlOperatorCalls[Runner]):
         self._make_runner = partial(Runner, is_own=source.is_own, clock=clock, deaths=self.deaths, **source.options)
         self._first_engine = source.engine
         self._process = os.getpid()
+        self._needs_own_pool = False
         self._use(source.engine)
         self._prefix: str = source.options["prefix"]
         self.location = TableLocation(
@@ -175,13 +176,21 @@ class DbJobStore(SqlOperatorCalls[Runner]):
         if (engine := self._runner.database.engine) is not self._first_engine:
             await drop_idle(engine)
 
+    def use_own_pool(self) -> None:
+        """From now on, use a pool with the settings of the engine's, which handlers cannot use up."""
+        database = self._runner.database
+        self._needs_own_pool = database.writer is None  # on a SQLite file, the store uses no pool
+        if self._needs_own_pool and database.engine is self._first_engine:
+            database.engine = with_own_pool(self._first_engine)
+
     def forget_connections(self) -> None:
         """Forget all connections without closing them, as they belong to another event loop or process.
 
         The same holds for those of a given engine, so the store goes on with a pool of its own.
         """
         engine = self._first_engine
-        self._use(with_own_pool(engine) if isinstance(engine, AsyncEngine) or os.getpid() != self._process else engine)
+        is_foreign = isinstance(engine, AsyncEngine) or os.getpid() != self._process
+        self._use(with_own_pool(engine) if is_foreign or self._needs_own_pool else engine)
 
     async def create(self) -> bool:
         """Create the tables that are missing, and upgrade the others. Safe from many processes at once."""
