@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
-from functools import cache
-from typing import Any
+from collections.abc import Callable, Collection, Iterable, Mapping
+from functools import cache, wraps
+from typing import Any, TypeVar, cast
 
 from acemq._util.inspection import check_plain_function
 from acemq.errors import ConfigurationError
+
+F = TypeVar("F", bound=Callable[..., Any])
 
 
 def check_range(option: str, number: float, least: int, most: int | None = None) -> None:
@@ -100,3 +102,16 @@ def _numbers(options: Any) -> Mapping[str, type]:
 
 
 _BY_TEXT = {"int": int, "int | None": int, "bool": bool}
+
+
+def needs_parentheses(method: F) -> F:
+    """Decorate a method that takes only keywords and returns a decorator, so that it refuses to be used as one."""
+
+    @wraps(method)
+    def checked(self: object, *args: object, **options: object) -> object:
+        if args and callable(args[0]):
+            name = method.__name__
+            raise ConfigurationError(f"{name} takes options, not the handler; decorate with parentheses: {name}()")
+        return method(self, *args, **options)
+
+    return cast("F", checked)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, Unpack, cast
 
 from acemq._drivers import django
 from acemq._util.aio import Opening
-from acemq._util.checks import check_option_names, check_switch
+from acemq._util.checks import check_option_names, check_switch, needs_parentheses
 from acemq._util.inspection import check_plain_function, signature_of
 from acemq._util.urls import read_variable
 from acemq.app.outbox import AppOutbox
@@ -151,6 +151,7 @@ class App:
             is_private=group is None,
         )
 
+    @needs_parentheses
     def once(
         self,
         *,

@@ -51,8 +51,20 @@ class AppOutbox:
             mq = self._unopened
         outbox = self._last
         if outbox is None or outbox.connection is not mq:
-            outbox = self._last = mq.outbox(self.store)
+            outbox = self._last = Outbox(mq, self.store, self._check_queue)
         return outbox
+
+    def _check_queue(self, name: str) -> None:
+        """Refuse the name of an ordered queue, unless the `App` also has a plain queue of that name."""
+        program = self._program
+        if name not in program.ordered_names:
+            return
+        is_declared = any(queue.name == name for topology, _ in program.topologies for queue in topology.queues)
+        if not is_declared and not any(each.source == name and not each.partitions for each in program.handlers):
+            raise ConfigurationError(
+                f"{name!r} is an ordered queue, and its name leads to none of its partitions; "
+                "send to the result of app.ordered() instead"
+            )
 
     @cached_property
     def _unopened(self) -> AceMQ:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar, Unpack, cast, ove
 from msgspec.structs import replace
 
 from acemq._util.aio import Opening
+from acemq._util.checks import needs_parentheses
 from acemq.app.parts import Input, Part
 from acemq.core.ack import Ack
 from acemq.core.clock import Duration, check_duration, optional_duration
@@ -134,10 +135,11 @@ class AppOrdered(Generic[T]):
 
     def __init__(self, program: Program, described: Ordered[T]) -> None:
         name = f"ordered queue {described.name!r}"
-        if any(isinstance(part, _OrderedPart) and part.name == name for part in program.parts):
+        if described.name in program.ordered_names:
             # With another number of partitions, one of them would send where the other does not consume.
             raise ConfigurationError(f"{name} is defined twice; call app.ordered() once, and import its result")
         self._part = _OrderedPart(program, name, described)
+        program.ordered_names.add(described.name)
 
     def partitions(self, count: int) -> Self:
         """See `Ordered.partitions`."""
@@ -167,6 +169,7 @@ class AppOrdered(Generic[T]):
         self._part.change(described)
         return self
 
+    @needs_parentheses
     def consume(
         self,
         *,

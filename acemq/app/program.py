@@ -74,6 +74,7 @@ class Program:
         self.name = options.get("name", "acemq")
         self.topologies: list[tuple[Topology, ApplyMode]] = []
         self.parts: list[Part] = []
+        self.ordered_names: set[str] = set()
         self.named_work: list[JobWork] = []
         self.own_jobs: Jobs | None = None
         """The result of `App.jobs`."""

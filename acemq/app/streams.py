@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, Unpack
 
+from acemq._util.checks import needs_parentheses
 from acemq.app.parts import HandlerPart, Input
 from acemq.core.clock import optional_duration
 from acemq.core.codec import Payload
@@ -28,6 +29,7 @@ class AppStream(Generic[T]):
         self.name = check_name("stream", name)
         self._program, self._payload = program, payload
 
+    @needs_parentheses
     def read(self, **options: Unpack[ReadOptions]) -> HandlerDecorator[T]:
         """Decorate the handler of a reader. The options are those of `Stream.read`.
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from datetime import timedelta
 from typing import TYPE_CHECKING, TypeAlias, TypeVar, Unpack
 
@@ -31,6 +31,8 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 Target: TypeAlias = str | Destination[T] | RoutingSlip | Itinerary
 """Where an outbox can send payloads of class `T`. Text is the name of a queue."""
+QueueCheck: TypeAlias = Callable[[str], None] | None
+"""Raises for the name of a queue to which nothing may be sent."""
 
 MAX_BATCH_SIZE = 1_000
 _UNSUPPORTED_OPTIONS = (
@@ -43,21 +45,22 @@ _UNSUPPORTED_OPTIONS = (
 class Outbox:
     """An outbox store, and the connection that publishes its records. Nothing is open until a relay is started."""
 
-    def __init__(self, connection: Connection, store: OutboxStore) -> None:
+    def __init__(self, connection: Connection, store: OutboxStore, check_queue: QueueCheck = None) -> None:
         if not implements(store, OutboxStore):
             raise ConfigurationError(
                 f"store={store!r} is not an outbox store; "
                 "it needs claim, published, failed, give_back and pending_count"
             )
         self.connection, self.store = connection, store
+        self._check_queue = check_queue
 
     def bind(self, within: AsyncTransaction) -> BoundOutbox:
         """Return an outbox for one transaction of the caller. It never commits or rolls back."""
-        return BoundOutbox(self.connection, self._writer(), within)
+        return BoundOutbox(self.connection, self._writer(), within, self._check_queue)
 
     def bind_sync(self, within: SyncTransaction) -> BoundSyncOutbox:
         """Return an outbox for a synchronous session or connection, or for `django.db.connection`, in any thread."""
-        return BoundSyncOutbox(self.connection, self._writer(), within)
+        return BoundSyncOutbox(self.connection, self._writer(), within, self._check_queue)
 
     def relay(self, *, interval: Duration = timedelta(seconds=1), batch: int = 100) -> Opening[OutboxRelay]:
         """Publish committed records until the relay is closed. Any number of processes can have one.
@@ -91,10 +94,13 @@ class Outbox:
 class BoundOutbox:
     """Writes messages to the outbox in one transaction. They are published only if it is committed."""
 
-    def __init__(self, connection: Connection, store: OutboxWriter, within: AsyncTransaction) -> None:
+    def __init__(
+        self, connection: Connection, store: OutboxWriter, within: AsyncTransaction, check_queue: QueueCheck = None
+    ) -> None:
         self._runtime = runtime_of(connection)
         self._store = store
         self._within = within
+        self._check_queue = check_queue
 
     async def send(
         self, queue: Target[T], payload: T, *, key: str | None = None, **options: Unpack[PublishOptions]
@@ -150,6 +156,8 @@ class BoundOutbox:
         return record
 
     async def _encode(self, address: MessageAddress, payload: object) -> OutboxRecord:
+        if self._check_queue is not None and not address.exchange:
+            self._check_queue(address.routing_key)
         draft, delay = _build_draft(self._runtime, self._store, address, payload)
         chain = self._runtime.producer.chain
         if chain is not None:
@@ -170,10 +178,13 @@ class BoundOutbox:
 class BoundSyncOutbox:
     """Like `BoundOutbox`, for a synchronous session. Its codec and its `before_publish` hooks must not be `async`."""
 
-    def __init__(self, connection: Connection, store: OutboxWriter, within: SyncTransaction) -> None:
+    def __init__(
+        self, connection: Connection, store: OutboxWriter, within: SyncTransaction, check_queue: QueueCheck = None
+    ) -> None:
         self._runtime = runtime_of(connection)
         self._store = store
         self._within = within
+        self._check_queue = check_queue
 
     def send(
         self, queue: Target[T], payload: T, *, key: str | None = None, **options: Unpack[PublishOptions]
@@ -212,6 +223,8 @@ class BoundSyncOutbox:
         return record
 
     def _encode(self, address: MessageAddress, payload: object) -> OutboxRecord:
+        if self._check_queue is not None and not address.exchange:
+            self._check_queue(address.routing_key)
         draft, delay = _build_draft(self._runtime, self._store, address, payload)
         chain = self._runtime.producer.chain
         if chain is not None:

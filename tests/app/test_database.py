@@ -228,3 +228,29 @@ async def test_a_step_hands_on_the_row_that_its_session_has_committed(engine):
         await billing.send(500)
         await h.run_until_idle()
     assert posted == [{"cents": 500, "id": 1}]
+
+
+async def test_a_decorator_without_parentheses_is_refused(engine):
+    app = App(database=engine)
+    for bare in (app.once, app.ordered("ledger", int).consume, app.stream("events", int).read):
+        with pytest.raises(ConfigurationError, match=rf"with parentheses: {bare.__name__}\(\)"):
+            bare(lambda payload: None)
+
+
+async def test_the_outbox_refuses_the_name_of_an_ordered_queue_unless_a_plain_queue_has_it(engine):
+    app = App(database=engine)
+    outbox, ledger = app.outbox(), app.ordered("ledger", int).keyed_by(str)
+    await app.create_tables()
+    async with engine.begin() as connection:
+        bound = outbox.bind(connection)
+        for send in (
+            bound.send("ledger", 1),
+            bound.send_many("ledger", [1]),
+            connection.run_sync(lambda own: outbox.bind_sync(own).send("ledger", 1)),
+        ):
+            with pytest.raises(ConfigurationError, match="'ledger' is an ordered queue"):
+                await send
+        await bound.send(ledger, 1)
+        app.declare(Topology().queue("ledger"))
+        await bound.send("ledger", 1)
+    assert await outbox.store.pending_count() == 2
