@@ -6,7 +6,6 @@ import logging
 import re
 from collections.abc import Callable, Iterable
 from functools import cache, partial
-from os.path import realpath
 from typing import Any, Self
 
 from sqlalchemy import Connection, RootTransaction, event
@@ -111,17 +110,11 @@ class OtherSessions:
     def before_django_query(self, database: Any, statement: str) -> None:
         if self._claim is None or self._is_over or database is self._owner or not _WRITE.match(statement):
             return
-        # As paths, two names of one SQLite file are equal, and those of servers stay distinct.
-        if self._is_lenient and realpath(database.settings_dict["NAME"]) != realpath(
-            self._claim.engine.url.database or ""
-        ):
-            return
-        self._refused = FatalError(
+        self._refuse_call(
             f"handler {self._handler!r} writes to Django's database {database.alias!r} outside of the transaction of "
             "once(), so each attempt would write again. Write a plain `def`, and give the App that connection as "
             "database=. Write to any further database in a task"
         )
-        raise self._refused
 
     def before_enqueue(self, task: str, *, can_join: bool) -> None:
         if not self._is_handler_running:
@@ -151,6 +144,7 @@ class OtherSessions:
             )
 
     def _refuse_call(self, text: str) -> None:
+        """A released program, which gives `session=`, only gets a warning: its call may be safe to repeat."""
         if self._is_lenient:
             _warn_once(text)
         else:

@@ -188,6 +188,24 @@ class Databases(TestCase):
             (dead,) = await harness.dead_letters("fees", int)
         assert "outside of the transaction of once()" in dead.envelope.error
 
+    async def test_a_program_that_gives_its_session_is_only_warned_of_the_orm(self):
+        engine = create_async_engine("sqlite+aiosqlite:///other.db")
+        other = App(database=engine)
+        other.declare(Topology().queue("fees", dead_letter=True))
+
+        @other.consume("fees", int)
+        @other.once(session=async_sessionmaker(engine))
+        async def charge(cents: int, unit: UnitOfWork):
+            await Deposit.objects.aget_or_create(account="a", cents=cents)
+
+        await other.create_tables()
+        async with MessageHarness(other) as harness:
+            with self.assertLogs("acemq", "WARNING") as logged:
+                await harness.mq.send("fees", 5)
+                await harness.run_until_idle()
+            assert await harness.dead_letters("fees", int) == []
+        assert "outside of the transaction of once()" in "".join(logged.output)
+
     def test_bad_input_says_what_to_do(self):
         async def later(cents: int): ...
         def with_unit(cents: int, unit: UnitOfWork): ...
