@@ -22,7 +22,8 @@ NoteKind: TypeAlias = Literal["seen", "failed", "cancelled", "called", "withdraw
 - `seen`: one of several branches has got the entry `name`. For the end of a wait, `data` is that entry.
 - `failed`: the step `name` has raised the error in `data`, and the handler has gone on.
 - `cancelled`: the handler has cancelled the step `name`. `data` has the seconds since the start of that run.
-- `called`: the handler, or the step `name` of a saga, has made the call in `data` while a step was running.
+- `called`: the handler, or the step `name` of a saga, has made the call in `data` while a step was running, or
+  has met that timeout of `asyncio.wait`.
 - `withdrawn`: the note whose number is `name` no longer counts.
 - `retry`: the step `name` has failed, and runs again by its own policy. `data` is a `StepRetry`.
 - `progress`: `data` is the last `Progress` before a suspension.
@@ -39,6 +40,7 @@ class Note(msgspec.Struct, frozen=True, omit_defaults=True):
     error_type: str | None = None
     beside_busy_parent: bool = False
     """A task that has started branches was awaiting something else, so a replay need not wait for it."""
+    saga_step: str = ""
 
 
 class StepRetry(msgspec.Struct, frozen=True):

@@ -46,7 +46,7 @@ ENQUEUED = f"{PREFIX}enqueued "
 CAUGHT = f"{PREFIX}caught "
 """Has the note on a failed call of a step within another step."""
 ESCAPED = f"{PREFIX}escaped "
-"""The failure whose note has this number has ended a run."""
+"""The failure whose note has this number has ended a run. Before the name of a `CAUGHT` entry, it withdraws that."""
 UPHELD = f"{PREFIX}upheld "
 """That failure stays, as the handler has acted on it."""
 

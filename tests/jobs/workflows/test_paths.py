@@ -48,7 +48,7 @@ async def test_a_failure_that_is_awaited_late_is_retried(world, run, failures, s
     assert ((await run(code)).state, world.calls[:3]) == (state, ["try", "mail", "try"])
 
 
-@pytest.mark.parametrize("how", ["except", "gather", "race"])
+@pytest.mark.parametrize("how", ["except", "gather", "late gather", "race"])
 async def test_a_failure_that_is_raised_again_after_a_refund_stays(world, run, how):
     async def code(job):
         task = asyncio.create_task(job.step("deposit", deposit, world))
@@ -60,7 +60,9 @@ async def test_a_failure_that_is_raised_again_after_a_refund_stays(world, run, h
             except ConnectionError:
                 await job.step("refund", world.do, "refund")
                 raise
-        elif how == "gather":
+        elif "gather" in how:
+            if how == "late gather":
+                await asyncio.sleep(0.2)
             await asyncio.gather(task, slow, return_exceptions=True)
         else:
             await asyncio.wait([task, asyncio.create_task(slow)], return_when=asyncio.FIRST_COMPLETED)
@@ -156,3 +158,111 @@ async def test_a_wait_to_which_a_loop_comes_back_is_open(world, jobs, start):
     for hours, names in ((2.5, ["cancel", "month 2"]), (1, ["nap"])):
         await world.advance(hours * HOUR)
         assert [each.name for each in await jobs.read.waits(handle.id)] == names
+
+
+@pytest.mark.parametrize(("failures", "state"), [(2, "succeeded"), (99, "dead")])
+@pytest.mark.parametrize("how", ["late", "finally"])
+async def test_a_failure_that_nobody_has_caught_is_retried(world, run, how, failures, state):
+    async def late(job):
+        task = asyncio.create_task(job.step("deposit", deposit, world, failures))
+        await asyncio.sleep(0.2)
+        await job.step("mail", world.do, "mail")
+        await task
+
+    async def tidy(job):
+        try:
+            await job.step("deposit", deposit, world, failures)
+        finally:
+            await job.step("mail", world.do, "mail")
+
+    job = await run(late if how == "late" else tidy)
+    assert (job.state, world.calls[:4]) == (state, ["try", "mail", "try", "try"])
+
+
+@pytest.mark.parametrize("how", ["condition", "except", "late"])
+async def test_a_failure_stays_after_a_refund_in_or_after_finally(world, run, how):
+    async def code(job):
+        task = asyncio.create_task(job.step("deposit", deposit, world))
+        await asyncio.sleep(0.2 if how == "late" else 0)
+        try:
+            try:
+                await task
+            finally:
+                await job.step("mail", world.do, "mail")
+                if how == "condition" and task.exception():
+                    await job.step("refund", world.do, "refund")
+        except ConnectionError:
+            if how != "condition":
+                await job.step("refund", world.do, "refund")
+            raise
+
+    assert ((await run(code)).state, world.calls) == ("dead", ["try", "mail", "refund"])
+
+
+@pytest.mark.parametrize(
+    "wrap", [asyncio.create_task, asyncio.gather, lambda c: asyncio.create_task(asyncio.wait_for(c, 60))]
+)
+@pytest.mark.parametrize("read_seconds", [0, 2])
+@pytest.mark.parametrize("timeouts", [0, 1, 3])
+async def test_asyncio_wait_times_out_as_often_in_a_replay(world, start, timeouts, read_seconds, wrap):
+    async def steps(job_id):
+        await asyncio.sleep(read_seconds)
+        return await world.link.store.steps(job_id)
+
+    async def handler(job: JobContext):
+        task = wrap(job.step("check", asyncio.sleep, timeouts + 0.5))
+        count = 0
+        while not (await asyncio.wait([task], timeout=1))[0]:
+            count += 1
+        world.calls.append(count)
+        await job.sleep("nap", HOUR)
+
+    world.link.steps = steps
+    await world.result(await start(handler, retry=RetryPolicy.none()))
+    assert world.calls == [timeouts] * 2
+
+
+async def test_a_timeout_that_only_a_replay_meets_is_refused(world, start):
+    async def check(job):
+        await asyncio.sleep(0 if job.fence == 1 else 20)
+        await job.step("check", asyncio.sleep, 0)
+
+    async def handler(job: JobContext):
+        done, _ = await asyncio.wait([asyncio.create_task(check(job))], timeout=1)
+        await world.do("ship" if done else "refund")
+        await job.sleep("nap", HOUR)
+
+    job = await world.run(await start(handler, retry=RetryPolicy.none()))
+    assert ("race against job.sleep()" in job.last_error, world.calls) == (True, ["ship"])
+
+
+@pytest.mark.parametrize("detour", [0, 1.5])
+async def test_a_timeout_before_the_first_step_of_its_branch_comes_again(world, start, detour):
+    async def check(job):
+        await asyncio.sleep(1.5 if job.fence == 1 else detour)
+        await job.step("check", asyncio.sleep, 0)
+
+    async def handler(job: JobContext):
+        done, _ = await asyncio.wait([task := asyncio.create_task(check(job))], timeout=1)
+        await task
+        await world.do("ship" if done else "refund")
+        await job.sleep("nap", HOUR)
+
+    await world.run(await start(handler))
+    assert set(world.calls) == {"refund"}
+
+
+async def test_a_new_timeout_is_not_refused_for_the_branches_of_an_earlier_saga_step(world, jobs):
+    async def first(order):
+        await asyncio.gather(*(current_job().step(name, world.do, name) for name in "ab"))
+
+    async def watch(job):
+        await asyncio.sleep(20)
+
+    async def second(order):
+        await current_job().sleep("nap", HOUR)
+        await asyncio.wait([task := asyncio.create_task(watch(current_job()))], timeout=1)
+        task.cancel()
+
+    saga = jobs.saga(Saga("s", int).step("first", first).step("second", second), retry=RetryPolicy.none())
+    assert (await world.run(await saga.enqueue(1))).state == "succeeded"

@@ -1,7 +1,7 @@
 """The tasks of one call of a handler, and whether any of them can go on by itself.
 
 asyncio does not say which tasks a task has started, so a worker wraps the event loop's `create_task` while it runs.
-Outside of jobs that changes nothing.
+It wraps `call_later` too, as nothing else shows that `asyncio.wait` times out. Outside of jobs that changes nothing.
 """
 
 from __future__ import annotations
@@ -11,28 +11,38 @@ import inspect
 import sys
 import traceback
 from collections.abc import Callable, Generator
-from contextlib import contextmanager
-from functools import cached_property
+from contextlib import ExitStack, contextmanager
+from functools import cached_property, partial
 from itertools import islice
 from types import CoroutineType, FrameType
-from typing import Any, TypeAlias, cast
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias, cast
+from weakref import WeakKeyDictionary
 
 from acemq._util.aio.loop_methods import wrap_method
 from acemq._util.annotations import layers_of
 from acemq.jobs.context import CURRENT_JOB, JobContext, run_of
+
+if TYPE_CHECKING:
+    from acemq.jobs.worker.job_run import JobRun
 
 AnyTask: TypeAlias = asyncio.Task[Any]
 
 QUIET_TURNS = 10
 """asyncio's callbacks carry an outcome from one task to the next, in one turn of the loop for each `gather` or `shield`
 between the two. Each event of a branch begins this count anew."""
+_WAIT_CODE = asyncio.wait.__code__
+_TIMER_DEPTH = 6
+"""`asyncio.wait` is among this many innermost frames when it sets its timer."""
 _WAITS_FOR_TASKS = ("asyncio.tasks", "asyncio.locks", "asyncio.queues")
 """The coroutines of these modules wait for other tasks, except `sleep`."""
 
 
 def follow_new_tasks(loop: asyncio.AbstractEventLoop) -> Callable[[], None]:
     """Make the loop tell each run of the tasks that its handler starts. Returns a function that ends this."""
-    return wrap_method(loop, "create_task", _create_task)
+    wrapped = ExitStack()
+    wrapped.callback(wrap_method(loop, "create_task", _create_task))
+    wrapped.callback(wrap_method(loop, "call_later", _call_later))
+    return wrapped.close
 
 
 def _create_task(create: Callable[..., AnyTask], /, *args: Any, **options: Any) -> AnyTask:
@@ -40,6 +50,55 @@ def _create_task(create: Callable[..., AnyTask], /, *args: Any, **options: Any) 
     if (job := CURRENT_JOB.get()) is not None and (branches := getattr(run_of(job), "branches", None)) is not None:
         branches.note_new(task)
     return task
+
+
+def _call_later(
+    call_later: Callable[..., object], /, delay: float, callback: Callable[..., object], *args: Any, **options: Any
+) -> object:
+    if (job := CURRENT_JOB.get()) is not None and (branches := getattr(run_of(job), "branches", None)) is not None:
+        run = cast("JobRun", run_of(job))
+        if (wait := branches.timed_wait(partial(callback, *args))) is not None:
+            is_replayed = wait.is_over_calls and not run.is_over and run.steps.turns.path.is_next_timeout(wait.name)
+            return call_later(0 if is_replayed else delay, _time_out, run, wait, **options)
+    return call_later(delay, callback, *args, **options)
+
+
+def _time_out(run: JobRun, wait: TimedWait) -> None:
+    is_for_job = wait.is_over_calls or any(map(wait.branches.works_for_job, wait.pending))
+    if is_for_job and run.branches is wait.branches and not run.is_over:
+        run.steps.turns.time_out(wait)
+    else:
+        wait.expire()
+
+
+class TimedWait(NamedTuple):
+    """A call of `asyncio.wait` with a timeout."""
+
+    branches: Branches
+    task: AnyTask
+    frame: FrameType
+    awaited: list[Any]
+    expire: Callable[[], object]
+
+    @property
+    def is_open(self) -> bool:
+        return self.frame in _stack_of(self.task)[0]
+
+    @property
+    def pending(self) -> set[AnyTask]:
+        """A plain future, like that of `gather`, may stand for any branch."""
+        if any(not (each.done() or isinstance(each, asyncio.Task)) for each in self.awaited):
+            return set(self.branches.others()) - {self.task}
+        return {each for each in self.awaited if each in self.branches and not each.done()}
+
+    @property
+    def is_over_calls(self) -> bool:
+        return any(task in self.branches.first_calls for task in self.pending)
+
+    @property
+    def name(self) -> str:
+        """It is the same in each run that has the same branches pending."""
+        return "\n".join(["timeout", *sorted(self.branches.first_calls.get(task, "") for task in self.pending)])
 
 
 class Branches:
@@ -57,6 +116,9 @@ class Branches:
         """The tasks that have started branches, and may look at their outcomes."""
         self.callers: set[AnyTask] = set()
         """The tasks that have come to a step or wait."""
+        self.first_calls: WeakKeyDictionary[AnyTask, str] = WeakKeyDictionary()
+        """The first step or wait of each task, or of a branch that it has started."""
+        self._started_by: dict[AnyTask, AnyTask] = {}
         self._events = 0
 
     def __contains__(self, task: object) -> bool:
@@ -84,7 +146,22 @@ class Branches:
         own_frames, _ = _stack_of(task)
         if is_helper or any(_is_of_program(frame, self._packages) for frame in (*own_frames, *islice(callers, 1))):
             self.parents.add(parent)
+            self._started_by[task] = parent
             self._add(task)
+
+    def timed_wait(self, expire: Callable[[], object]) -> TimedWait | None:
+        """Return the `asyncio.wait` of a branch that is setting its timer now."""
+        if self.are_several and (task := asyncio.current_task(self.root.get_loop())) and task in self._free:
+            for frame, _ in islice(traceback.walk_stack(inspect.currentframe()), _TIMER_DEPTH):
+                if frame.f_code is _WAIT_CODE:
+                    return TimedWait(self, task, frame, list(frame.f_locals["fs"]), expire)
+        return None
+
+    def name_caller(self, name: str) -> None:
+        task = asyncio.current_task()
+        while task is not None and task not in self.first_calls:
+            self.first_calls[task] = name
+            task = self._started_by.get(task)
 
     @cached_property
     def _packages(self) -> set[str]:
@@ -101,6 +178,7 @@ class Branches:
         self._events += 1
         self._free.pop(task, None)
         self.parents.discard(task)
+        self._started_by.pop(task, None)
         self.callers.discard(task)
 
     @contextmanager
@@ -130,6 +208,9 @@ class Branches:
     def positions(self) -> list[object]:
         """Return a value that changes whenever a branch moves, also from one lock or queue to the next."""
         return [self._events, *(_stack_of(task)[1] for task in self._free)]
+
+    def is_busy(self, task: AnyTask) -> bool:
+        return not _waits_for_tasks(*_stack_of(task), self._packages)
 
     def busy(self, among: set[AnyTask] | None = None) -> dict[AnyTask, str]:
         """Return the branches that await I/O or a timer outside of a step, each with its place in the program."""

@@ -6,13 +6,18 @@ import asyncio
 from collections import Counter
 from collections.abc import Generator
 from contextlib import contextmanager
+from hashlib import sha256
+from itertools import takewhile
+from traceback import walk_tb
 from typing import NamedTuple
 
 import msgspec
+from msgspec.structs import replace
 
 from acemq.jobs.notes import Note
-from acemq.jobs.stores.signals import CAUGHT, as_entry
-from acemq.jobs.worker.workflow.branches import AnyTask
+from acemq.jobs.stores.signals import CAUGHT, ESCAPED, as_entry
+from acemq.jobs.worker.workflow.branches import AnyTask, Branches
+from acemq.jobs.worker.workflow.handling import Handling, reads_errors_as_values
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.path import stems_from
 
@@ -24,15 +29,35 @@ class _Failure(NamedTuple):
     """The tasks that were at other work. Their next steps do not show that the failure was caught."""
 
 
+class _Followed(NamedTuple):
+    handling: Handling
+    unawaited: dict[object, AnyTask]
+    """The tasks that the error may end while the outer step is at other work, by their outermost frames."""
+
+    @property
+    def rests_in_task(self) -> bool:
+        """An `await` of that task would have added its frame to the traceback."""
+        trace = self.handling.error.__traceback__
+        return trace is not None and (task := self.unawaited.get(trace.tb_frame)) is not None and task.done()
+
+    @property
+    def may_have_been_read(self) -> bool:
+        frames = (frame for frame, _ in walk_tb(self.handling.error.__traceback__))
+        awaiting = takewhile(lambda frame: frame not in self.unawaited, frames)
+        return self.handling.has_unaware_calls and any(reads_errors_as_values(frame.f_code) for frame in awaiting)
+
+
 class InnerSteps:
     """Belongs to one attempt of the outer step."""
 
-    def __init__(self, journal: Journal) -> None:
+    def __init__(self, journal: Journal, branches: Branches | None) -> None:
+        self._branches = branches
         self._journal = journal
         self._outer_task = asyncio.current_task()
         self._calling: list[AnyTask | None] = []
         self._calls = Counter[str]()
         self._failures: dict[str, _Failure] = {}
+        self._followed: dict[str, _Followed] = {}
         self.has_ended = False
 
     @property
@@ -41,6 +66,8 @@ class InnerSteps:
 
     def reach(self, name: str) -> Note | None:
         """Return the record of this call, if it has failed."""
+        for each in self._followed.values():
+            each.handling.add_call(is_unaware=each.rests_in_task)
         self._calls[name] += 1
         entry = self._journal.entries.get(self._entry_of(name))
         return None if entry is None else msgspec.json.decode(entry.payload, type=Note)
@@ -54,8 +81,27 @@ class InnerSteps:
             self._calling.remove(task)
 
     def add_failure(self, note: Note, error: BaseException) -> None:
+        if self._branches is not None and self._outer_task is not None:
+            note = replace(note, beside_busy_parent=self._branches.is_busy(self._outer_task))
+        self.follow(note, error)
         witnesses = {asyncio.current_task(), None if self._outer_task in self._calling else self._outer_task}
         self._failures[self._entry_of(note.name)] = _Failure(note, error, asyncio.all_tasks() - witnesses)
+
+    def follow(self, note: Note, error: BaseException) -> None:
+        tasks = asyncio.all_tasks() if note.beside_busy_parent else ()
+        unawaited: dict[object, AnyTask] = {getattr(task.get_coro(), "cr_frame", None): task for task in tasks}
+        self._followed[self._entry_of(note.name)] = _Followed(Handling(error), unawaited)
+
+    async def withdraw_uncaught(self, escaped: BaseException) -> None:
+        """Let those steps run again whose stored failures have left the outer step without being caught."""
+        while self._followed:
+            name, followed = self._followed.popitem()
+            if (
+                name in self._journal.entries
+                and followed.handling.is_uncaught(escaped)
+                and not followed.may_have_been_read
+            ):
+                await self._journal.write(ESCAPED + name, as_entry(None))
 
     async def record_caught(self, handled: BaseException | None) -> None:
         """Store the failures from which the next step may follow. `handled`: the error of the `except` around it."""
@@ -66,4 +112,10 @@ class InnerSteps:
                 self._failures.pop(name, None)
 
     def _entry_of(self, name: str) -> str:
-        return f"{CAUGHT}{name}\n{self._calls[name]}"
+        digest = sha256(name.encode()).hexdigest()  # The longest name of a step leaves no room for a prefix.
+        entry = first = f"{CAUGHT}{digest}\n{self._calls[name]}"
+        withdrawals = 0
+        while ESCAPED + entry in self._journal.entries:
+            withdrawals += 1
+            entry = f"{first} {withdrawals}"
+        return entry

@@ -45,6 +45,7 @@ class Journal:
         self.read_at = worker.clock.monotonic()
         self._notes: defaultdict[str, list[Note]] = defaultdict(list)
         self._last_number = 0
+        self.saga_step = ""
         self.earlier_outcomes: dict[float, Note] = {}
         """The notes on what branches have got in earlier runs, by number."""
         self._new_notes: list[Note] = []
@@ -94,6 +95,11 @@ class Journal:
     def notes(self, name: str, *kinds: NoteKind) -> list[Note]:
         return [note for note in self._notes.get(name, ()) if note.kind in kinds]
 
+    def has_outcome_between(self, first: float, last: float) -> bool:
+        """A saga does not replay its finished steps, so their outcomes do not count."""
+        notes = self.earlier_outcomes.values()
+        return any(first < note.number < last and note.saga_step == self.saga_step for note in notes)
+
     async def earlier_runs(self) -> Sequence[AttemptRecord]:
         if self._earlier_runs is None:
             self._earlier_runs = await self.ask(lambda store: store.attempts(self.job.id))
@@ -135,7 +141,9 @@ class Journal:
     def note(self, kind: NoteKind, name: str, data: EncodedResult = _NO_DATA, error_type: str | None = None) -> Note:
         self._last_number += 1
         is_busy = (branches := self._run.branches) is not None and bool(branches.busy(among=branches.parents))
-        note = Note(self._last_number, kind, name, data, error_type, beside_busy_parent=is_busy)
+        note = Note(
+            self._last_number, kind, name, data, error_type, beside_busy_parent=is_busy, saga_step=self.saga_step
+        )
         self._notes[name].append(note)
         self._new_notes.append(note)
         return note

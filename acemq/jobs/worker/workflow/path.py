@@ -1,6 +1,6 @@
 """The calls that a handler has made, and those that a replay must make before it gets an outcome.
 
-A call beside a running step is noted, since a timer may have caused it, as in `asyncio.wait(…, timeout=…)`.
+A call beside a running step is noted, since a timer may have caused it. So is an expired timeout of `asyncio.wait`.
 
 The failure of a branch is stored when any branch goes on, also if no code has looked at it. If it later escapes from
 the handler, the next run puts it *on trial*: it holds the failure back, and begins nothing. If the handler makes all of
@@ -10,7 +10,9 @@ its calls again, none of them has followed from the failure, which is withdrawn.
 from __future__ import annotations
 
 import logging
+from collections import Counter
 from collections.abc import Callable
+from math import inf
 from zlib import crc32
 
 import msgspec
@@ -18,6 +20,7 @@ import msgspec
 from acemq.core.reasons import flatten_errors
 from acemq.jobs.notes import Note
 from acemq.jobs.stores.signals import ESCAPED, UPHELD, as_entry
+from acemq.jobs.worker.workflow.handling import Handling
 from acemq.jobs.worker.workflow.journal import Journal
 
 log = logging.getLogger("acemq")
@@ -39,24 +42,35 @@ class HandlerPath:
 
     def begin(self, saga_step: str) -> None:
         """Each step of a saga has a path of its own."""
-        self._saga_step = saga_step
+        self._journal.saga_step = saga_step
         self._began_at = self._time()
         self._made: set[int] = set()
         self.threads: set[int] = set()
         """The threads that have come to a step or wait."""
         self._noted: dict[Note, Calls] | None = None
         self._failures: dict[Note, tuple[BaseException, bool]] = {}
+        self.handlings: dict[Note, Handling] = {}
+        self._timeouts = Counter[str]()
 
     def add_call(self, name: str, earlier_calls: int, *, needs_note: bool) -> None:
-        checksum = crc32(ascii((name, earlier_calls)).encode())
+        checksum = _checksum_of(name, earlier_calls)
         if needs_note and not any(checksum in calls.checksums for calls in self._missing().values()):
             calls = Calls(frozenset([checksum]), self._time() - self._began_at)
-            self._journal.note("called", self._saga_step, as_entry(calls))
+            self._journal.note("called", self._journal.saga_step, as_entry(calls))
         self._made.add(checksum)
+
+    def add_timeout(self, name: str) -> None:
+        self.add_call(name, self._timeouts[name], needs_note=True)
+        self._timeouts[name] += 1
+
+    def is_next_timeout(self, name: str) -> bool:
+        """Whether this timeout has expired at this point of an earlier run."""
+        missing = self.missing_before(inf)
+        return missing is not None and _checksum_of(name, self._timeouts[name]) in missing.checksums
 
     def _missing(self) -> dict[Note, Calls]:
         if self._noted is None:
-            notes = self._journal.notes(self._saga_step, "called")
+            notes = self._journal.notes(self._journal.saga_step, "called")
             self._noted = {note: msgspec.json.decode(note.data.payload, type=Calls) for note in notes}
         return self._noted
 
@@ -84,6 +98,7 @@ class HandlerPath:
         self._failures[note] = error, is_of_branch
 
     async def record_escape(self, escaped: BaseException) -> None:
+        await self._withdraw_uncaught(escaped)
         calls = Calls(frozenset(self._made), self._time() - self._began_at)
         while self._failures:
             note, (error, is_of_branch) = self._failures.popitem()
@@ -93,6 +108,16 @@ class HandlerPath:
             is_stored = note not in self._journal.new_failures
             if is_stored and stems_from(escaped, error) and name not in self._journal.entries:
                 await self._journal.write(name, as_entry(calls))
+
+    async def _withdraw_uncaught(self, escaped: BaseException) -> None:
+        """A step in `finally` has stored the failure, when nobody knew yet whether it would be caught."""
+        handlings, self.handlings = self.handlings, {}
+        uncaught = [note for note, handling in handlings.items() if handling.is_uncaught(escaped)]
+        if uncaught and not self._journal.new_failures:
+            for note in uncaught:
+                self._journal.withdraw(note)
+                self._failures.pop(note, None)
+            await self._journal.flush()
 
     def open_trial(self, failure: Note) -> bool:
         """`False`: the failure has not escaped, or has had its trial."""
@@ -112,6 +137,10 @@ class HandlerPath:
 
     async def uphold_failures(self) -> None:
         await self._journal.write_all({f"{UPHELD}{note.number}": as_entry(None) for note in self.on_trial})
+
+
+def _checksum_of(name: str, earlier_calls: int) -> int:
+    return crc32(ascii((name, earlier_calls)).encode())
 
 
 def stems_from(error: BaseException, origin: BaseException) -> bool:

@@ -28,6 +28,7 @@ from acemq.jobs.values import Retry
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.failures import GivenUp, decide, has_timeout
 from acemq.jobs.worker.workflow.child_jobs import ChildIds
+from acemq.jobs.worker.workflow.handling import Handling
 from acemq.jobs.worker.workflow.inner_steps import InnerSteps
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.names import Names
@@ -149,6 +150,8 @@ class Steps:
             if step.outer is None:
                 await self._turns.for_recorded(failure.number)
                 self._follow(step, failure, error)
+            else:
+                step.outer.attempt.follow(failure, error)
             return CallOutcome(error=error)
         except asyncio.CancelledError:
             if failure.kind == "failed" and self._turns.has_handler_cancelled:
@@ -160,6 +163,8 @@ class Steps:
     def _follow(self, step: Step, failure: Note, error: BaseException) -> None:
         """The handler's own task sees a failure at once, and a step's own retries are final. Neither needs a trial."""
         is_root = (branches := self._run.branches) is not None and asyncio.current_task() is branches.root
+        if step.retry is None:
+            self._turns.path.handlings[failure] = Handling(error)
         if not is_root and step.retry is None:
             self._turns.path.add_failure(failure, error, is_of_branch=self._turns.is_among_branches)
 
@@ -195,7 +200,7 @@ class Steps:
 
     async def until_start(self, step: Step) -> None:
         self._names.check_room(f"step {step.name!r}")
-        step.attempt = InnerSteps(self._journal)
+        step.attempt = InnerSteps(self._journal, self._run.branches)
         if step.outer is not None:
             if step.outer.attempt.has_failures and self._run.branches is not None:
                 await self._run.branches.until_quiet()  # A failure may be on its way out of the outer step.
@@ -253,6 +258,7 @@ class Steps:
         """Record how an attempt has ended. `None`: the step is to run again."""
         if outcome.error is None:
             return CallOutcome(await self.record(step.name, outcome.value, step.codec))
+        await step.attempt.withdraw_uncaught(outcome.error)
         for name in step.inner:
             self._names.free(name)
         if step.retry is None or not isinstance(outcome.error, Exception) or self._run.cancelled is not None:

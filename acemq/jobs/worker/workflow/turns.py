@@ -7,7 +7,7 @@ the first of these things happens:
    Each outcome waits for the calls that came before it. After the last one, failures on trial are judged.
 2. The journal is flushed, and the new steps begin.
 3. The outcome of a new step is given out.
-4. The wait that was due first ends.
+4. The wait that was due first ends, or else an `asyncio.wait` times out. A replay repeats that like a call.
 5. If no step runs and no branch is busy, the handler is left, and the job is suspended.
 """
 
@@ -27,7 +27,7 @@ from acemq.errors import FatalError, JobError, JobStoppedError
 from acemq.jobs.notes import WaitEnd
 from acemq.jobs.values import Snooze
 from acemq.jobs.worker.context import WorkerContext
-from acemq.jobs.worker.workflow.branches import AnyTask, Branches
+from acemq.jobs.worker.workflow.branches import AnyTask, Branches, TimedWait
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.path import Calls, HandlerPath
 from acemq.jobs.worker.workflow.waits import LOOK_SECONDS, Wait, Waits
@@ -41,6 +41,9 @@ BUSY_SECONDS = 5.0
 """Longest time for which the other branches wait for one that awaits something outside of a step."""
 _BUSY_CHECK_SECONDS = 0.01
 _UPHELD = "the handler has acted on the failure of a step, so the job runs again with that failure"
+_OTHER_TIMEOUT = (
+    "the timeout of asyncio.wait() expires at another point than in an earlier run; race against job.sleep() instead"
+)
 
 
 class Suspended(BaseException):
@@ -74,6 +77,8 @@ class BranchTurns:
         self._starting: dict[_Caller, None] = {}
         self._finished: dict[_Caller, None] = {}
         self._waiting: dict[_Caller, Wait] = {}
+        self._timed_out: list[TimedWait] = []
+        self._is_paused = False
         self._driver: asyncio.Task[None] | None = None
         self._changed = asyncio.Event()
         self._changed_at = 0.0
@@ -106,9 +111,21 @@ class BranchTurns:
         return task is not None and task.cancelling() > 0 and not self.is_over_for_caller
 
     def note_call(self, name: str, earlier_calls: int) -> None:
+        for handling in self.path.handlings.values():
+            handling.add_call()
         is_beside_step = self.is_among_branches and bool(self.running or self._finished or self._is_starting)
         is_new = name not in self._journal.entries and not self.is_over_for_caller
         self.path.add_call(name, earlier_calls, needs_note=is_beside_step and is_new)
+
+    def time_out(self, wait: TimedWait) -> None:
+        """End this wait in its turn. It interrupts no other turn, or a loop with a short timeout would starve them."""
+        if self._is_leaving or self.is_closed or self._run.cancelled is not None:
+            wait.expire()
+            return
+        self._timed_out.append(wait)
+        self._start_driver()
+        if self._is_paused:
+            self._changed.set()
 
     async def for_withdrawal(self) -> None:
         """Return when the caller's failure on trial is withdrawn. If it is upheld, the handler is left."""
@@ -196,8 +213,7 @@ class BranchTurns:
     async def _block(self, callers: dict[_Caller, Any], value: object) -> Any:
         caller = _Caller(asyncio.current_task(), self._worker.loop.create_future())
         callers[caller] = value
-        if self._driver is None or self._driver.done():
-            self._driver = self._worker.loop.create_task(self._drive(), name="acemq worker runs a workflow")
+        self._start_driver()
         self._wake()
         try:
             return await caller.future
@@ -211,12 +227,17 @@ class BranchTurns:
 
     # The driver
 
+    def _start_driver(self) -> None:
+        if self._driver is None or self._driver.done():
+            self._driver = self._worker.loop.create_task(self._drive(), name="acemq worker runs a workflow")
+
     async def _drive(self) -> None:
         try:
-            while self._replayed or self._on_trial or self._starting or self._finished or self._waiting:
+            while any((self._replayed, self._on_trial, self._starting, self._finished, self._waiting, self._timed_out)):
                 if (branches := self._run.branches) is not None and branches.are_several:
                     await branches.until_quiet()
                 self._changed.clear()
+                self._timed_out = [wait for wait in self._timed_out if wait.is_open]
                 try:
                     await self._take_turn()
                 except JobStoppedError as error:
@@ -235,22 +256,44 @@ class BranchTurns:
                 await self._changed.wait()
             else:
                 self._leave()
+        elif not self._journal.is_read:
+            await self._journal.read()
         elif self._patience > 0 and self._needs_rest():
             self._patience -= await self._pause_for_busy()
         elif caller := self._next_replayed():
             self._has_replayed = True
             _resume(caller)
+        elif wait := next((each for each in self._timed_out if self.path.is_next_timeout(each.name)), None):
+            self._expire(wait)
         elif self._on_trial:
             await self._judge()
-        elif self._starting and not self._replayed:
+        else:
+            await self._take_new_turn()
+
+    async def _take_new_turn(self) -> None:
+        if self._starting and not self._replayed:
             await self._start_steps()
-        elif self._blocked() and (missing := self.path.missing_before(inf)):
+        elif (self._blocked() or self._timed_out) and (missing := self.path.missing_before(inf)):
             if not await self._pause_for(missing):
+                if self._timed_out:
+                    raise JobError(_OTHER_TIMEOUT)
                 self.path.give_up_missing()
         elif self._finished:
             _resume(next(iter(self._finished)))
         elif self._waiting:
             await self._end_wait_or_suspend()
+        elif self._timed_out:
+            self._expire(self._timed_out[0])
+
+    def _expire(self, wait: TimedWait) -> None:
+        if not self.path.is_next_timeout(wait.name):
+            is_behind = self._journal.has_outcome_between(self._last_replayed, inf)
+            if is_behind and wait.branches.busy(among=wait.pending):
+                raise JobError(_OTHER_TIMEOUT)
+        self._timed_out.remove(wait)
+        if wait.is_open:
+            self.path.add_timeout(wait.name)
+            wait.expire()
 
     def _next_replayed(self) -> _Caller | None:
         """The handler's own task waits for no call: it may have been alone, and then its outcome has no number."""
@@ -298,13 +341,13 @@ class BranchTurns:
         """
         if (branches := self._run.branches) is None or self._has_thread_in_wait(branches):
             return False
-        if self._on_trial:
+        if self._on_trial or any(self.path.is_next_timeout(wait.name) for wait in self._timed_out):
             return False
         outcomes = self._journal.earlier_outcomes
         reached = min(self._replayed.values(), default=inf)
-        is_replay = self._replayed or self._has_replayed
-        is_one_missing = is_replay and any(self._last_replayed < number < reached for number in outcomes)
-        if is_one_missing or not (self._replayed or self._starting or self._finished):
+        is_replay = self._replayed or self._has_replayed or self._timed_out
+        is_one_missing = is_replay and self._journal.has_outcome_between(self._last_replayed, reached)
+        if is_one_missing or not (self._replayed or self._starting or self._finished or self._timed_out):
             return bool(branches.busy())
         if self._journal.new_failures:
             return bool(branches.busy(among=branches.parents | branches.callers))
@@ -319,6 +362,8 @@ class BranchTurns:
             return
         if due is not None:
             _resume(callers[due.wait], due.end)
+        elif self._timed_out:
+            self._expire(self._timed_out[0])
         elif self.running:
             await self._pause(self._worker.clock.call_later, LOOK_SECONDS)
         elif await self._is_at_rest():
@@ -363,9 +408,11 @@ class BranchTurns:
 
     async def _pause(self, call_later: Callable[[float, Callable[[], None]], Timer], seconds: float) -> None:
         timer = call_later(seconds, self._changed.set)
+        self._is_paused = True
         try:
             await self._changed.wait()
         finally:
+            self._is_paused = False
             timer.cancel()
 
     # Ends
@@ -394,10 +441,16 @@ class BranchTurns:
     def _raise_in_all(self, error: BaseException) -> None:
         for caller in self._blocked():
             caller.future.set_exception(error)
+        self._release_timeouts()
 
     def _cancel_all(self) -> None:
         for caller in self._blocked():
             caller.future.cancel()
+        self._release_timeouts()
+
+    def _release_timeouts(self) -> None:
+        while self._timed_out:
+            self._timed_out.pop().expire()
 
     def _stop_driver(self) -> None:
         if self._driver is not None:

@@ -80,6 +80,8 @@ class Workflow:
     async def _enter(self, what: str) -> None:
         if self._run.transaction is not None:
             raise FatalError(f"{what} comes after finish_in(), which has ended the job; call that last")
+        if self._run.branches is not None:
+            self._run.branches.name_caller(what)
         try:
             await self.journal.read()
         except asyncio.CancelledError:
