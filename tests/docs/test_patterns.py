@@ -122,7 +122,7 @@ async def test_options_change_the_attempts_and_the_share(load, clients, monkeypa
     async with MessageHarness(module.app) as h:
         ledger = await module.ledger.declared()
         await h.advance(1)
-        assert len(ledger.owned_partitions) == 4
+        assert len(ledger.owned_partitions) == 8  # the share of the only process
         await module.deposit("acct-7", 100)
         await h.advance(120)
         assert (list(ledger.halted_partitions), failing.await_count) == ([6], 5)

@@ -99,8 +99,9 @@ async def test_a_web_process_takes_payments_without_the_broker_and_leaves_the_wo
     (tmp_path / "only_web.py").write_text(ONLY_WEB)
     url = rabbit_host.replace(rabbit_url, proxied)
     proxy.refuse()
-    server, pay = await serve(start, "only_web:web", ACEMQ_URL=url)
     async with place_at("sqlite", f"sqlite+aiosqlite:///{tmp_path}/payments.db?timeout=30") as place:
+        await place.execute("SELECT 1")  # It changes the file's journal mode, which fails beside a writer.
+        server, pay = await serve(start, "only_web:web", ACEMQ_URL=url)
         # With `wait=False`, the server answers before `on_start` has created the tables.
         await until_async(lambda: place.execute("SELECT 1 FROM sqlite_master WHERE name = 'acemq_outbox'"))
         for number in range(3):

@@ -69,7 +69,7 @@ class Shop:
             shutil.copy(module, folder)
 
     def limit_connections(self) -> None:
-        """To `POOL` in each process. The log has each failed attempt."""
+        """To `POOL` in each pool. The log has each failed attempt."""
         module = self._folder / "database.py"
         limited = module.read_text().replace("engine(URL)", f"engine(URL, pool_size={POOL}, max_overflow=0)")
         assert limited != module.read_text()
@@ -219,11 +219,11 @@ async def test_no_session_is_shared_or_left_open_by_failed_handlers(shop: Shop) 
 
     await until_async(all_are_shipped, within=60)
 
-    async def only_the_pool_is_left() -> bool:
+    async def only_the_pools_are_left() -> bool:
         states = await shop.column(CONNECTIONS)
-        return len(states) <= POOL and "idle in transaction" not in states
+        return len(states) <= 2 * POOL and "idle in transaction" not in states  # the relay has its own pool
 
-    await until_async(only_the_pool_is_left)
+    await until_async(only_the_pools_are_left)
     assert (await worker.ends_on())[0] == 0, worker.output
     failed = re.findall(r"acemq\.message\.retried: attempt .*", worker.output)
     assert sum("the first attempt fails" in each for each in failed) == 24
