@@ -240,7 +240,7 @@ def _waits_for_tasks(frames: list[FrameType], awaited: object, packages: set[str
         return False
     for frame in reversed(frames):
         name = frame.f_code.co_qualname
-        if name == "TaskGroup.__aexit__":  # of asyncio or anyio
+        if name in ("TaskGroup.__aexit__", "TaskGroup._aexit"):  # of anyio, or of asyncio in any version
             return True
         if name == "sleep" or frame.f_globals.get("__name__") not in _WAITS_FOR_TASKS:
             return _is_of_program(frame, packages)
