@@ -48,6 +48,7 @@ class _Subscription:
     """Acknowledges its deliveries, except for every third tag."""
 
     queue, name, prefetch, options, requeues_arrivals = "q", "c", 1000, cast("Any", None), False
+    is_exclusive = False
     topology: Any = SimpleNamespace(counts_deliveries=lambda queue: None)
 
     def __init__(self) -> None:

@@ -3,6 +3,7 @@
 import asyncio
 import subprocess
 import sys
+from contextlib import suppress
 from datetime import timedelta
 
 import pytest
@@ -93,8 +94,9 @@ async def test_error_has_the_reason_of_the_server(use, replies, error, text):
     async def answer(reader, writer):
         await reader.readuntil(b"INFO\r\n")
         writer.write(replies + b"\r\n")
-        if await reader.read(100):  # CONFIG GET
-            writer.write(b"*0\r\n")
+        with suppress(ConnectionResetError):  # A client that gives up resets its connection.
+            if await reader.read(100):  # CONFIG GET
+                writer.write(b"*0\r\n")
         writer.close()
         ended.set()
 
