@@ -12,7 +12,7 @@ from acemq.core.reasons import flatten_errors
 
 
 @dataclass
-class Handling:
+class ErrorHandling:
     """Follows one error through the later calls of steps and waits."""
 
     error: BaseException

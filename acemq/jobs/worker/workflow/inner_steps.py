@@ -17,12 +17,12 @@ from msgspec.structs import replace
 from acemq.jobs.notes import Note
 from acemq.jobs.stores.signals import CAUGHT, ESCAPED, as_entry
 from acemq.jobs.worker.workflow.branches import AnyTask, Branches
-from acemq.jobs.worker.workflow.handling import Handling, reads_errors_as_values
+from acemq.jobs.worker.workflow.handling import ErrorHandling, reads_errors_as_values
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.path import stems_from
 
 
-class _Failure(NamedTuple):
+class _InnerFailure(NamedTuple):
     note: Note
     error: BaseException
     bystanders: set[AnyTask]
@@ -30,7 +30,7 @@ class _Failure(NamedTuple):
 
 
 class _Followed(NamedTuple):
-    handling: Handling
+    handling: ErrorHandling
     unawaited: dict[object, AnyTask]
     """The tasks that the error may end while the outer step is at other work, by their outermost frames."""
 
@@ -56,7 +56,7 @@ class InnerSteps:
         self._outer_task = asyncio.current_task()
         self._calling: list[AnyTask | None] = []
         self._calls = Counter[str]()
-        self._failures: dict[str, _Failure] = {}
+        self._failures: dict[str, _InnerFailure] = {}
         self._followed: dict[str, _Followed] = {}
         self.has_ended = False
 
@@ -85,12 +85,12 @@ class InnerSteps:
             note = replace(note, beside_busy_parent=self._branches.is_busy(self._outer_task))
         self.follow(note, error)
         witnesses = {asyncio.current_task(), None if self._outer_task in self._calling else self._outer_task}
-        self._failures[self._entry_of(note.name)] = _Failure(note, error, asyncio.all_tasks() - witnesses)
+        self._failures[self._entry_of(note.name)] = _InnerFailure(note, error, asyncio.all_tasks() - witnesses)
 
     def follow(self, note: Note, error: BaseException) -> None:
         tasks = asyncio.all_tasks() if note.beside_busy_parent else ()
         unawaited: dict[object, AnyTask] = {getattr(task.get_coro(), "cr_frame", None): task for task in tasks}
-        self._followed[self._entry_of(note.name)] = _Followed(Handling(error), unawaited)
+        self._followed[self._entry_of(note.name)] = _Followed(ErrorHandling(error), unawaited)
 
     async def withdraw_uncaught(self, escaped: BaseException) -> None:
         """Let those steps run again whose stored failures have left the outer step without being caught."""

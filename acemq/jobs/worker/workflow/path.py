@@ -20,7 +20,7 @@ import msgspec
 from acemq.core.reasons import flatten_errors
 from acemq.jobs.notes import Note
 from acemq.jobs.stores.signals import ESCAPED, UPHELD, as_entry
-from acemq.jobs.worker.workflow.handling import Handling
+from acemq.jobs.worker.workflow.handling import ErrorHandling
 from acemq.jobs.worker.workflow.journal import Journal
 
 log = logging.getLogger("acemq")
@@ -49,7 +49,7 @@ class HandlerPath:
         """The threads that have come to a step or wait."""
         self._noted: dict[Note, Calls] | None = None
         self._failures: dict[Note, tuple[BaseException, bool]] = {}
-        self.handlings: dict[Note, Handling] = {}
+        self.handlings: dict[Note, ErrorHandling] = {}
         self._timeouts = Counter[str]()
 
     def add_call(self, name: str, earlier_calls: int, *, needs_note: bool) -> None:

@@ -28,7 +28,7 @@ from acemq.jobs.values import Retry
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.failures import GivenUp, decide, has_timeout
 from acemq.jobs.worker.workflow.child_jobs import ChildIds
-from acemq.jobs.worker.workflow.handling import Handling
+from acemq.jobs.worker.workflow.handling import ErrorHandling
 from acemq.jobs.worker.workflow.inner_steps import InnerSteps
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.names import Names
@@ -164,7 +164,7 @@ class Steps:
         """The handler's own task sees a failure at once, and a step's own retries are final. Neither needs a trial."""
         is_root = (branches := self._run.branches) is not None and asyncio.current_task() is branches.root
         if step.retry is None:
-            self._turns.path.handlings[failure] = Handling(error)
+            self._turns.path.handlings[failure] = ErrorHandling(error)
         if not is_root and step.retry is None:
             self._turns.path.add_failure(failure, error, is_of_branch=self._turns.is_among_branches)
 
