@@ -10,6 +10,7 @@ from traceback import walk_stack
 from typing import Any, TextIO
 
 from django.apps import AppConfig
+from django.core import checks
 from django.db import connections
 from django.db.models.signals import post_migrate, pre_migrate
 
@@ -18,7 +19,7 @@ from acemq.contrib.django.permissions import create_permissions_last
 from acemq.contrib.django.project import main_project, projects
 from acemq.contrib.django.service import databases, named_app
 from acemq.contrib.django.store import DjangoJobStore, is_testing
-from acemq.errors import SchemaMissingError
+from acemq.errors import ConfigurationError, SchemaMissingError
 from acemq.jobs import Jobs
 
 _FLUSH = "django.core.management.commands.flush"
@@ -31,6 +32,7 @@ class AcemqConfig(AppConfig):
     def ready(self) -> None:
         self._real_databases = _real_databases()
         set_up_in_children()
+        checks.register(_check_named_app)
         pre_migrate.connect(_create_tables, sender=self)
         post_migrate.connect(_create_message_tables, sender=self)
         post_migrate.connect(_empty_tables_at_flush, sender=self)
@@ -56,6 +58,14 @@ def _real_databases() -> set[str]:
     """A test runner later overwrites these names. Each is read as a path, which leaves those of servers distinct."""
     entries = connections.settings.values()
     return {os.path.realpath(each["NAME"]) for each in entries if each["NAME"] and each["NAME"] != each["TEST"]["NAME"]}
+
+
+def _check_named_app(**_: object) -> list[checks.Error]:
+    try:
+        named_app()
+    except (ConfigurationError, ImportError) as error:
+        return [checks.Error(f"the App of ACEMQ_APP cannot be loaded: {error}", id="acemq.E003")]
+    return []
 
 
 def _create_message_tables(using: str, verbosity: int, stdout: TextIO | None = None, **_: object) -> None:

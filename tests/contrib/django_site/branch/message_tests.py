@@ -8,7 +8,7 @@ from unittest.mock import patch
 from asgiref.sync import sync_to_async
 from bank.models import Booking, Deposit
 from bank.tasks import confirm
-from django.core import mail
+from django.core import checks, mail
 from django.db import DatabaseError, connection, connections, transaction
 from django.test import TestCase, TransactionTestCase, override_settings
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
@@ -219,3 +219,5 @@ class Databases(TestCase):
         self.assertRaisesMessage(ConfigurationError, "OPTIONS of TASKS", app.jobs, timeout=5)
         with override_settings(ACEMQ_APP="bank.messages"), self.assertRaisesMessage(ConfigurationError, "names no App"):
             TaskHarness().__enter__()
+        with override_settings(ACEMQ_APP="bank.mesages.app"):
+            self.assertIn("acemq.E003", [each.id for each in checks.run_checks()])
