@@ -101,7 +101,7 @@ class Program:
 
     @property
     def workers(self) -> list[JobWork]:
-        """Those of `App.work`, and one for the remaining queues of the tasks and schedules of `App.jobs`."""
+        """Each call of `App.work` has a worker, and one more serves the remaining queues of `App.jobs`."""
         jobs = self.own_jobs
         if jobs is None or not self.works_on_tasks:
             return self.named_work

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Generator, Iterable
+from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Protocol
 
@@ -20,3 +21,13 @@ class DirectCallWatcher(Protocol):
 
 
 DIRECT_CALL_WATCHER: ContextVar[DirectCallWatcher | None] = ContextVar("acemq_direct_call_watcher", default=None)
+
+
+@contextmanager
+def unwatched() -> Generator[None]:
+    """A connection that is taken in this block belongs to acemq, so `once` lets it write."""
+    token = DIRECT_CALL_WATCHER.set(None)
+    try:
+        yield
+    finally:
+        DIRECT_CALL_WATCHER.reset(token)

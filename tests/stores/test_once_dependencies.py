@@ -204,6 +204,29 @@ async def test_the_writes_of_a_second_transaction_are_refused_and_its_reads_are_
     assert await bank.deliver(by_session) is None
 
 
+@pytest.mark.parametrize("place", ["sqlite", "postgresql"], indirect=True)
+async def test_a_write_on_a_connection_that_the_handler_takes_is_refused(bank):
+    async def book(cents: int, unit):
+        async with bank.place.engine.begin() as connection:
+            await connection.execute(DEBIT)
+
+    with pytest.raises(Exception, match="writes in a second transaction"):
+        await bank.deliver(book)
+    assert await bank.found() == NOTHING
+
+
+@on_postgresql
+async def test_stores_and_other_databases_may_be_written_on_connections_of_their_own(bank, elsewhere):
+    async def book(cents: int, unit):
+        assert (await bank.app.inbox().claim("mail", lease=60)).answer == "claimed"
+        async with elsewhere.begin() as connection:
+            await connection.execute(text("CREATE TABLE debit (n INTEGER)"))
+            await connection.execute(DEBIT)
+
+    await bank.deliver(book)
+    assert await bank.found() == (0, 0, 0, 2)
+
+
 @on_postgresql
 async def test_with_a_given_session_a_handler_may_commit_another_and_use_another_database(bank, elsewhere):
     async def get_reports() -> AsyncIterator[AsyncSession]:

@@ -17,6 +17,7 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from acemq._util.aio import in_own_thread
+from acemq.core.direct_calls import unwatched
 from acemq.errors import AcemqError
 
 from .dialects import DIALECTS, ErrorKind
@@ -125,7 +126,8 @@ async def _abort_one(engine: AsyncEngine) -> None:
 async def _open_file(engine: AsyncEngine) -> AsyncGenerator[AsyncConnection]:
     """Connect to the engine. A cancellation lets the file open first, because aiosqlite would leave it open."""
     async with AsyncExitStack() as stack:
-        opening = asyncio.create_task(stack.enter_async_context(engine.connect()))
+        with unwatched():
+            opening = asyncio.create_task(stack.enter_async_context(engine.connect()))
         try:
             await asyncio.wait({opening})
         except asyncio.CancelledError:

@@ -17,6 +17,7 @@ from acemq._drivers.attempts import ConnectAttempts
 from acemq._drivers.credentials import Source
 from acemq._util.aio import in_own_thread, own_lookups
 from acemq._util.urls import parse_number
+from acemq.core.direct_calls import unwatched
 from acemq.core.security import Credentials, CredentialsSource, Tls, check_credentials
 from acemq.core.security.exposure import warn_if_exposed
 from acemq.core.security.handshake import make_tls_context
@@ -194,7 +195,7 @@ async def connection_of(engine: AsyncEngine) -> AsyncGenerator[AsyncConnection]:
 def connecting() -> Generator[None]:
     """Around the taking of a connection. A `ValueError` from there must not pass for a value that cannot be stored."""
     try:
-        with own_lookups():
+        with own_lookups(), unwatched():
             yield
     except (ValueError, OverflowError) as error:
         if isinstance(error, OSError | AcemqError):  # a refused certificate is both

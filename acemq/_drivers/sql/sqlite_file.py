@@ -15,6 +15,7 @@ import sqlalchemy as sa
 from acemq._drivers.sql.file_forks import between_forks, close_during_forks, refuse_inherited
 from acemq._util.aio import SingleThreadExecutor
 from acemq._util.aio.forks import never_finalize
+from acemq.core.direct_calls import unwatched
 
 log = logging.getLogger("acemq.sql")
 
@@ -34,7 +35,8 @@ class SqliteFile:
         self.path = url.database or ""
         options = {"timeout": BUSY_SECONDS, "check_same_thread": False}  # the thread that forks closes it
         self._engine = sa.create_engine(url, poolclass=sa.StaticPool, connect_args=options)
-        self._connection = self._engine.connect()
+        with unwatched():
+            self._connection = self._engine.connect()
         self._driver = cast("sqlite3.Connection", self._connection.connection.driver_connection)
         self._driver.isolation_level = None  # `run` begins the transactions
         try:

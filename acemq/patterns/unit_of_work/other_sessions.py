@@ -5,10 +5,10 @@ from __future__ import annotations
 import logging
 import re
 from collections.abc import Callable, Iterable
-from functools import cache, partial
+from functools import cache
 from typing import Any, Self
 
-from sqlalchemy import Connection, RootTransaction, event
+from sqlalchemy import Connection, Engine, RootTransaction, event
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
 from sqlalchemy.orm import Session
 
@@ -31,7 +31,7 @@ _WRITE = re.compile(
 
 
 class OtherSessions:
-    """Watches the sessions that begin in its block, and the connections of dependencies and Django. All may read."""
+    """Watches the sessions and connections of its block, also those of dependencies and Django. All may read."""
 
     def __init__(self, handler: str, *, is_lenient: bool) -> None:
         """`is_lenient`: the handler may write in other databases, and in transactions that it ends by itself."""
@@ -39,7 +39,8 @@ class OtherSessions:
         self._owner: object = None
         self._claim: Connection | None = None
         self._of_dependencies: list[Session | Connection] = []
-        self._watched: list[tuple[Connection, partial[None]]] = []
+        self._watched: dict[Connection, Session | Connection] = {}
+        """The owner of each connection, which is its session if it has one."""
         self._written: list[RootTransaction] = []
         self._has_handler_ended = False
         self._refused: FatalError | None = None
@@ -71,11 +72,17 @@ class OtherSessions:
                 case _:
                     pass
 
+    def add_connection(self, connection: Connection) -> None:
+        """Watch a connection that the handler has taken by itself."""
+        if self._is_handler_running and not self._is_lenient:
+            self.watch(connection, connection)
+
     def watch(self, connection: Connection, owner: Session | Connection) -> None:
-        if not self._is_over:
-            listener = partial(self._before_statement, owner)
-            event.listen(connection, "before_cursor_execute", listener)
-            self._watched.append((connection, listener))
+        if self._is_over:
+            return
+        if connection not in self._watched:
+            event.listen(connection, "before_cursor_execute", self._before_statement)
+        self._watched[connection] = owner
 
     def check(self) -> None:
         """Raise if a refusal was caught, or if the clean-up of a dependency would commit writes of the handler."""
@@ -89,12 +96,11 @@ class OtherSessions:
         """Allow all writes again, such as the record of a failure."""
         self._is_over = True
         while self._watched:
-            connection, listener = self._watched.pop()
-            event.remove(connection, "before_cursor_execute", listener)
+            connection, _ = self._watched.popitem()
+            event.remove(connection, "before_cursor_execute", self._before_statement)
 
-    def _before_statement(
-        self, owner: Session | Connection, connection: Connection, _: object, statement: str, *__: object
-    ) -> None:
+    def _before_statement(self, connection: Connection, _: object, statement: str, *__: object) -> None:
+        owner = self._watched.get(connection)
         if self._claim is None or owner is self._owner or connection is self._claim or not _WRITE.match(statement):
             return
         # A library that the handler calls may keep a database of its own.
@@ -167,6 +173,11 @@ def _note_session(session: Session, _: object, connection: Connection) -> None:
         others.watch(connection, session)
 
 
+def _note_connection(connection: Connection) -> None:
+    if isinstance(others := DIRECT_CALL_WATCHER.get(), OtherSessions):
+        others.add_connection(connection)
+
+
 def _check_django_query(execute: Callable[..., object], statement: object, *rest: Any) -> object:
     if isinstance(others := DIRECT_CALL_WATCHER.get(), OtherSessions):
         *_, context = rest
@@ -181,3 +192,4 @@ def _warn_once(text: str) -> None:
 
 DJANGO_QUERIES = django.QueryWrapper(_check_django_query)
 event.listen(Session, "after_begin", _note_session)
+event.listen(Engine, "engine_connect", _note_connection)

@@ -9,7 +9,7 @@ key grow in the order of the commits. SQLite's single writer is that lock. On a 
     the group of its key          shared      PostgreSQL: keeps out a large import. MySQL: keeps out the first release.
 
 Before these, the first keyed record of a transaction takes the *gate* of its key. So two transactions that send one key
-to several destinations take turns, in whichever order they send. Later keys take no gate, so gates cannot deadlock.
+to several destinations take turns, in any order of their sends. Later keys take no gate, so gates cannot deadlock.
 
 PostgreSQL has advisory locks for all that. MySQL locks rows of `{table}_slots`, where each kind has its own range.
 """
@@ -90,9 +90,9 @@ class OutboxInserts:
 
         self.add = self._insert(f"VALUES ({self._values})")
         self.add_keyed = self._add_keyed()
-        """By the number of ranges that the table of slots lacks. On MySQL, it adds no row if a slot is missing."""
+        """The index is the number of ranges that the table of slots lacks. MySQL adds no row if a slot is missing."""
         self.add_many = lru_cache(maxsize=16)(self._add_many)
-        """By the number of records. Each parameter ends in the number of its record. It takes no lock of a key."""
+        """Returns the insert of so many records, which locks no key. Each parameter ends in its record's number."""
         self.lock_keys = self._sql(
             f"SELECT count({_LOCK_KEY.replace(':of_', 'of_')}) FROM unnest("
             + ", ".join(f"CAST(:locks_{name} AS bigint[])" for name in KeyLocks._fields)
