@@ -20,7 +20,6 @@ def job_numbers() -> str:
     rows = (
         ("attempts", limits.JOB_RETRY.max_attempts, "`retry=`"),
         ("time of one attempt", limits.TIMEOUT, "`timeout=`"),
-        ("age of a job at its last retry, if attempts have no limit", limits.MAX_AGE, "`max_age=`"),
         ("bytes of arguments and headers", most.payload, "`JobLimits(payload=…)`, up to the limit of the store"),
         ("tags of a job", most.tags, "`JobLimits(tags=…)`"),
         ("retention of idempotency keys, at most", most.idempotency_retention, "`JobLimits(idempotency_retention=…)`"),

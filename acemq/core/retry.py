@@ -36,7 +36,7 @@ class RetryDecision(msgspec.Struct, frozen=True):
 
 @builder()
 class RetryPolicy(msgspec.Struct, frozen=True, kw_only=True):
-    """How often to try a message, and how long to wait in between. For consumers and for steps of a pipeline.
+    """How often to try a message, a job or a step, and how long to wait in between.
 
     `max_attempts` counts deliveries and includes the first; `None`: no limit. After attempt n, the wait is
     `first × factor^(n−1)`, at most `ceiling` (default: 24 h, or `first` if that is longer).
@@ -122,7 +122,10 @@ class RetryPolicy(msgspec.Struct, frozen=True, kw_only=True):
         return RetryPolicy(max_attempts=1, first=timedelta())
 
     def give_up_after(self, age: Duration) -> RetryPolicy:
-        """Also give up once the message is this old, counted from its first publish. An unknown age has no limit."""
+        """Also give up once the message is this old, counted from its first publish. An unknown age has no limit.
+
+        For a task, this is its `max_age`. A step of a job or saga counts from its own first failure.
+        """
         return replace(self, max_age=age)
 
     def wait_in_broker_from(self, threshold: Duration) -> RetryPolicy:

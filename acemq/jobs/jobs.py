@@ -34,7 +34,7 @@ from acemq.jobs.health import as_one_part, health_of
 from acemq.jobs.limits import (
     JOB_RETRY,
     LONGEST_DELAY,
-    MAX_AGE,
+    LONGEST_RETRY_AFTER,
     NODE_LIMIT,
     TIMEOUT,
     JobLimits,
@@ -221,8 +221,8 @@ class Jobs:
         """Decorate a function that jobs call by `name`. Stored jobs have this name, so keep it when you rename the
         function.
 
-        A job is retried by `retry`, at most for `max_age` after it was first due (default: one day if the policy has
-        no limit of attempts, otherwise none). `retry_after_crash=True` says that running it twice does no harm:
+        A job is retried by `retry`, at most for `max_age` after it was first due. The policy's `give_up_after` means
+        the same, and the shorter one applies. `retry_after_crash=True` says that running it twice does no harm:
         otherwise a job whose worker was lost is dead, for a person to look at.
 
         `rate` limits the starts of all workers together. `keep_result` keeps the return value for `JobHandle.result`.
@@ -274,8 +274,8 @@ class Jobs:
             queue=queue,
             priority=priority,
             retry=policy,
-            max_age=max_age_of(name, policy, max_age),
-            longest_retry_after=MAX_AGE if max_age is UNSET else LONGEST_DELAY,
+            max_age=max_age_of(policy, max_age),
+            longest_retry_after=LONGEST_RETRY_AFTER if max_age is UNSET and not policy.max_age else LONGEST_DELAY,
             timeout=optional_span("timeout", timeout) or self._timeout,
             retry_after_crash=retry_after_crash,
             classify=classify,

@@ -27,8 +27,8 @@ T = TypeVar("T")
 JOB_RETRY = RetryPolicy.exponential(5, first=timedelta(seconds=10), ceiling=timedelta(hours=1))
 """Default policy: five attempts, with waits of about 10, 20, 40 and 80 s."""
 TIMEOUT = timedelta(minutes=15)
-MAX_AGE = timedelta(days=1)
-"""Default `max_age` of a task whose policy has no limit of attempts."""
+LONGEST_RETRY_AFTER = timedelta(days=1)
+"""Longest wait that an error can ask for, unless the task says how old its jobs may become."""
 
 NAME_LIMIT = 128
 NODE_LIMIT = 64
@@ -179,15 +179,10 @@ def check_keep_result(given: Duration | None, retention: Retention) -> timedelta
     return keep
 
 
-def max_age_of(task: str, policy: RetryPolicy, given: Duration | msgspec.UnsetType | None) -> timedelta | None:
-    """Return the `max_age` of a task. The default never cuts the attempts or the first wait of its policy."""
-    if given is not None and given is not msgspec.UNSET:
-        return check_span("max_age", given)
-    if policy.max_attempts is not None:
-        return None
-    if given is None or policy.wait_after(1) >= MAX_AGE:
-        raise ConfigurationError(f"task {task!r}: a policy without a limit of attempts needs max_age=")
-    return MAX_AGE
+def max_age_of(policy: RetryPolicy, given: Duration | msgspec.UnsetType | None) -> timedelta | None:
+    """Return the shorter of a task's `max_age` and the `give_up_after` of its policy."""
+    own = None if given is msgspec.UNSET else optional_span("max_age", given)
+    return min(filter(None, (own, policy.max_age)), default=None)
 
 
 def check_instant(option: str, at: object) -> datetime:

@@ -12,6 +12,7 @@ from acemq.core.retry import RetryPolicy, check_retry
 from acemq.errors import ConfigurationError, JobRefusedError, TaskDefinitionError
 from acemq.jobs.enqueueing import Enqueuer
 from acemq.jobs.ids import new_job_id
+from acemq.jobs.limits import optional_span
 from acemq.jobs.task import Call, ConfiguredTask, Task, TaskOptions
 from acemq.jobs.values import JobRecord
 
@@ -58,8 +59,8 @@ def _call_after_death(hook: ConfiguredTask[[str], Any], job: JobRecord) -> Call:
 
 
 def check_policy(policy: RetryPolicy) -> RetryPolicy:
-    if check_retry(policy).max_age is not None:
-        raise ConfigurationError("give_up_after() has no effect on jobs; use max_age= of the task")
+    check_retry(policy)
+    optional_span("give_up_after", policy.max_age)
     if policy.max_attempts is not None:
         check_count("max_attempts", policy.max_attempts)
     return policy

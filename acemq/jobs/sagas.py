@@ -98,7 +98,9 @@ class SagaHandler:
         # The limit of a run is only for a function that ignores its own, and for a store that stays away.
         seconds = call_timeout.total_seconds() + sum(_longest_seconds(step, call_timeout) for step in self._steps)
         run_timeout = timedelta(seconds=min(seconds, LONGEST_DELAY.total_seconds()))
-        task.defaults = replace(task.defaults, retry=_WITHOUT_LIMIT, timeout=run_timeout, classify=None, is_saga=True)
+        task.defaults = replace(
+            task.defaults, retry=_WITHOUT_LIMIT, max_age=None, timeout=run_timeout, classify=None, is_saga=True
+        )
         task.fatal = task.fatal[:1]
 
 

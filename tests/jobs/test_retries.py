@@ -38,21 +38,28 @@ async def test_a_series_of_delays_survives_a_restart(sim):
     assert (await sim.state(handle), len(await sim.jobs.read.attempts(handle.id))) == (("transient", 5), 5)
 
 
+WEEKLY = RetryPolicy.forever(first=7 * DAY).with_jitter(0)
+
+
 @pytest.mark.parametrize(
-    ("policy", "days", "reason"),
+    ("policy", "options", "days", "reason"),
     [
-        (RetryPolicy.delays(2 * DAY, 5 * DAY), [3, 5, 10], "transient"),
-        (RetryPolicy.fixed(3, 7 * DAY), [3, 10, 17], "transient"),
-        (RetryPolicy.forever(), [3], "expired"),
+        (RetryPolicy.delays(2 * DAY, 5 * DAY), {}, [3, 5, 10], "transient"),
+        (RetryPolicy.fixed(3, 7 * DAY), {}, [3, 10, 17], "transient"),
+        (WEEKLY, {}, [3, 10, 17, 24], "succeeded"),
+        (WEEKLY.give_up_after(12 * DAY), {}, [3, 10], "expired"),
+        (WEEKLY.give_up_after(12 * DAY), {"max_age": 20 * DAY}, [3, 10], "expired"),
+        (WEEKLY.give_up_after(12 * DAY), {"max_age": 5 * DAY}, [3], "expired"),
     ],
 )
-async def test_the_default_age_limits_only_a_policy_without_a_limit_of_attempts(policy, days, reason):
+async def test_only_the_given_limits_end_the_retries(policy, options, days, reason):
     jobs, starts = Jobs(MemoryJobStore()), []
 
-    @jobs.task("collect", retry=policy)
+    @jobs.task("collect", retry=policy, **options)
     async def collect():
         starts.append(harness.clock.now())
-        raise ConnectionError("declined")
+        if len(starts) < 4:
+            raise ConnectionError("declined")
 
     async with JobsHarness(jobs) as harness:
         await jobs.queues.pause("default", by="amy")
@@ -60,7 +67,24 @@ async def test_the_default_age_limits_only_a_policy_without_a_limit_of_attempts(
         await harness.advance(3 * DAY)
         await jobs.queues.resume("default", by="amy")
         job = await harness.run(handle, 30 * DAY)
-    assert ([(at - begin).days for at in starts], job.reason) == (days, reason)
+    end = job.reason if job.state == "dead" else job.state
+    assert ([(at - begin).days for at in starts], end) == (days, reason)
+
+
+async def test_a_step_without_a_limit_is_retried_until_it_succeeds():
+    jobs, errors = Jobs(MemoryJobStore()), [ConnectionError] * 3
+
+    async def call() -> None:
+        if errors:
+            raise errors.pop()
+
+    @jobs.task("collect")
+    async def collect(job: JobContext):
+        await job.step("call", call, retry=RetryPolicy.forever(first=DAY))
+
+    async with JobsHarness(jobs) as harness:
+        job = await harness.run(await collect.enqueue(), 4 * DAY)
+    assert job.state == "succeeded", job.last_error
 
 
 async def test_a_wait_without_an_end_is_ten_years(sim):

@@ -82,6 +82,16 @@ async def test_each_step_has_its_own_attempts_and_a_finished_one_is_not_repeated
     assert await progress(jobs, handle) == "a done, b done, c done, d done"
 
 
+@pytest.mark.parametrize("minutes", [2, pytest.param(55, marks=pytest.mark.full)])
+async def test_each_step_and_undo_function_has_the_time_of_the_policy(minutes):
+    jobs, shop = Jobs(MemoryJobStore()), Shop()
+    shop.troubles = {"a": [AWAY], "b": [AWAY] * 99, "-a": [AWAY]}
+    place = jobs.saga(shop.saga(), retry=RetryPolicy.fixed(99, MINUTE).give_up_after(minutes * MINUTE))
+    async with JobsHarness(jobs) as harness:
+        job = await harness.run(await place.enqueue(ORDER), DAY)
+    assert (job.reason, str(shop)) == ("compensated", f"a a {'b ' * (minutes + 1)}-a -a")
+
+
 async def test_after_the_last_attempt_of_a_step_the_others_are_undone_in_reverse(jobs, harness, shop, told):
     shop.troubles = {"c": [AWAY, AWAY]}
     handle = await jobs.saga(shop.saga(), retry=TWICE, keep_result=HOUR).enqueue(ORDER)

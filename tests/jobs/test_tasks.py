@@ -161,9 +161,7 @@ def test_a_dedupe_key_that_no_store_can_keep_is_refused(key):
         {"max_age": timedelta()},
         {"timeout": timedelta()},
         {"priority": -101},
-        {"retry": RetryPolicy.forever(), "max_age": None},
-        {"retry": RetryPolicy.forever(first=timedelta(days=1))},
-        {"retry": RetryPolicy.none().give_up_after(timedelta(hours=1))},
+        {"retry": RetryPolicy.none().give_up_after(timedelta.max)},
         {"idempotency": JobIdempotency(key=lambda: "", retention=timedelta(days=31))},
     ],
 )

@@ -39,7 +39,7 @@ from acemq.jobs.stores.half_done import HALF_DONE_FAULT
 from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.stores.signals import as_entry, begun_waits
 from acemq.jobs.task import Task
-from acemq.jobs.values import AttemptRecord, Bury, DeadReason, EncodedResult, FailureText, Retry, Snooze
+from acemq.jobs.values import AttemptRecord, Bury, DeadReason, EncodedResult, FailureText, JobOutcome, Retry, Snooze
 from acemq.jobs.worker.failures import decide, describe, has_timeout
 from acemq.jobs.worker.job_run import JobRun
 from acemq.jobs.worker.workflow.journal import Journal
@@ -163,6 +163,23 @@ class SagaJobRun:
         since = self._log[-1].attempt if self._log else 1
         return self._run.attempt - since + 1 if since <= self._run.attempt else self._run.attempt
 
+    async def _decide(self, error: BaseException) -> JobOutcome | None:
+        """Apply the saga's retry policy to the failure of a step or an undo function."""
+        outcome = decide(self._job, error, self._plan.rules, self._tries, None)
+        max_age = self._plan.rules.defaults.retry.max_age
+        if isinstance(outcome, Retry) and max_age is not None and await self._time_of_retries() >= max_age:
+            return Bury(job=self._job, reason=outcome.reason, failure=outcome.failure)
+        return outcome
+
+    async def _time_of_retries(self) -> timedelta:
+        """Return the time since the first failure of the current step or undo function."""
+        newest_first = [run for run in reversed(await self._journal.earlier_runs()) if run.counted]
+        failures = newest_first[: self._tries - 1]
+        recorded = await self._journal.now() - failures[-1].ended_at if failures else timedelta()
+        # A store keeps only the newest runs. Each older one counts with the wait of the policy.
+        forgotten = range(1, self._tries - len(failures))
+        return sum(map(self._plan.rules.defaults.retry.wait_after, forgotten), recorded)
+
     # Forward
 
     async def _go_forward(self) -> Retry | Snooze | None:
@@ -237,7 +254,7 @@ class SagaJobRun:
         self, step: StepDefinition, error: BaseException, deadline: datetime | None, *, is_in_doubt: bool
     ) -> Retry | None:
         self._run.error = error
-        outcome = decide(self._job, error, self._plan.rules, self._tries, None)
+        outcome = await self._decide(error)
         given_up = [each for each in self._run.given_up if each.is_in(error)]
         is_in_doubt = is_in_doubt or any(each.has_timed_out for each in given_up)
         if contains_error(error, WaitTimeoutError):
@@ -332,7 +349,7 @@ class SagaJobRun:
                     await self._run.pause(step.delay)
                 end = await self._call("undo", step.name, undo, limit, result)
         if isinstance(end, BaseException) and not step.has_own_retries:
-            retry = decide(self._job, end, self._plan.rules, self._tries, None)
+            retry = await self._decide(end)
             if isinstance(retry, Retry) and not any(each.is_in(end) for each in self._run.given_up):
                 self._run.error = end
                 text = _about(f"{step.name}/undo", _FAILED) + retry.failure.text

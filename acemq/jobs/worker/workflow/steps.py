@@ -21,7 +21,6 @@ from acemq._util.inspection import is_async
 from acemq.core.retry import RetryPolicy
 from acemq.errors import AcemqError, FatalError, HandlerTypeError, JobError, JobStoppedError, UnreadableResultError
 from acemq.jobs.context import WaitRequest
-from acemq.jobs.limits import MAX_AGE
 from acemq.jobs.notes import Note, StepRetry
 from acemq.jobs.stores.signals import StoredWait, as_entry
 from acemq.jobs.values import Retry
@@ -303,8 +302,7 @@ class Steps:
         rules.fatal = (FatalError, *policy.never_for)
         if isinstance(retry := decide(self._journal.job, error, rules, len(earlier) + 1, None), Retry):
             now = await self._journal.now()
-            max_age = policy.max_age or (MAX_AGE if policy.max_attempts is None else None)
-            if max_age is None or not earlier or now - earlier[0].failed_at < max_age:
+            if policy.max_age is None or not earlier or now - earlier[0].failed_at < policy.max_age:
                 planned = StepRetry(self._journal.job.fence, now, now + retry.delay, has_timeout(error))
                 self._journal.note("retry", step.name, as_entry(planned), type(error).__qualname__)
                 self._run.report_step_retry(step.name, retry.delay, error)
