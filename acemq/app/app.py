@@ -265,6 +265,7 @@ class App:
         database = program.database_for("jobs()", ", or make Jobs(store) and pass them to app.work()")
         program.check_open("jobs()")
         program.own_jobs = database.make_jobs(program.options, options)
+        program.pass_error_text_to(program.own_jobs)
         program.works_on_tasks = work
         return program.own_jobs
 
@@ -293,6 +294,7 @@ class App:
         jobs.work(*queues, **options).drop()  # This refuses bad arguments early.
         self._program.check_open("a worker for jobs")
         self._program.named_work.append(JobWork(jobs, queues, options))
+        self._program.pass_error_text_to(jobs)
 
     def running(self, service: Callable[[AceMQ], AsyncIterator[None]]) -> Callable[[AceMQ], AsyncIterator[None]]:
         """Decorate a background task: an async generator function with one `yield`, for resources and ongoing work.

@@ -213,6 +213,12 @@ class Program:
         """Whether its consumers answer operators."""
         return control_of(self.options, transport, consumes=True) != "off"
 
+    def pass_error_text_to(self, jobs: Jobs) -> None:
+        """Let `error_text=False` of the `App` hold for these jobs, also if a command runs them without the `App`."""
+        from acemq.jobs.jobs import runtime_of  # An `App` without jobs does not load them.
+
+        runtime_of(jobs).report.error_text &= self.options.get("error_text", True)
+
     def check_open(self, what: str) -> None:
         """Refuse what is defined too late to be started."""
         if self.current is not None and not self.current.task.done() and self.current.has_handlers:

@@ -73,8 +73,9 @@ def reason_text(why: BaseException | str | None) -> str:
     """Return the reason of a failure as text that fits into a header."""
     if isinstance(why, BaseExceptionGroup):
         group = cast("BaseExceptionGroup[BaseException]", why)
-        raised = "; ".join(f"{type(each).__name__}: {text_of(each).strip()}" for each in flatten_errors(group))
-        text = f"{raised} ({group.message})"
+        members = (f"{type(each).__name__}: {text_of(each).strip()}" for each in flatten_errors(group))
+        raised = "; ".join(each.removesuffix(": ") for each in members)
+        text = f"{raised} ({group.message})" if group.message else raised
     else:
         text = "" if why is None else text_of(why).strip()
         if not text and isinstance(why, BaseException):  # a failed `assert` has no text

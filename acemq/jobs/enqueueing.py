@@ -218,7 +218,7 @@ class Enqueuer:
             return self._handles(jobs, writer.insert_in_sync(within, jobs))[0]
 
     def _span(self, call: Call) -> AbstractContextManager[object]:
-        return self._telemetry.enqueue_span(call.task, call.options.queue or call.defaults.queue)
+        return self._telemetry.enqueue_span(call.task, call.options.queue or call.defaults.queue, self.runtime.report)
 
     def _transactional(self, option: str) -> TransactionalJobWriter:
         store = self.runtime.store

@@ -100,6 +100,7 @@ class JobsOptions(TypedDict, total=False):
     retention: Retention
     context: HeaderSource | None
     on_child_start: Callable[[], object] | None
+    error_text: bool
 
 
 class Jobs:
@@ -122,6 +123,7 @@ class Jobs:
         context: HeaderSource | None = None,
         on_child_start: Callable[[], object] | None = None,
         on_diagnostic: Callable[[Diagnostic], None] | None = None,
+        error_text: bool = True,
         clock: Clock = SYSTEM,
     ) -> None:
         """`retry` and `timeout` are those of tasks without their own. The store opens at its first use.
@@ -135,6 +137,9 @@ class Jobs:
 
         `on_child_start` is called in each child process of a worker, before its first job with `process=True`. A test
         harness has no children, and does not call it.
+
+        With `error_text=False`, the store, logs and spans get the class and the traceback of an error, but not its
+        text. The same option of a connection or an `App` holds for the jobs that it runs.
         """
         store = job_store_at(store) if isinstance(store, str) else store
         if not hasattr(store, "capabilities"):  # The error does not show the value, which may be a URL with a password.
@@ -142,6 +147,7 @@ class Jobs:
                 f"store must be a job store or its URL, not {type(store).__name__}: Jobs(DbJobStore(engine))"
             )
         check_option_kinds({"clock": clock, "on_diagnostic": on_diagnostic})
+        check_kind("error_text", error_text, bool)
         check_kind("limits", limits, JobLimits)
         check_kind("retention", retention, Retention)
         if context is not None:
@@ -156,7 +162,7 @@ class Jobs:
         self._timeout = check_span("timeout", timeout)
         self.retention = retention
         codecs = Codecs.default() if codec is None else Codecs.of(codec)
-        self._runtime = JobRuntime(store, codecs, limits, clock, Reporter(on_diagnostic))
+        self._runtime = JobRuntime(store, codecs, limits, clock, Reporter(on_diagnostic, error_text=error_text))
         self._runtime.on_child_start = on_child_start
         self._enqueuer = Enqueuer(self._runtime, context)
         self.dead: DeadJobs = DeadJobs(self._runtime)
@@ -179,9 +185,9 @@ class Jobs:
     def of(cls, runtime: Runtime, store: JobStore, **options: Unpack[JobsOptions]) -> Jobs:
         """Make the jobs of a connection. They share its codec, clock and diagnostics, and end with it."""
         options.setdefault("codec", runtime.codecs)
-        jobs = cls(store, clock=runtime.clock, **options)
+        jobs = cls(store, clock=runtime.clock, on_diagnostic=runtime.report.tell, **options)
         jobs._connection = runtime
-        jobs._runtime.report = runtime.report
+        jobs._runtime.report.error_text &= runtime.report.error_text
         jobs._runtime.on_open = jobs._attach
         jobs._attach()
         return jobs

@@ -338,6 +338,10 @@ class Task(ConfiguredTask[P, R_co]):
         except HandlerTypeError as error:
             raise TaskDefinitionError(f"task {name!r} cannot keep its result: {error}") from error
 
+    def shown_error(self, error: BaseException) -> BaseException:
+        """Return an error as it may leave the program: without its text if `error_text=False`."""
+        return self._enqueuer.runtime.report.shown(error)
+
     def tracking(self) -> TrackingHandler:
         """Return a handler that makes one job of each message, with the payload as the task's one argument.
 

@@ -14,12 +14,13 @@ from opentelemetry.metrics import MeterProvider, Observation
 from opentelemetry.trace import Link, Span, SpanKind
 
 from acemq.core.message import current_message
+from acemq.core.telemetry.diagnostics import Reporter
 from acemq.core.telemetry.help_texts import HELP_TEXTS
 from acemq.core.telemetry.instruments import LONG_DURATION_BUCKETS, LimitedNames, operation
 from acemq.core.telemetry.logs import CORRELATION
 from acemq.core.telemetry.meter import SERIES_CACHE_SIZE, BufferedMeter, Instrument, Record
 from acemq.core.telemetry.per_provider import PerProvider
-from acemq.core.telemetry.spans import SCOPE, headers_of, is_sdk, span_context_in, within_span
+from acemq.core.telemetry.spans import SCOPE, headers_of, is_sdk, span_context_in, span_of_block, within_span
 from acemq.jobs.context import CURRENT_JOB
 from acemq.jobs.values import DeadReason, FetchedJob
 
@@ -117,7 +118,7 @@ class JobTelemetry:
         self._counters["recovered"].add(0, {"outcome": "retried"})
         self._counters["tick"].add(0, {"schedule": "", "outcome": "missed"})
 
-    def enqueue_span(self, task: str, queue: str) -> AbstractContextManager[object]:
+    def enqueue_span(self, task: str, queue: str, report: Reporter) -> AbstractContextManager[object]:
         """Return the span around an enqueue."""
         if not self._has_begun:  # a synchronous program never opens the store
             self.begin()
@@ -125,7 +126,7 @@ class JobTelemetry:
             return nullcontext()
         attributes = {**_ENQUEUE, "messaging.destination.name": queue}
         span = self._tracer.start_span(f"{task} enqueue", kind=SpanKind.PRODUCER, attributes=attributes)
-        return trace.use_span(span, end_on_exit=True) if span.is_recording() else within_span(span)
+        return span_of_block(span, report) if span.is_recording() else within_span(span)
 
     def headers(self) -> Mapping[str, str]:
         """Return the headers of a job that is enqueued here: its trace, and the correlation id of what enqueues it."""

@@ -188,7 +188,7 @@ class Requester:
         finally:
             telemetry.requested(routing_key, kind, outcome, time.perf_counter() - began)
             if span is not None:
-                end_span(span, outcome, failure)
+                end_span(span, outcome, None if failure is None else self._runtime.report.shown(failure))
 
     def _reader_of(self, reply: Payload[R], options: RequestOptions) -> Reader[R]:
         """Return the reader of a reply class. It takes longer to make than a request, so it is kept with its codec."""

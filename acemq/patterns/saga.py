@@ -191,7 +191,7 @@ class _SagaRun:
                 except asyncio.CancelledError as cancelled:
                     ending = cancelled
                 if span is not None:
-                    fail_span(span, None if self._error is None else self._report.shown(self._error))
+                    fail_span(span, "stopped" if self._error is None else self._report.shown(self._error))
         if ending is not None:
             raise ending
         return SagaResult(

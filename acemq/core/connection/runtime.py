@@ -94,7 +94,7 @@ class Runtime:
         self.transport = make_transport(url, name=self.origin, on_change=self._transport_changed, **passed_on)
         self.codecs = Codecs.of(options["codec"]) if "codec" in options else Codecs.default()
         self.report = Reporter(options.get("on_diagnostic"), error_text=options.get("error_text", True))
-        self.telemetry = Telemetry(self.transport.capabilities.transport)
+        self.telemetry = Telemetry(self.transport.capabilities.transport, self.report)
         self.retry = options.get("retry", DEFAULT_RETRY)
         self.interop = options.get("interop", False)
         self.control: Control = options.get("control", "off")
@@ -173,6 +173,7 @@ class Runtime:
 
     async def open(self) -> None:
         self.telemetry.begin()
+        self.telemetry.set_endpoint(self.transport.state.endpoint)
         try:
             with translate_errors():
                 if self._opens_at_once is None:
@@ -221,6 +222,7 @@ class Runtime:
 
     def _transport_changed(self, state: TransportState) -> None:
         self.producer.gate.set_blocked(state.blocked)
+        self.telemetry.set_endpoint(state.endpoint)
         if self.telemetry.metering:
             self.telemetry.transport_changed(self._counted_state, state)
             self._counted_state = state

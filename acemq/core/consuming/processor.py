@@ -212,7 +212,7 @@ class MessageProcessor(Processor):
             took = time.perf_counter() - began
             self._telemetry.consumed(self.subscriber.queue, message.type, outcome, message.attempt, took)
         if span is not None:
-            end_span(span, outcome, decision.error if halts else None)
+            end_span(span, outcome, decision.error)
         call_listeners(message, handled, self.env.report)
 
     def _policy_for(self, result: object, message: Message[Any], retry_for: RetryFor) -> RetryPolicy:

@@ -188,7 +188,7 @@ class Settlements:
         if telemetry.metering:
             telemetry.consumed(message.queue, message.type, handled.outcome, message.attempt, took)
         if span is not None:
-            end_span(span, handled.outcome, decision.error if decision.outcome.error_span else None)
+            end_span(span, handled.outcome, decision.error)
         call_listeners(message, handled, self._env.report)
         return True
 

@@ -379,7 +379,8 @@ class Producer:
                 except asyncio.CancelledError as error:
                     cancelled = error  # The other messages must still end. Their hooks are told of the cancellation.
             if message.span is not None:
-                end_span(message.span, message.outcome, result if isinstance(result, Exception) else None)
+                failure = self._telemetry.shown(result) if isinstance(result, Exception) else None
+                end_span(message.span, message.outcome, failure)
             message.outgoing = None  # The traceback of one error would keep all bodies of its window.
         if len(self.sent) > MAX_COUNTED_QUEUES:
             drop_oldest(self.sent, keep=MAX_COUNTED_QUEUES)

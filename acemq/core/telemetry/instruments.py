@@ -6,8 +6,9 @@ opens.
 
 from __future__ import annotations
 
-from collections.abc import Generator, Sequence
-from contextlib import contextmanager
+import re
+from collections.abc import Sequence
+from contextlib import AbstractContextManager
 from functools import lru_cache
 
 from opentelemetry import metrics, trace
@@ -19,7 +20,7 @@ from acemq.core.headers import Headers, HeaderValue
 from acemq.core.message import Message
 from acemq.core.telemetry.diagnostics import Reporter
 from acemq.core.telemetry.meter import SERIES_CACHE_SIZE, BufferedMeter, Record, SeriesCount
-from acemq.core.telemetry.spans import SCOPE, context_of, end_span, fail_span, headers_of, is_sdk, span_context_in
+from acemq.core.telemetry.spans import SCOPE, context_of, end_span, headers_of, is_sdk, span_context_in, span_of_block
 from acemq.core.telemetry.unsampled import UnsampledSpans
 from acemq.core.transport import TransportState
 from acemq.core.transport_registry import TRANSPORTS
@@ -44,6 +45,7 @@ _PUBLISH = operation("publish", "send")
 _REQUEST = operation("request", "send")
 _PROCESS = operation("process", "process")
 _SPAN_HEADERS = (h.ID, h.CORRELATION, h.TYPE)
+_ONE_SERVER = re.compile(r"(?P<host>[\w.-]+|\[[\w:.]+\])(?::(?P<port>\d+))?/.*")
 
 
 class LimitedNames:
@@ -67,11 +69,15 @@ class LimitedNames:
 class Telemetry:
     """The instruments of one connection. Ask `tracing` and `metering` before computing anything for them."""
 
-    def __init__(self, transport: str) -> None:
+    def __init__(self, transport: str, report: Reporter | None = None) -> None:
+        self.shown = (report or Reporter()).shown
+        """Returns an error as a span may have it."""
         self.tracing = self.metering = False
         known = TRANSPORTS.get(transport)
         self._transport = transport
         self._system = transport if known is None else known.messaging_system
+        self._broker: dict[str, str | int] = {"messaging.system": self._system}
+        """The attributes by which each span names the broker."""
         self.outbox_oldest: dict[object, float] = {}
         """Age of the oldest outbox record in seconds, by relay, at its last query. The gauge reads it."""
         self._type = LimitedNames(MAX_TYPES)
@@ -126,6 +132,14 @@ class Telemetry:
             for outcome in ("acked", "retried"):  # the types of messages are not known yet
                 self._consume_total({"queue": queue, "message.type": "", "outcome": outcome}).add(0)
 
+    def set_endpoint(self, endpoint: str) -> None:
+        """Name the server in later spans, if the endpoint of the transport is one host, as in `host:port/name`."""
+        self._broker = {"messaging.system": self._system}
+        if server := _ONE_SERVER.fullmatch(endpoint):
+            self._broker["server.address"] = server["host"].strip("[]")
+            if server["port"]:
+                self._broker["server.port"] = int(server["port"])
+
     def transport_changed(self, before: TransportState, state: TransportState) -> None:
         """Count what the broker has lost between two states."""
         if state.restores > before.restores:
@@ -163,9 +177,9 @@ class Telemetry:
         span.update_name(f"{exchange or routing_key} publish")
         span.set_attributes(self._publish_attributes(exchange, routing_key, headers))
 
-    def _publish_attributes(self, exchange: str, routing_key: str, headers: Headers) -> dict[str, str]:
+    def _publish_attributes(self, exchange: str, routing_key: str, headers: Headers) -> dict[str, str | int]:
         return {
-            "messaging.system": self._system,
+            **self._broker,
             "messaging.destination.name": exchange or routing_key,
             **_PUBLISH,
             "messaging.message.id": str(headers[h.ID]),
@@ -200,7 +214,7 @@ class Telemetry:
             context=context_of(parent),
             kind=SpanKind.CONSUMER,
             attributes={
-                "messaging.system": self._system,
+                **self._broker,
                 "messaging.destination.name": queue,
                 **_PROCESS,
                 "messaging.message.id": message.id,
@@ -218,7 +232,7 @@ class Telemetry:
             kind=SpanKind.CONSUMER,
             links=[trace.Link(span.get_span_context()) for span in of],
             attributes={
-                "messaging.system": self._system,
+                **self._broker,
                 "messaging.destination.name": queue,
                 **_PROCESS,
                 "messaging.batch.message_count": len(of),
@@ -284,7 +298,7 @@ class Telemetry:
             kind=SpanKind.PRODUCER,
             links=[trace.Link(written)] if written.is_valid else None,
             attributes={
-                "messaging.system": self._system,
+                **self._broker,
                 "messaging.destination.name": exchange or routing_key,
                 **_PUBLISH,
                 "messaging.message.id": h.text(headers.get(h.ID)) or "",
@@ -345,7 +359,7 @@ class Telemetry:
             f"{exchange or routing_key} request",
             kind=SpanKind.CLIENT,
             attributes={
-                "messaging.system": self._system,
+                **self._broker,
                 "messaging.destination.name": exchange or routing_key,
                 **_REQUEST,
                 "messaging.message.id": identity,
@@ -380,17 +394,7 @@ class SagaSpans:
         provider = trace.get_tracer_provider()
         return SagaSpans(provider.get_tracer(SCOPE)) if is_sdk(provider) else None
 
-    @contextmanager
-    def span(self, what: str, name: str, report: Reporter) -> Generator[Span]:
+    def span(self, what: str, name: str, report: Reporter) -> AbstractContextManager[Span]:
         """Open a span such as `saga place-order`, `step take-payment` or `undo take-payment`. It records an error that
         leaves the block."""
-        whole = report.error_text
-        with self._tracer.start_as_current_span(
-            f"{what} {name}", record_exception=whole, set_status_on_exception=whole
-        ) as span:
-            try:
-                yield span
-            except Exception as error:
-                if not whole:
-                    fail_span(span, report.shown(error))
-                raise
+        return span_of_block(self._tracer.start_span(f"{what} {name}"), report)

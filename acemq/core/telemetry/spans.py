@@ -6,7 +6,8 @@ Most spans are not sampled. Theirs is the path that must be short: they only car
 from __future__ import annotations
 
 import re
-from contextlib import AbstractContextManager, nullcontext
+from collections.abc import Generator
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 
 from opentelemetry import trace
 from opentelemetry.context import Context, attach, detach
@@ -15,7 +16,8 @@ from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapProp
 
 from acemq.core import headers as h
 from acemq.core.headers import Headers
-from acemq.core.telemetry.logs import without_text
+from acemq.core.telemetry.diagnostics import Reporter
+from acemq.core.telemetry.logs import MAX_LINE_CHARS, text_of, without_text
 
 SCOPE = "org.acemq.amqp"
 
@@ -23,7 +25,6 @@ _W3C = TraceContextTextMapPropagator()
 _PLAIN_TRACEPARENT = re.compile("00-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})")
 _TRACE_FLAGS = {f"{flags:02x}": TraceFlags(flags) for flags in range(256)}
 _NO_CONTEXT = Context()
-_FAILED = Status(StatusCode.ERROR)
 _BAD_OUTCOMES = frozenset({"unroutable", "failed", "dead_lettered", "parked", "timed_out"})
 
 
@@ -56,13 +57,13 @@ def headers_of(span: Span) -> dict[str, str]:
 
 
 def end_span(span: Span, outcome: str, error: BaseException | None = None) -> None:
-    """End a span with the outcome that the consumer or publisher has decided."""
+    """End a span with the outcome that the consumer or publisher has decided. With an error, it has failed."""
     if span.is_recording():
         span.set_attribute("messaging.acemq.outcome", outcome)
         if error is not None:
-            _record(span, error)
-        if outcome in _BAD_OUTCOMES:
-            span.set_status(_FAILED)
+            fail_span(span, error)
+        elif outcome in _BAD_OUTCOMES:
+            fail_span(span, outcome)
     span.end()
 
 
@@ -86,18 +87,34 @@ class _CurrentSpan:
         detach(self._token)
 
 
-def fail_span(span: Span, error: BaseException | None) -> None:
-    """Mark a span as failed."""
-    if error is not None:
-        _record(span, error)
-    span.set_status(_FAILED)
-
-
-def _record(span: Span, error: BaseException) -> None:
+@contextmanager
+def span_of_block(span: Span, report: Reporter) -> Generator[Span]:
+    """Make a span the current one, and end it with the block. It has failed if an error leaves the block."""
     try:
-        span.record_exception(error)
-    except Exception:  # its own __str__ raises
-        span.record_exception(without_text(error))
+        with _CurrentSpan(span):
+            yield span
+    except Exception as error:
+        fail_span(span, report.shown(error))
+        raise
+    finally:
+        span.end()
+
+
+def fail_span(span: Span, cause: BaseException | str) -> None:
+    """Mark a span as failed, by the conventions of OpenTelemetry. Without an exception, a fixed word is the cause."""
+    if isinstance(cause, str):
+        span.set_attribute("error.type", cause)
+        span.set_status(Status(StatusCode.ERROR))
+        return
+    kind = type(cause)
+    span.set_attribute("error.type", f"{kind.__module__}.{kind.__qualname__}".removeprefix("builtins."))
+    # An exporter cannot write a lone surrogate.
+    text = text_of(cause)[:MAX_LINE_CHARS].encode(errors="backslashreplace").decode()
+    span.set_status(Status(StatusCode.ERROR, text or None))
+    try:
+        span.record_exception(cause)
+    except Exception:  # The error's own `__str__` has raised.
+        span.record_exception(without_text(cause))
 
 
 def end_batch_span(span: Span, answer: object) -> None:

@@ -200,8 +200,9 @@ def classify(error: BaseException | str | None, task: Task[..., object]) -> Fail
     if isinstance(error, Exception) and task.defaults.classify is not None:
         try:
             own = task.defaults.classify(error)
-        except Exception:
-            log.exception("classify= of task %r raised; the usual rule applies", task.name)
+        except Exception as raised:
+            shown = task.shown_error(raised)
+            log.exception("classify= of task %r raised; the usual rule applies", task.name, exc_info=shown)
         else:
             if isinstance(own, Failure):
                 return own
@@ -251,6 +252,7 @@ def describe(task: Task[..., object], reason: str, error: BaseException | str | 
     """Return a failure as text, which every store can keep."""
     if not isinstance(error, BaseException):
         return FailureText(error_type="", text=cut(reason_text(error), ERROR_LIMIT), fault=_digest(task.name, reason))
+    error = task.shown_error(error)
     kind = type(error).__qualname__
     trace = own_traceback(error)
     causes = sorted({_cause(each, task) for each in flatten_errors(error)})

@@ -64,12 +64,12 @@ class JobReporter:
                     self._event(names.JOB_WAIT_STALLED, "error", f"the job keeps waiting: it {run.problem}", run)
             case Bury(reason=reason):
                 job = run.job
-                why = self._named(outcome.failure) if outcome.failure else ""
+                why = _named(outcome.failure) if outcome.failure else ""
                 death = Death(job.job, job.task, job.queue, run.attempt, reason, why)
                 self._deaths.report(death, self._error(run), ends_run=True)
                 run.error = None
             case Retry():
-                text = f"the job runs again in {outcome.delay.total_seconds():.1f} s: {self._named(outcome.failure)}"
+                text = f"the job runs again in {outcome.delay.total_seconds():.1f} s: {_named(outcome.failure)}"
                 self._event(names.JOB_RETRYING, "warning", text, run)
             case GiveBack():
                 self._event(names.JOB_GIVEN_BACK, "info", "interrupted by the stop of its worker", run)
@@ -79,7 +79,7 @@ class JobReporter:
         self.settled(run, Succeed(job=outcome.job))
         if not isinstance(outcome, Succeed):
             if isinstance(outcome, Retry | Bury) and outcome.failure:
-                why = self._named(outcome.failure)
+                why = _named(outcome.failure)
             else:
                 why = "stopped"
             text = f"the job has succeeded by finish_in, but the rest of its handler has not: {why}"
@@ -199,17 +199,14 @@ class JobReporter:
         self._report.log(diagnostic, quietly=True)
         self._report.tell(diagnostic)
 
-    def _named(self, failure: FailureText) -> str:
-        is_text_shown = self._report.error_text or not failure.error_type
-        return error_line(failure.error_type, failure.text if is_text_shown else None)
-
     def _error(self, run: JobRun) -> BaseException | None:
         return None if run.error is None else self._report.shown(run.error)
 
     def _end_span(self, run: JobRun, outcome: str, *, has_failed: bool = True) -> None:
         if run.span is not None:
             if has_failed:
-                fail_span(run.span, self._error(run))
+                error = self._error(run)
+                fail_span(run.span, outcome if error is None else error)
             end_span(run.span, outcome)
 
     def _event(self, name: str, level: Level, text: str, run: JobRun) -> None:
@@ -217,6 +214,10 @@ class JobReporter:
         message = f"{text} [task={job.task} fence={job.job.fence}]"
         self._report(Diagnostic(name, level, message, job.queue, None, job.job.id, run.attempt, self._error(run)))
         run.error = None  # its traceback refers to the run, and would keep the arguments in memory
+
+
+def _named(failure: FailureText) -> str:
+    return error_line(failure.error_type, failure.text)
 
 
 def _some(jobs: Sequence[str]) -> str:

@@ -9,6 +9,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import timedelta
 from typing import Any
+from urllib.parse import urlsplit
 
 import pytest
 from opentelemetry import metrics, trace
@@ -118,8 +119,11 @@ async def test_one_trace_leads_from_a_publish_over_its_handler_to_what_that_publ
         assert child.parent.span_id == parent.context.span_id
     assert (publish_a.kind, process_a.kind) == (SpanKind.PRODUCER, SpanKind.CONSUMER)
     system = {"memory": "acemq_memory", "rabbitmq": "rabbitmq"}[mq.capabilities.transport]
+    address = urlsplit(f"//{runtime_of(mq).transport.state.endpoint}")
+    server = {"server.address": "127.0.0.1", "server.port": address.port} if system == "rabbitmq" else {}
     assert dict(publish_a.attributes or {}) == {
         "messaging.system": system,
+        **server,
         "messaging.destination.name": queue,
         "messaging.operation": "publish",
         "messaging.operation.name": "publish",
@@ -132,6 +136,7 @@ async def test_one_trace_leads_from_a_publish_over_its_handler_to_what_that_publ
     }
     assert dict(process_a.attributes or {}) == {
         "messaging.system": system,
+        **server,
         "messaging.destination.name": queue,
         "messaging.operation": "process",
         "messaging.operation.name": "process",
@@ -317,6 +322,7 @@ async def test_a_span_says_how_it_really_ended(spans: InMemorySpanExporter, mq: 
     }
     assert (last.attributes or {})["messaging.acemq.outcome"] == "dead_lettered"
     assert last.status.status_code is StatusCode.ERROR
+    assert [each.attributes.get("error.type") for each in (first, last)] == [None, "dead_lettered"]
     (event,) = last.events
     assert event.name == "message.dead_lettered"
     assert dict(event.attributes or {}) == {
@@ -345,6 +351,50 @@ async def test_an_unroutable_publish_ends_its_span_as_an_error(
     span = named(spans, f"{name} publish")
     assert (span.attributes or {})["messaging.acemq.outcome"] == "unroutable"
     assert span.status.status_code is StatusCode.ERROR
+    assert span.attributes["error.type"] == f"{UnroutableError.__module__}.UnroutableError"
+
+
+@pytest.mark.parametrize("error_text", [True, False])
+async def test_each_attempt_that_raises_is_an_error_with_its_type(spans, error_text):
+    secret, twice = "amy@example.org", RetryPolicy.fixed(2, timedelta())
+
+    async def fail(number: int) -> None:
+        raise ConnectionError(secret)
+
+    def processed():
+        return [each for each in spans.get_finished_spans() if each.name.endswith("process")]
+
+    async with acemq.connect("memory://", error_text=error_text, retry=twice) as mq:
+        ledger = await mq.ordered("ledger", int).partitions(1).keyed_by(str).declare()
+        await mq.declare(Topology().queue("orders"))
+        async with mq.consume("orders", int, fail), ledger.consume(fail):
+            await mq.send("orders", 1)
+            await ledger.send(1)
+            await until(lambda: len(processed()) >= 4)
+    assert {each.name for each in processed()} == {"orders process", "ledger.0 process"}
+    for span in processed():
+        assert (span.status.status_code, span.attributes["error.type"]) == (StatusCode.ERROR, "ConnectionError")
+        assert [each.name for each in span.events].count("exception") == 1
+        assert span.status.description == (secret if error_text else None)
+        assert (secret in span.to_json()) is error_text
+
+
+@pytest.mark.parametrize(
+    ("endpoint", "server"),
+    [
+        ("mq.example:5672/shop", ("mq.example", 5672)),
+        ("[::1]:6379/0", ("::1", 6379)),
+        ("db/shop", ("db", None)),
+        ("a:1,b:2/0", (None, None)),
+        ("sqlite:///shop.db", (None, None)),
+    ],
+)
+def test_a_span_names_its_server_if_there_is_exactly_one(spans, endpoint, server):
+    telemetry = Telemetry("sql")
+    telemetry.begin()
+    telemetry.set_endpoint(endpoint)
+    attributes = telemetry.batch_span("orders", []).attributes
+    assert (attributes.get("server.address"), attributes.get("server.port")) == server
 
 
 async def test_metrics_have_the_contracts_names_and_tags(reader: InMemoryMetricReader, mq: AceMQ, queue: str) -> None:
