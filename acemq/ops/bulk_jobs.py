@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 from contextlib import aclosing
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Literal, TypeAlias
 
@@ -16,7 +16,7 @@ from acemq._util.checks import check_switch
 from acemq.errors import ConfigurationError
 from acemq.jobs import Acted, Actor, CancelResult, JobFilter, JobRecord, Jobs, JobState, Place
 from acemq.jobs.admin.dead_jobs import JOBS_PER_TRANSACTION, spread
-from acemq.jobs.admin.readers import ALL, check_filter
+from acemq.jobs.admin.readers import ALL, check_filter, read_page
 from acemq.jobs.jobs import opened_store, tasks_of
 from acemq.jobs.limits import check_ids, optional_span
 from acemq.jobs.records import readable
@@ -38,6 +38,8 @@ class JobSelection(msgspec.Struct, frozen=True, kw_only=True):
     everything: bool = False
     ids: tuple[str, ...] = ()
     """Ticked rows, instead of a filter."""
+    succeeded: bool = False
+    """Whether a purge by a filter takes succeeded jobs instead of dead ones."""
 
     def __post_init__(self) -> None:
         check_switch("everything", self.everything)
@@ -57,6 +59,8 @@ class JobSelection(msgspec.Struct, frozen=True, kw_only=True):
         """Return where the jobs are, and their filter as of the time `before`."""
         until = before - (self.older_than or timedelta())
         match = replace(self.match, until=min(until, self.match.until or until))
+        if self.succeeded:
+            return Place.ARCHIVE, match
         if verb != "cancel":
             return Place.DEAD, match
         if match.state not in (None, JobState.PENDING):
@@ -75,8 +79,28 @@ async def preview(jobs: Jobs, verb: JobVerb, selection: JobSelection) -> Preview
         examples = [readable(job, tasks_of(jobs)) for job in ticked[:MAX_EXAMPLES]]
         return Preview(verb=verb, scope=scope, examples=examples, more=False)
     count = await store.count(place, match, MAX_ITEMS)
-    page = await list_jobs(jobs, place, match, MAX_EXAMPLES)
-    return Preview(verb=verb, scope=BulkScope(most=count.value, before=now), examples=page.rows, more=not count.exact)
+    scope = BulkScope(most=count.value, before=now)
+    if verb == "requeue" and not count.exact:
+        scope = await _first_to_die(store, selection, now)
+    page = await list_jobs(jobs, *selection.search(verb, scope.before), MAX_EXAMPLES)
+    return Preview(verb=verb, scope=scope, examples=page.rows, more=not count.exact)
+
+
+async def _first_to_die(store: JobStore, selection: JobSelection, now: datetime) -> BulkScope:
+    """Limit a requeue of too many jobs to those that have died first, as later ones of a lock must not pass them.
+
+    Stores list only the newest first, so the time is found by bisection.
+    """
+    fitting = BulkScope(most=0, before=datetime.fromtimestamp(0, UTC))
+    too_late = now
+    while fitting.most < MAX_ITEMS and too_late - fitting.before > timedelta.resolution:
+        middle = fitting.before + (too_late - fitting.before) / 2
+        count = await store.count(*selection.search("requeue", middle), MAX_ITEMS)
+        if count.exact:
+            fitting = BulkScope(most=count.value, before=middle)
+        else:
+            too_late = middle
+    return fitting if fitting.most else BulkScope(most=MAX_ITEMS, before=too_late)
 
 
 async def cancel(
@@ -96,21 +120,27 @@ async def cancel(
 async def purge(
     jobs: Jobs, selection: JobSelection, scope: BulkScope, *, by: Actor, pace: Pace = UNLIMITED
 ) -> BulkResult:
-    """Delete dead jobs, with their history. A half done saga is deleted only by its id, or by its fault."""
+    """Delete ended jobs, with their history. A half done saga is deleted only by its id, or by its fault."""
+    place, _ = selection.search("purge", scope.before)
 
     async def delete(batch: Sequence[JobRecord]) -> Acted:
         is_meant = selection.ids or selection.match.fault == HALF_DONE_FAULT
         ids = [job.id for job in batch if is_meant or job.fault != HALF_DONE_FAULT]
-        acted = await jobs.dead.purge(ids, by=by) if ids else Acted()
+        acted = await purge_by_ids(jobs, place, ids, by=by) if ids else Acted()
         return replace(acted, skipped=dict(Counter(acted.skipped) + Counter(half_done=len(batch) - len(ids))))
 
     return await _newest_first(jobs, "purge", selection, scope, pace, delete, per_call=JOBS_PER_TRANSACTION)
 
 
+async def purge_by_ids(jobs: Jobs, place: Place, ids: Sequence[str], *, by: Actor) -> Acted:
+    """Delete up to 1,000 dead or succeeded jobs."""
+    return await (await opened_store(jobs)).purge(place, check_ids(ids), by)
+
+
 async def requeue(
     jobs: Jobs, selection: JobSelection, scope: BulkScope, how: Requeue, *, by: Actor, pace: Pace = UNLIMITED
 ) -> BulkResult:
-    """Requeue the newest dead jobs in the order of enqueue, so that a job follows those that it waits for."""
+    """Requeue dead jobs in the order of enqueue, so that a job follows those that it waits for."""
     tally = Tally(scope.most, pace)
     found = list[tuple[datetime, str]]()
     async with aclosing(_pages(jobs, "requeue", selection, replace(scope, after=None), tally)) as pages:
@@ -166,7 +196,7 @@ async def _pages(
         yield await tally.read(_ticked(store, selection.ids, *search, after))
         return
     while tally.result.left:
-        page = await tally.read(store.page(*search, after, JOBS_PER_TRANSACTION))
+        page = await tally.read(read_page(store, *search, after, JOBS_PER_TRANSACTION))
         yield page.rows
         if (after := page.next) is None:
             return

@@ -14,7 +14,7 @@ from acemq.cli.command import command
 from acemq.cli.exit_codes import ExitCode, confirm
 from acemq.cli.jobs.access import By, Note, StoreAccess, operator
 from acemq.cli.jobs.changing import Delay, NewPriority
-from acemq.cli.jobs.reading import OfFault, OfQueue, OfReason, OfTag, OfTask
+from acemq.cli.jobs.reading import OfFault, OfGroup, OfLock, OfQueue, OfReason, OfTag, OfTask
 from acemq.cli.options import Yes, duration
 from acemq.cli.output import counted
 from acemq.errors import ConfigurationError
@@ -22,7 +22,7 @@ from acemq.jobs import Jobs
 from acemq.jobs.admin.dead_jobs import SLOWEST_PER_SECOND, check_requeue
 from acemq.jobs.admin.readers import ALL
 from acemq.jobs.deaths import error_line
-from acemq.jobs.values import Acted, CancelResult, JobFilter
+from acemq.jobs.values import Acted, CancelResult, JobFilter, Place
 from acemq.ops import bulk_jobs
 from acemq.ops import jobs as ops
 from acemq.ops.bulk import BulkResult, BulkScope, Pace
@@ -32,8 +32,9 @@ commands = typer.Typer()
 
 CODES = "0, 1, 2, 3, 4, 5"
 _DONE = {"cancel": "cancelled", "requeue": "requeued", "purge": "deleted"}
+_THINGS = {Place.ACTIVE: "pending job", Place.ARCHIVE: "succeeded job", Place.DEAD: "dead job"}
 
-JobIds = Annotated[list[str] | None, typer.Argument(metavar="[ID]...", help="Ids of dead jobs, at most 1,000.")]
+JobIds = Annotated[list[str] | None, typer.Argument(metavar="[ID]...", help="Ids of jobs, at most 1,000.")]
 OlderThan = Annotated[
     timedelta | None,
     typer.Option(parser=duration, metavar="TIME", help="Only jobs that are pending or dead for longer than this."),
@@ -48,6 +49,8 @@ def cancel_jobs(
     queue: OfQueue = None,
     task: OfTask = None,
     tag: OfTag = None,
+    group: OfGroup = None,
+    lock: OfLock = None,
     older_than: OlderThan = None,
     everything: Everything = False,
     dry_run: DryRun = False,
@@ -56,7 +59,7 @@ def cancel_jobs(
     by: By = None,
 ) -> None:
     """Cancel a job, or the pending jobs of a filter. A running one is asked to stop, wherever it runs."""
-    match = JobFilter(queue=queue, task=task, tag=tag)
+    match = JobFilter(queue=queue, task=task, tag=tag, group=group, lock=lock)
     actor = operator(by)
     if id is None:
         chosen = JobSelection(match=match, older_than=older_than, everything=everything)
@@ -83,6 +86,8 @@ def requeue_jobs(
     queue: OfQueue = None,
     task: OfTask = None,
     tag: OfTag = None,
+    group: OfGroup = None,
+    lock: OfLock = None,
     reason: OfReason = None,
     fault: OfFault = None,
     older_than: OlderThan = None,
@@ -100,7 +105,7 @@ def requeue_jobs(
     by: By = None,
 ) -> None:
     """Let dead jobs run again, with all their attempts."""
-    match = JobFilter(queue=queue, task=task, tag=tag, reason=reason, fault=fault)
+    match = JobFilter(queue=queue, task=task, tag=tag, group=group, lock=lock, reason=reason, fault=fault)
     actor = operator(by)
     how = check_requeue(inspected, delay, priority, rate)
     if not ids:
@@ -127,27 +132,34 @@ def purge_jobs(
     queue: OfQueue = None,
     task: OfTask = None,
     tag: OfTag = None,
+    group: OfGroup = None,
+    lock: OfLock = None,
     reason: OfReason = None,
     fault: OfFault = None,
     older_than: OlderThan = None,
     everything: Everything = False,
+    done: Annotated[bool, typer.Option("--done", help="Jobs that have succeeded, instead of dead ones.")] = False,
     dry_run: DryRun = False,
     yes: Yes = False,
     by: By = None,
 ) -> None:
-    """Delete dead jobs, with their history."""
-    match = JobFilter(queue=queue, task=task, tag=tag, reason=reason, fault=fault)
+    """Delete dead or succeeded jobs, with their history."""
+    match = JobFilter(queue=queue, task=task, tag=tag, group=group, lock=lock, reason=reason, fault=fault)
     actor = operator(by)
     if not ids:
-        chosen = JobSelection(match=match, older_than=older_than, everything=everything)
+        chosen = JobSelection(match=match, older_than=older_than, everything=everything, succeeded=done)
 
         def act(jobs: Jobs, scope: BulkScope, pace: Pace) -> Awaitable[BulkResult]:
             return bulk_jobs.purge(jobs, chosen, scope, by=actor, pace=pace)
 
         return _by_filter(store, "purge", chosen, act, dry_run=dry_run, yes=yes)
     _refuse_filter(match, older_than, everything, dry_run)
-    confirm(f"Delete {counted(len(ids), 'dead job')} for good?", yes=yes)
-    return _by_ids(store, "purge", lambda jobs: jobs.dead.purge(ids, by=actor))
+    confirm(f"Delete {counted(len(ids), 'succeeded job' if done else 'dead job')} for good?", yes=yes)
+    place = Place.ARCHIVE if done else Place.DEAD
+    gone = (
+        "not succeeded, or not in this store" if done else f"{ops.SKIP_REASONS['gone']}; a succeeded job needs --done"
+    )
+    return _by_ids(store, "purge", lambda jobs: bulk_jobs.purge_by_ids(jobs, place, ids, by=actor), gone=gone)
 
 
 def _refuse_filter(match: JobFilter, older_than: timedelta | None, everything: bool, dry_run: bool) -> None:
@@ -157,13 +169,13 @@ def _refuse_filter(match: JobFilter, older_than: timedelta | None, everything: b
         raise ConfigurationError("--dry-run is for a filter; `acemq jobs show ID` shows one job")
 
 
-def _by_ids(store: StoreAccess, verb: JobVerb, act: Callable[[Jobs], Awaitable[Acted]]) -> None:
+def _by_ids(store: StoreAccess, verb: JobVerb, act: Callable[[Jobs], Awaitable[Acted]], **reasons: str) -> None:
     acted = store.run(act)
     asked = acted.affected + sum(acted.skipped.values())
     result = BulkResult(
         asked=asked, affected=acted.affected, skipped=acted.skipped, sample=acted.sample, took=store.took
     )
-    bulk.report(store.output, result, "job", _DONE[verb], ops.SKIP_REASONS)
+    bulk.report(store.output, result, "job", _DONE[verb], ops.SKIP_REASONS | reasons)
 
 
 def _by_filter(
@@ -186,7 +198,8 @@ def _by_filter(
         (job.id, job.task, job.queue, error_line(job.error_type, job.last_error) or job.reason)
         for job in preview.examples
     ]
-    thing = "pending job" if verb == "cancel" else "dead job"
+    place, _ = chosen.search(verb, scope.before)
+    thing = _THINGS[place]
     bulk.agree(output, preview, thing, ("ID", "TASK", "QUEUE", "LAST ERROR"), rows, dry_run=dry_run, yes=yes)
 
     def run(pace: Pace) -> BulkResult:

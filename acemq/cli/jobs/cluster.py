@@ -9,28 +9,35 @@ import typer
 
 from acemq.cli.command import command
 from acemq.cli.jobs.access import By, Limit, StoreAccess, operator
+from acemq.cli.output import to_json
 from acemq.errors import ConfigurationError
 from acemq.jobs import Jobs
 from acemq.jobs.values import WorkerRecord
+from acemq.ops.attention.jobs import live_workers
 
 commands = typer.Typer()
 
 
 @command(commands, "workers", example="acemq jobs workers")
 def list_workers(store: StoreAccess) -> None:
-    """List the workers as of their last heartbeat. A killed one stays in the list for a day."""
+    """List the workers as of their last heartbeat. A killed one is listed as lost for a day."""
 
-    async def read(jobs: Jobs) -> tuple[list[WorkerRecord], datetime]:
-        return await jobs.workers.all(), await jobs.store.now()
+    async def read(jobs: Jobs) -> tuple[list[WorkerRecord], set[str], datetime]:
+        workers = await jobs.workers.all()
+        now = await jobs.store.now()
+        return workers, {each.id for each in await live_workers(jobs.store, now)}, now
+
+    def state_of(worker: WorkerRecord) -> str:
+        return worker.state if worker.id in live else "lost"
 
     def row(worker: WorkerRecord) -> tuple[object, ...]:
         age = now - (worker.heartbeat_at or now)
         running = f"{worker.in_flight} of {worker.concurrency}"
-        return worker.id, worker.state, running, age, worker.longest_block, ", ".join(worker.queues)
+        return worker.id, state_of(worker), running, age, worker.longest_block, ", ".join(worker.queues)
 
     output = store.output
-    (workers, now) = store.run(read)
-    output.json_items("jobs.workers", workers)
+    workers, live, now = store.run(read)
+    output.json_items("jobs.workers", [{**to_json(each), "state": state_of(each)} for each in workers])
     if not workers:
         output.line("There are no workers. Start one: acemq jobs work MODULE:NAME QUEUE")
         return

@@ -11,7 +11,7 @@ from acemq.cli.command import command
 from acemq.cli.jobs.access import By, JobId, Limit, StoreAccess, operator
 from acemq.errors import ConfigurationError
 from acemq.jobs.deaths import error_line
-from acemq.jobs.values import Cursor, DeadReason, JobFilter, JobRecord, Place
+from acemq.jobs.values import Cursor, DeadReason, JobFilter, JobRecord, JobView, Place
 from acemq.ops import jobs as ops
 from acemq.ops.facts import job_facts, state_of
 from acemq.ops.job_search import EVERY_JOB, JobQuery, arguments_text, search_jobs
@@ -25,6 +25,8 @@ commands = typer.Typer()
 OfQueue = Annotated[str | None, typer.Option("--queue", metavar="NAME", help="Only jobs of this queue.")]
 OfTask = Annotated[str | None, typer.Option("--task", metavar="NAME", help="Only jobs of this task.")]
 OfTag = Annotated[str | None, typer.Option("--tag", metavar="TEXT", help="Only jobs with this tag.")]
+OfGroup = Annotated[str | None, typer.Option("--group", metavar="TEXT", help="Only jobs of this group.")]
+OfLock = Annotated[str | None, typer.Option("--lock", metavar="TEXT", help="Only jobs with this lock.")]
 OfReason = Annotated[
     DeadReason | None, typer.Option("--reason", metavar="NAME", help="Only dead jobs with this reason.")
 ]
@@ -39,6 +41,8 @@ def list_jobs(
     queue: OfQueue = None,
     task: OfTask = None,
     tag: OfTag = None,
+    group: OfGroup = None,
+    lock: OfLock = None,
     reason: OfReason = None,
     fault: OfFault = None,
     retrying: Annotated[
@@ -63,15 +67,16 @@ def list_jobs(
         place = Place.ARCHIVE
     else:
         place = Place.ACTIVE
-    match = JobFilter(queue=queue, task=task, tag=tag, reason=reason, fault=fault)
+    match = JobFilter(queue=queue, task=task, tag=tag, group=group, lock=lock, reason=reason, fault=fault)
     search = JobQuery(retrying, arg)
     start = None if after is None else _cursor(after)
     found = store.run(lambda jobs: search_jobs(jobs, place, match, search, start, most=limit, among=MAX_LOOKED_AT))
     position = found.next and f"{found.next.at.astimezone(UTC):%Y-%m-%dT%H:%M:%S.%fZ},{found.next.id}"
     output.json_items("jobs", found.rows, more=position is not None, next=position, looked_at=found.looked_at)
     if found.rows:
+        due = ("DUE",) if place is Place.ACTIVE else ()
         output.table(
-            ("ID", "TASK", "QUEUE", "STATE", "ATTEMPT", "ARGUMENTS", "LAST ERROR"),
+            ("ID", "TASK", "QUEUE", "STATE", *due, "ATTEMPT", "ARGUMENTS", "LAST ERROR"),
             [_row(job, is_whole=output.wide) for job in found.rows],
             right=("ATTEMPT",),
             one_line_each=True,
@@ -90,7 +95,9 @@ def _row(job: JobRecord, *, is_whole: bool) -> tuple[object, ...]:
     text = arguments_text(job)
     error = error_line(job.error_type, job.last_error)
     shown = text if is_whole or len(text) <= LISTED_CHARACTERS else f"{text[: LISTED_CHARACTERS - 1]}…"
-    return job.id, job.task, job.queue, state_of(job), job.attempt, shown, error
+    due_at = None if job.view is JobView.SUSPENDED else job.due_at  # Without a timeout, it is due in ten years.
+    due = () if job.finished_at else (due_at,)
+    return job.id, job.task, job.queue, state_of(job), *due, job.attempt, shown, error
 
 
 def _cursor(position: str) -> Cursor:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
@@ -12,7 +13,7 @@ from acemq._util.checks import check_count, check_kind
 from acemq.core.clock import Duration
 from acemq.errors import ConfigurationError
 from acemq.jobs.admin.queues import with_arguments
-from acemq.jobs.admin.readers import ALL, EXACT_COUNT, PAGE_SIZE, JobReader, check_filter
+from acemq.jobs.admin.readers import ALL, EXACT_COUNT, PAGE_SIZE, JobReader, check_filter, read_page
 from acemq.jobs.limits import (
     actor_of,
     check_id,
@@ -120,6 +121,29 @@ class DeadJobs:
         checked = check_ids(ids), how, actor_of(by)
         return await (await self._runtime.opened()).requeue(*checked)
 
+    async def requeue_matching(
+        self,
+        match: JobFilter,
+        *,
+        by: str | Actor,
+        inspected: bool = False,
+        per_second: float | None = None,
+        delay: Duration | None = None,
+        priority: int | None = None,
+    ) -> Acted:
+        """Requeue all dead jobs of a filter, the oldest first, so that the jobs of a lock run in their order.
+
+        Each 100 jobs are one transaction, so repeat a call that was interrupted. An empty filter is refused, because a
+        tenant that is `None` by mistake would select the jobs of all others.
+        """
+        match = check_filter(match)
+        if match == ALL:
+            raise ConfigurationError("the filter is empty; to requeue all dead jobs, give JobFilter(until=now)")
+        actor = actor_of(by)
+        how = check_requeue(inspected, delay, priority, per_second)
+        store = await self._runtime.opened()
+        return await _requeue_in_order(store, await newest_jobs(store, Place.DEAD, match, sys.maxsize), how, actor)
+
     async def requeue_fault(
         self,
         fault: str,
@@ -141,22 +165,28 @@ class DeadJobs:
         how = check_requeue(inspected, delay, priority, per_second)
         check_count("most", most, most=EXACT_COUNT)
         store = await self._runtime.opened()
-        # All ids are read first: a job that fails again meanwhile is not requeued twice.
-        ids = [id for _, id in sorted(await newest_jobs(store, Place.DEAD, match, most))]
+        found = await newest_jobs(store, Place.DEAD, match, most)
         skipped = Counter(over_cap=(await store.count(Place.DEAD, match, most + EXACT_COUNT)).value - most)
-        total = Acted(skipped=dict(+skipped))
-        for start in range(0, len(ids), JOBS_PER_TRANSACTION):
-            acted = await store.requeue(ids[start : start + JOBS_PER_TRANSACTION], spread(how, total.affected), actor)
-            skipped.update(acted.skipped)
-            total = Acted(
-                affected=total.affected + acted.affected, skipped=dict(+skipped), sample=total.sample or acted.sample
-            )
-        return total
+        acted = await _requeue_in_order(store, found, how, actor)
+        return replace(acted, skipped=dict(skipped + Counter(acted.skipped)))
 
     async def purge(self, what: Sequence[str], *, by: str | Actor) -> Acted:
         """Delete up to 1,000 dead jobs by their ids, for good."""
         checked = check_ids(what), actor_of(by)
         return await (await self._runtime.opened()).purge(Place.DEAD, *checked)
+
+
+async def _requeue_in_order(store: JobStore, found: list[tuple[datetime, str]], how: Requeue, actor: Actor) -> Acted:
+    """All ids were read before, so a job that fails again meanwhile is not requeued twice."""
+    ids = [id for _, id in sorted(found)]
+    total = Acted()
+    for start in range(0, len(ids), JOBS_PER_TRANSACTION):
+        acted = await store.requeue(ids[start : start + JOBS_PER_TRANSACTION], spread(how, total.affected), actor)
+        skipped = Counter(total.skipped) + Counter(acted.skipped)
+        total = Acted(
+            affected=total.affected + acted.affected, skipped=dict(skipped), sample=total.sample or acted.sample
+        )
+    return total
 
 
 def check_requeue(inspected: bool, delay: Duration | None, priority: int | None, per_second: float | None) -> Requeue:
@@ -179,7 +209,7 @@ async def newest_jobs(store: JobStore, place: Place, match: JobFilter, most: int
     found: list[tuple[datetime, str]] = []
     after: Cursor | None = None
     while len(found) < most:
-        page = await store.page(place, match, after, min(most - len(found), PAGE_LIMIT))
+        page = await read_page(store, place, match, after, min(most - len(found), PAGE_LIMIT))
         found += [(job.created_at, job.id) for job in page.rows]
         if (after := page.next) is None:
             break

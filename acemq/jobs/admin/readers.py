@@ -12,11 +12,21 @@ from acemq.errors import ConfigurationError, UnknownQueueError
 from acemq.jobs.admin.history import JobEvent, history_of
 from acemq.jobs.admin.steps import JobStep, last_progress, steps_of
 from acemq.jobs.lag import Lag, lag_of
-from acemq.jobs.limits import NAME_LIMIT, actor_of, check_choice, check_id, check_instant, check_job_name, check_text
+from acemq.jobs.limits import (
+    KEY_LIMIT,
+    NAME_LIMIT,
+    actor_of,
+    check_choice,
+    check_id,
+    check_instant,
+    check_job_name,
+    check_text,
+)
 from acemq.jobs.records import readable, revealed
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.saga_log import SagaProgress, is_saga, progress_of
 from acemq.jobs.signals import JobWait, open_waits
+from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.stores.signals import signals_for
 from acemq.jobs.values import (
@@ -53,7 +63,7 @@ class JobReader:
     ) -> Page[JobRecord]:
         """Return at most 200 jobs, the newest first. Pass `page.next` as `after` for the next ones."""
         checked = check_choice("place", place, Place), check_filter(match), after, _check_page(after, most)
-        page = await (await self._runtime.opened()).page(*checked)
+        page = await read_page(await self._runtime.opened(), *checked)
         return Page([readable(record, self._runtime.tasks) for record in page.rows], page.next)
 
     async def count(self, place: Place, match: JobFilter = ALL) -> Count:
@@ -169,6 +179,16 @@ def _check_page(after: object, most: int) -> int:
     return check_count("most", most, most=PAGE_LIMIT)
 
 
+async def read_page(
+    store: JobStore, place: Place, match: JobFilter, after: Cursor | None, most: int
+) -> Page[JobRecord]:
+    """Read a page. A store that was written before `group` and `lock` would return the jobs of all tenants."""
+    page = await store.page(place, match, after, most)
+    if any(match.group not in (None, job.group) or match.lock not in (None, job.lock) for job in page.rows):
+        raise ConfigurationError(f"the job store {store.name} cannot select by group or lock; select by a tag")
+    return page
+
+
 def check_filter(match: object) -> JobFilter:
     if not isinstance(match, JobFilter):
         raise ConfigurationError(f"match={match!r} must be a JobFilter, for example JobFilter(queue='reports')")
@@ -179,6 +199,8 @@ def check_filter(match: object) -> JobFilter:
             check_job_name(field, value)
         elif field in ("tag", "created_by"):
             check_text(field, value, NAME_LIMIT)
+        elif field in ("group", "lock"):
+            check_text(field, value, KEY_LIMIT)
         elif field in ("since", "until"):
             check_instant(field, value)
     return msgspec.structs.replace(

@@ -123,6 +123,8 @@ class JobFilter(msgspec.Struct, frozen=True, kw_only=True):
     since: datetime | None = None
     until: datetime | None = None
     state: JobState | None = None
+    group: str | None = None
+    lock: str | None = None
 
 
 class Cursor(msgspec.Struct, frozen=True):

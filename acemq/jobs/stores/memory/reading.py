@@ -122,7 +122,7 @@ class MemoryReading:
         }[place].values()
         same = [
             (field, value)
-            for field in ("queue", "task", "reason", "fault", "created_by", "schedule", "state")
+            for field in ("queue", "task", "reason", "fault", "created_by", "schedule", "state", "group", "lock")
             if (value := getattr(match, field)) is not None
         ]
         return (

@@ -26,6 +26,7 @@ from acemq.jobs.stores.sql.rows import (
     maybe_time,
     to_microseconds,
     to_tags,
+    to_text,
     to_time,
 )
 from acemq.jobs.stores.sql.transaction import JobTransaction, chunks
@@ -45,6 +46,7 @@ from acemq.jobs.values import (
     Point,
     QueueView,
 )
+from acemq.jobs.values.job import GROUP_HEADER
 
 MAX_COUNTED_JOBS = 10_000
 """Most jobs that are counted in one queue. Health checks and metrics read the queues every few seconds."""
@@ -120,7 +122,9 @@ def _matching(tx: JobTransaction, place: Place, match: JobFilter) -> list[sa.Col
     table, at = _place(tx, place)
     same: dict[str, object] = {name: getattr(match, name) for name in ("queue", "task", "created_by", "schedule")}
     same["last_reason"] = None if place is Place.DEAD else match.reason
-    if any(isinstance(text, str) and storable(text) != text for text in (*same.values(), match.tag, match.fault)):
+    same["lock_key"] = match.lock
+    texts = (*same.values(), match.tag, match.fault, match.group)
+    if any(isinstance(text, str) and storable(text) != text for text in texts):
         return [sa.false()]  # no job has such a text, and the database would refuse it
     found = [table.c[name] == value for name, value in same.items() if value is not None]
     if match.reason is not None and place is Place.DEAD:
@@ -130,6 +134,8 @@ def _matching(tx: JobTransaction, place: Place, match: JobFilter) -> list[sa.Col
     if match.tag is not None:
         tags = tx.tables.tags
         found.append(table.c.id.in_(sa.select(tags.c.job_id).where(tags.c.tag == match.tag)))
+    if match.group is not None:
+        found.append(_has_group(table, match.group))
     if match.since is not None:
         found.append(at >= to_microseconds(match.since))
     if match.until is not None:
@@ -161,6 +167,14 @@ def _candidates(tx: JobTransaction, match: JobFilter) -> sa.Select[Any] | None:
         oldest = sa.select(sa.func.min(c.id)).correlate(None).scalar_subquery()
         return sa.select(runs.job_id).where(runs.reason == match.reason, runs.job_id >= oldest)
     return None
+
+
+def _has_group(table: sa.Table, group: str) -> sa.ColumnElement[bool]:
+    """The group is a header. Unlike LIKE, REPLACE compares exactly in each database, and needs no valid JSON."""
+    member = f"{to_text(GROUP_HEADER)}:{to_text(group)}"
+    headers = table.c.headers
+    without = sa.func.replace(sa.func.replace(headers, "{" + member, ""), "," + member, "")
+    return sa.func.length(without) < sa.func.length(headers)
 
 
 def _has_reason(dead: sa.Table, reason: DeadReason) -> Iterator[sa.ColumnElement[bool]]:
