@@ -125,6 +125,10 @@ DIAGNOSTICS = {
         "A job keeps waiting, as a deploy has renamed its wait or a signal does not fit its type. Deploy a version "
         "with the recorded wait, or send another signal.",
     ),
+    telemetry.AWAITING_BUILD: (
+        "warning",
+        "This build cannot read a job or a pipeline's message, and leaves it for another. Deploy one that can.",
+    ),
     telemetry.JOB_LEFT_RUNNING: (
         "error",
         "A worker has stopped without recording the end of these jobs. Other workers recover them.",

@@ -207,6 +207,7 @@ class Jobs:
         self,
         name: str,
         *,
+        version: int = 1,
         queue: str = "default",
         priority: int = 0,
         retry: RetryPolicy | None = None,
@@ -231,6 +232,9 @@ class Jobs:
         the same, and the shorter one applies. `retry_after_crash=True` says that running it twice does no harm:
         otherwise a job whose worker was lost is dead, for a person to look at.
 
+        A worker leaves a job for another build if a higher `version` has enqueued it. A task with a `JobContext` also
+        raises each job that it runs to its own version.
+
         `rate` limits the starts of all workers together. `keep_result` keeps the return value for `JobHandle.result`.
         `process=True` runs a plain function in a child process, which a time limit, a cancel or a drain kills.
         After `soft_timeout`, an exception in that function lets it clean up first.
@@ -253,6 +257,7 @@ class Jobs:
         check_all(
             lambda: [check_job_name("task", each) for each in names],
             lambda: check_job_name("queue", queue),
+            lambda: check_count("version", version),
             lambda: check_priority(priority),
             lambda: check_rate(rate),
             lambda: check_keep_result(keep_result, self.retention),
@@ -277,6 +282,7 @@ class Jobs:
                 f"JobLimits.idempotency_retention={self._runtime.limits.idempotency_retention}"
             )
         options = TaskOptions(
+            version=version,
             queue=queue,
             priority=priority,
             retry=policy,

@@ -33,6 +33,7 @@ _WITHOUT_LIMIT = RetryPolicy.forever(first=JOB_RETRY.first, ceiling=timedelta(mi
 class SagaOptions(TypedDict, total=False):
     """Options of `Jobs.saga`. They are those of `Jobs.task`."""
 
+    version: int
     queue: str
     priority: int
     retry: RetryPolicy | None

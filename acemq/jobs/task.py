@@ -22,7 +22,7 @@ from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError, FatalError, HandlerTypeError, JobRefusedError, TaskDefinitionError
 from acemq.jobs.arguments import Arguments, has_succeeded
 from acemq.jobs.context import DirectCall, JobContext
-from acemq.jobs.headers import REDACT_HEADER, SAGA_HEADER, check_headers, option_headers
+from acemq.jobs.headers import REDACT_HEADER, SAGA_HEADER, VERSION_HEADER, check_headers, option_headers
 from acemq.jobs.limits import (
     BATCH_LIMIT,
     CREATED_BY_LIMIT,
@@ -90,6 +90,7 @@ class TaskOptions(msgspec.Struct, frozen=True, kw_only=True):
     keep_result: timedelta | None = None
     process: bool = False
     soft_timeout: timedelta | None = None
+    version: int = 1
     is_saga: bool = False
     """The handler itself acts on a cancel, on the expiry and on the time limit of a call."""
     longest_retry_after: timedelta = LONGEST_DELAY
@@ -142,6 +143,8 @@ class Call(msgspec.Struct, frozen=True, kw_only=True):
             headers = {**headers, **options.stored_headers}
         if defaults.is_saga:
             headers = {**headers, SAGA_HEADER: "1"}
+        if defaults.version > 1:
+            headers = {**headers, VERSION_HEADER: str(defaults.version)}
         return NewJob(
             id=id,
             task=self.task,

@@ -226,7 +226,7 @@ async def test_arguments_of_another_build_cost_no_attempt_and_run_once_edited(jo
         async with Jobs(jobs.store) as build:
             handles.append(await build.task("take", retry=AT_ONCE)(function).enqueue(*given))
     readable = await take.enqueue(0)
-    await run_due(jobs)
+    await run_due(jobs, unreadable_after=0)
     assert (ran, await state_of(readable)) == ([0], ("succeeded", 1))
     assert {each.state for each in await jobs.breakers.all()} <= {"closed"}
     for handle, parameter in zip(handles, ("unit", "amount", "amount"), strict=True):

@@ -79,7 +79,7 @@ async def test_of_two_edits_of_one_revision_the_first_counts(sim, send):
 
 async def test_an_unreadable_job_is_edited_without_its_task_only_on_request(sim, send, sent):
     handle = await sim.program().task("send")(lambda address: None).enqueue("a@b")
-    await sim.jobs.work("default")
+    await sim.jobs.work("default", unreadable_after=0)
     await sim.advance()
     assert (await sim.state(handle), (await sim.jobs.get(handle.id)).arguments) == (("unreadable", 0), None)
     dead = sim.program().dead

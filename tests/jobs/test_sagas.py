@@ -417,7 +417,7 @@ async def test_a_saga_whose_first_step_waits_has_begun(jobs, harness):
 
 
 async def test_two_steps_cannot_share_a_wait(jobs, harness, shop):
-    shop.troubles = {"a": [lambda: approval(ORDER)], "b": [AWAY, lambda: approval(ORDER)]}
+    shop.troubles = {"a": [lambda: approval(ORDER)], "b": [AWAY, *[lambda: approval(ORDER)] * 200]}
     handle = await jobs.saga(shop.saga()).enqueue(ORDER)
     await jobs.signal(handle.id, "approval", True)
     assert "belongs to step 'a' already" in (await harness.run(handle)).last_error
@@ -560,7 +560,7 @@ async def test_changed_steps_make_the_job_unreadable_until_a_version_fits(jobs, 
     async def run_with(steps):
         async with Jobs(jobs.store) as deployed:
             deployed.saga(shop.saga(steps))
-            async with deployed.work("default", **times()):
+            async with deployed.work("default", unreadable_after=0, **times()):
                 return await handle.wait(MINUTE)
 
     job = await run_with(steps)

@@ -174,7 +174,7 @@ async def test_an_unreadable_step_is_not_repeated_after_its_annotation_is_correc
         assert await job.step("a", next(versions)) == Receipt(1)
 
     handle = await task.enqueue()
-    await jobs.work("default")
+    await jobs.work("default", unreadable_after=0)
     for _ in range(3):
         assert await end_of(handle) == ("unreadable", 1)
         await jobs.dead.requeue(handle.id, by="amy")
@@ -195,7 +195,7 @@ async def test_a_step_with_changed_data_is_refused_in_each_run_until_its_annotat
         seen.append(await job.step("a", next(versions)))
 
     handle = await task.enqueue()
-    await jobs.work("default")
+    await jobs.work("default", unreadable_after=0)
     for _ in range(2):
         assert await end_of(handle) == ("unreadable", 1)
         await jobs.dead.requeue(handle.id, by="amy")

@@ -219,7 +219,7 @@ async def test_arguments_that_do_not_fit_make_the_job_unreadable(jobs):
     async def new(b: int):
         ran.append(b)
 
-    async with jobs.work("default"):
+    async with jobs.work("default", unreadable_after=0):
         record = await handle.wait(LIMIT)
     assert (record.state, record.reason, record.attempt, ran) == (JobState.DEAD, "unreadable", 0, [])
     assert "`b`" in record.last_error or "`a`" in record.last_error

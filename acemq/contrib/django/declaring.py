@@ -41,6 +41,7 @@ class DjangoTaskOptions(TypedDict, total=False):
     """A plain function that a worker calls with the result of each dead job. It is retried, and may make queries."""
     process: bool
     soft_timeout: Duration
+    version: int
     atomic: bool
     """Run the function in `transaction.atomic()`, and commit the end of its job with its work. Default: `False`."""
     redact: Sequence[str]

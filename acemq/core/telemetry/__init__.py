@@ -1,6 +1,7 @@
 """Diagnostics, metrics, spans and log lines."""
 
 from acemq.core.telemetry.diagnostics import (
+    AWAITING_BUILD,
     CONNECTION_LOST,
     CONNECTION_RECOVERED,
     CONSUMER_LOST,
@@ -67,6 +68,7 @@ from acemq.core.telemetry.logs import LogContext, Tracebacks, one_line, own_trac
 from acemq.core.telemetry.spans import end_batch_span, end_span, fail_span, is_sdk, within_span
 
 __all__ = [
+    "AWAITING_BUILD",
     "CONNECTION_LOST",
     "CONNECTION_RECOVERED",
     "CONSUMER_LOST",

@@ -37,6 +37,7 @@ class Diagnostic(msgspec.Struct, frozen=True):
 
 MOVE_FAILED = "acemq.move.failed"
 DEAD_LETTERED = "acemq.message.dead.lettered"
+AWAITING_BUILD = "acemq.build.awaited"
 PARKED = "acemq.message.parked"
 RETRIED = "acemq.message.retried"
 RUNG_MISSING = "acemq.retry.rung.missing"

@@ -23,7 +23,7 @@ from acemq.errors import (
 )
 from acemq.jobs.cron import Cron
 from acemq.jobs.enqueueing import check_capabilities
-from acemq.jobs.headers import QUEUE_OF_TASK_HEADER, REDACT_HEADER
+from acemq.jobs.headers import QUEUE_OF_TASK_HEADER, REDACT_HEADER, VERSION_HEADER
 from acemq.jobs.limits import check_all, check_choice, check_job_name, check_span
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.planning import cron_of
@@ -262,5 +262,5 @@ def _digest(record: ScheduleRecord) -> str:
         [span // timedelta.resolution for span in (record.window, record.tolerance, record.node_timeout)],
         (call.task, call.queue, call.priority, sorted(call.tags), call.created_by, call.lock),
     )
-    headers = sorted(pair for pair in call.headers.items() if pair[0] != REDACT_HEADER)
+    headers = sorted(pair for pair in call.headers.items() if pair[0] not in (REDACT_HEADER, VERSION_HEADER))
     return sha256(msgspec.json.encode((*parts, headers) if headers else parts)).hexdigest()

@@ -39,6 +39,8 @@ RESUMED = f"{_OF_WAIT}-resumed "
 RENEWED = f"{_OF_WAIT}-again "
 """The timeout of the wait has made the job dead. After a requeue, the wait begins anew."""
 
+VERSION = f"{PREFIX}version "
+"""The version of the task whose number follows has run the job."""
 SIGNAL = f"{PREFIX}signal "
 _RECEIPT = f"{PREFIX}receipt "
 ENQUEUED = f"{PREFIX}enqueued "
@@ -106,7 +108,7 @@ class AcceptedSignal(NamedTuple):
 
 def is_progress(name: str) -> bool:
     """Whether an entry gives its job new attempts. Those that each failing run may write must not."""
-    return not name.startswith((ENQUEUED, RENEWED, ESCAPED, UPHELD))
+    return not name.startswith((VERSION, ENQUEUED, RENEWED, ESCAPED, UPHELD))
 
 
 def as_entry(value: object) -> EncodedResult:

@@ -79,6 +79,8 @@ class RunEnd(msgspec.Struct, frozen=True, gc=False):
     abandoned: bool = False
     note: str = ""
     """The text in the run's `AttemptRecord`, if it has no failure."""
+    replaces: int | None = None
+    """The fencing token of an `AttemptRecord` that is to be deleted."""
 
     @property
     def is_counted(self) -> bool:
@@ -106,14 +108,13 @@ def after_run(job: RunFacts, outcome: Retry | Snooze | GiveBack | Bury) -> RunEn
             return RunEnd("dead", DeadReason.CANCELLED, failure)
         case Retry() if job.is_last_attempt:
             return RunEnd("dead", outcome.reason, failure)
-        case Snooze(suspends=True):
-            return RunEnd("snoozed", delay=outcome.delay, view=JobView.SUSPENDED, note=outcome.note)
-        case Retry() | Snooze() if job.expires_within(outcome.delay):
+        case Retry() | Snooze(suspends=False) if job.expires_within(outcome.delay):
             return RunEnd("dead", DeadReason.EXPIRED, failure)
         case Retry():
             return RunEnd("retried", outcome.reason, failure, outcome.delay, JobView.RETRYING)
         case Snooze():
-            return RunEnd("snoozed", delay=outcome.delay, view=JobView.BUSY, note=outcome.note)
+            view = JobView.SUSPENDED if outcome.suspends else JobView.BUSY
+            return RunEnd("snoozed", delay=outcome.delay, view=view, note=outcome.note, replaces=outcome.replaces)
         case GiveBack() if job.interruptions >= outcome.most:
             return RunEnd("dead", DeadReason.INTERRUPTED)
         case _:

@@ -255,6 +255,8 @@ class Snooze(msgspec.Struct, frozen=True, kw_only=True):
     """The job has the view `suspended`. It does not expire, and its age counts anew from its next due time."""
     unless: tuple[str, ...] = ()
     """Names of steps. If the job has one of them, it is due at once: its signal has come during the run."""
+    replaces: int | None = None
+    """The fencing token of an earlier run. The store deletes its `AttemptRecord`, which this run only repeats."""
 
 
 class Bury(msgspec.Struct, frozen=True, kw_only=True):

@@ -173,7 +173,9 @@ class JobFetcher:
 
     def _longest_wait(self, found: Fetched) -> timedelta:
         poll = self._settings.poll or timedelta(seconds=5 if self._store.capabilities.push else 1)
-        return poll if found.next_due is None else max(min(poll, found.next_due - found.now), _SHORTEST_WAIT)
+        if found.next_due is None or found.next_due - found.now > poll:
+            return poll
+        return max(found.next_due - found.now, _SHORTEST_WAIT) + self._runs.left_jobs.head_start
 
     async def _idle(self, wait: Coroutine[Any, Any, object]) -> None:
         """Wait, but not beyond the stop, or an end of a run that may make a job due."""
@@ -192,9 +194,12 @@ class JobFetcher:
         runs = [self._runs.prepare(job, asked_at, found.now) for job in found.jobs[:room]]
         surplus = found.jobs[room:]
         is_late = self._clock.monotonic() > asked_at + self._interval
-        if (surplus or is_late or any(run.refusal for run in runs)) and any(job.is_started for job in found.jobs):
+        refused = [run for run in runs if run.refusal is not None]
+        if (surplus or is_late or refused) and any(job.is_started for job in found.jobs):
             self._heartbeats.standby.unwanted = [job.job for job in found.jobs]
             return  # the fetch stays open: its starts are undone, and its jobs are read again
+        if refused:
+            await asyncio.gather(*map(self._runs.leave_if_unreadable, refused))
         self._open_fetch = None
         self._heartbeats.standby.unwanted = ()
         unstarted: list[JobRun] = []
@@ -250,6 +255,8 @@ class JobFetcher:
                 retry_after_crash=options.retry_after_crash,
                 rate=options.rate,
             )
+            if run.refusal is None
+            else _start_for_snooze(run, lease)
             for run in ready
         ]
         fresh_until = min(run.renewed_at for run in ready) + self._interval
@@ -271,3 +278,9 @@ class JobFetcher:
                 await try_again(lambda: self._store.release([job.job for job in jobs]), self._clock)
         except StoreError as error:
             log.warning("%d fetched jobs were not released; other workers recover them: %s", len(jobs), error)
+
+
+def _start_for_snooze(run: JobRun, lease: timedelta) -> Start:
+    """No handler runs after this start. So it uses none of the task's rate, and a crash leaves nothing half done."""
+    max_age = run.task.defaults.max_age
+    return Start(job=run.job.job, lease=lease, max_attempts=None, max_age=max_age, retry_after_crash=True)

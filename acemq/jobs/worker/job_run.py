@@ -55,6 +55,7 @@ from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.duplicates import Duplicate
 from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned, GivenUp, decide
+from acemq.jobs.worker.versions import take_over
 from acemq.jobs.worker.workflow.branches import Branches
 from acemq.jobs.worker.workflow.turns import Suspended, is_suspension
 from acemq.jobs.worker.workflow.workflow import Workflow
@@ -81,8 +82,12 @@ class JobRun:
 
     # Most runs change few of these, so the class has the first values.
     arguments: Mapping[str, object]
-    refusal: Bury | None = None
+    refusal: Bury | Snooze | None = None
     """The outcome of a job that cannot run."""
+    is_repeatable = False
+    """acemq has ended the run, and not its handler. If the job is unreadable, it is left for another build."""
+    is_in_new_saga_step = False
+    """No other build has been in this step of the saga, so none has caused a fault in it."""
     expires_at: datetime | None = None
     """The time at which the job expires, by the worker's clock."""
     has_begun = False
@@ -217,7 +222,12 @@ class JobRun:
     async def _after_rest(self, result: object) -> object:
         """Wait for the work that outlasts the handler. Return its result, or the outcome of its waits."""
         if self._workflow is not None:
+            of_handler = result
             result = await self._workflow.close(result)
+            if self.fault is None:
+                self.is_repeatable = result is not of_handler or self.task.defaults.is_saga
+            else:
+                self.is_repeatable = not self.is_in_new_saga_step
         # After a stop, the end of the process ends the threads.
         if self.cancelled not in (None, CancelReason.SHUTDOWN):
             await self.wait_for_threads()
@@ -295,6 +305,9 @@ class JobRun:
 
     async def _call(self, context: JobContext) -> object:
         task = self.task
+        if task.arguments.takes_context and (refusal := await take_over(self._worker.store, self.job, task)):
+            self.is_repeatable = True
+            return refusal
         if task.defaults.idempotency is not None and (instead := await self._claim(task.defaults.idempotency)):
             return instead
         first = (context,) if task.arguments.takes_context else ()

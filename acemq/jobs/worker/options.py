@@ -10,6 +10,7 @@ import msgspec
 from msgspec.structs import force_setattr
 
 from acemq._util.checks import check_count, check_kind
+from acemq.core.builds import UNREADABLE_AFTER
 from acemq.core.clock import Duration
 from acemq.errors import ConfigurationError
 from acemq.jobs.limits import check_all, check_span
@@ -36,6 +37,8 @@ class WorkerOptions(TypedDict, total=False):
     """How often it looks for jobs of lost workers. Default: 15 s."""
     poll: Duration | None
     """How often it looks for due jobs. Default: 1 s, or 5 s where the store notifies."""
+    unreadable_after: Duration
+    """How long a job that this build cannot read waits for another build. Default: 1 h."""
     until_idle: bool
     """Whether it stops by itself when it runs no job and none can start now. Default: `False`."""
 
@@ -53,6 +56,7 @@ class WorkerSettings(msgspec.Struct, frozen=True, kw_only=True):
     recovery_interval: timedelta = timedelta(seconds=15)
     poll: timedelta | None = None
     until_idle: bool = False
+    unreadable_after: timedelta = UNREADABLE_AFTER
 
     if TYPE_CHECKING:  # the constructor also takes seconds
 
@@ -65,12 +69,14 @@ class WorkerSettings(msgspec.Struct, frozen=True, kw_only=True):
         check_all(
             partial(check_count, "concurrency", self.concurrency, least=0),
             partial(check_kind, "until_idle", self.until_idle, bool),
-            *(partial(self._convert, name) for name in times),
+            *(partial(self._convert, name) for name in (*times, "unreadable_after")),
             partial(self._check_together, times),
         )
 
     def _convert(self, name: str) -> None:
-        force_setattr(self, name, check_span(name, getattr(self, name), zero=name == "stop_grace"))
+        force_setattr(
+            self, name, check_span(name, getattr(self, name), zero=name in ("stop_grace", "unreadable_after"))
+        )
 
     def _check_together(self, times: list[str]) -> None:
         if not all(isinstance(getattr(self, name), timedelta) for name in times):

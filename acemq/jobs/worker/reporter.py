@@ -5,11 +5,13 @@ from __future__ import annotations
 import asyncio
 import traceback
 from collections.abc import Sequence
+from datetime import timedelta
 from types import FrameType
 
 import msgspec
 
 from acemq.core import telemetry as names
+from acemq.core.builds import AWAITS_BUILD
 from acemq.core.clock import utc_timestamp
 from acemq.core.telemetry import Diagnostic
 from acemq.core.telemetry.diagnostics import Level
@@ -95,6 +97,10 @@ class JobReporter:
         if run.claim is not None:
             self._count("idempotency", task=run.job.task, answer=run.claim.answer)
         self._end_span(run, word, has_failed=isinstance(outcome, Retry | Bury))
+
+    def awaits_build(self, run: JobRun, cause: FailureText, time_left: timedelta) -> None:
+        text = f"the job {AWAITS_BUILD}, for {time_left.total_seconds():.0f} s at most: {self._named(cause)}"
+        self._event(names.AWAITING_BUILD, "warning", text, run)
 
     def start_refused(self) -> None:
         self._count("conflict", step="start")

@@ -9,14 +9,15 @@ from collections.abc import Coroutine, Sequence
 from contextlib import suppress
 from contextvars import copy_context
 from datetime import datetime, timedelta
-from typing import Any
+from typing import Any, TypeGuard
 
 from msgspec.structs import replace
 
 from acemq.core.clock import sleep
 from acemq.errors import SoftTimeoutError, StoreError
+from acemq.jobs.builds import version_of
 from acemq.jobs.context import CancelReason
-from acemq.jobs.headers import expiry_of, timeout_of
+from acemq.jobs.headers import VERSION_HEADER, expiry_of, timeout_of
 from acemq.jobs.limits import LONGEST_DELAY
 from acemq.jobs.stores.deaths import deaths_of
 from acemq.jobs.stores.signals import WAKE_TASK
@@ -36,8 +37,10 @@ from acemq.jobs.worker.breakers import BreakerReports, counts_as_failure
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.failures import Abandoned, describe, timeout_error
 from acemq.jobs.worker.job_run import JobRun, OnEnd
+from acemq.jobs.worker.left_jobs import LeftJobs
 from acemq.jobs.worker.reporter import JobReporter
 from acemq.jobs.worker.settler import Ended, JobSettler
+from acemq.jobs.worker.versions import refusal_of_version
 from acemq.jobs.worker.workflow.inbox import unread_signals
 
 log = logging.getLogger("acemq")
@@ -77,6 +80,7 @@ class Runs:
         """The last fetch no longer tells when the next job is due."""
         self.settler = JobSettler(self._store, self._outage, self._settled)
         self.breakers = BreakerReports(self._store, self._clock, self._reporter, self.may_be_due.set)
+        self.left_jobs = LeftJobs(worker)
         self._store_calls: set[asyncio.Task[None]] = set()
 
     @property
@@ -102,6 +106,9 @@ class Runs:
             self._apply_options(run, fetched_at)
             if self._is_too_late(run):
                 run.refusal = _expired(run)
+            elif VERSION_HEADER in job.headers:
+                run.refusal = refusal_of_version(job, task, version_of(job.headers))
+            if run.refusal is not None:
                 return run
         if job.attempt and (limit := task.defaults.retry.max_attempts) is not None and job.attempt >= limit:
             why = f"it has had {job.attempt} attempts, and the limit is {limit}"
@@ -126,20 +133,26 @@ class Runs:
         is_late = run.expires_at is not None and self._clock.now() + delay > run.expires_at
         return is_late and not run.task.defaults.is_saga
 
+    async def leave_if_unreadable(self, run: JobRun) -> None:
+        if _is_unreadable(run.refusal):
+            run.refusal = await self.left_jobs.decide(run, run.refusal)
+
     def admit(self, runs: Sequence[JobRun]) -> list[JobRun]:
-        """Return the runs to be started. Jobs that cannot run are dead-lettered."""
+        """Return the runs to be started. A store buries a job without a start, but snoozes only a started one."""
         self.taken += len(runs)
         for run in runs:
             self.leased[run.job.job] = run
-            if run.refusal is not None:
+            if run.refusal is not None and isinstance(run.refusal, Bury):
                 run.leave()
                 self._settle(run, run.refusal)
-        return [run for run in runs if run.refusal is None]
+        return [run for run in runs if not run.is_over]
 
     def begin(self, run: JobRun, fetched_at: datetime) -> None:
         if run.expires_at is not None and self._is_too_late(run):  # the store was slow to record the start
+            run.refusal = _expired(run)
+        if run.refusal is not None:
             run.leave()
-            self._settle(run, _expired(run))
+            self._settle(run, run.refusal)
             return
         if self._telemetry.metering:
             self._telemetry.started(run.job.queue, run.job.task, (fetched_at - run.job.due_at).total_seconds())
@@ -165,6 +178,8 @@ class Runs:
         if outcome is None:
             self._reporter.lease_lost(run)
             self.forget(run)
+        elif run.is_repeatable and _is_unreadable(outcome):
+            self._call_store(self._leave_after_run(run, outcome))
         elif (breaker := run.task.defaults.breaker) is not None and counts_as_failure(outcome):
             # The breaker hears of it first: the settlement of a failed probe makes room for the next one.
             reported = self._call_store(self.breakers.failed(job, breaker))
@@ -176,6 +191,14 @@ class Runs:
             elif isinstance(outcome, Succeed) and outcome.duplicate_of is None:
                 self.breakers.succeeded(job, breaker)
             self._settle(run, outcome)
+
+    async def _leave_after_run(self, run: JobRun, unreadable: Bury) -> None:
+        try:
+            outcome = await self.left_jobs.decide(run, unreadable)
+        except Exception:  # Without an outcome, heartbeats would keep the job running for ever.
+            log.exception("job %s could not be left for another build", run.job.job.id)
+            outcome = unreadable
+        self._settle(run, outcome)
 
     def _decide(self, run: JobRun, result: object) -> JobOutcome | None:
         if isinstance(result, KeyboardInterrupt):
@@ -310,6 +333,10 @@ class Runs:
         self._worker.threads.close()
         self._deaths.announce([death for job in self.leased if (death := self._deaths.take(job))])
         return tuple(job.id for job in self.leased)
+
+
+def _is_unreadable(outcome: JobOutcome | None) -> TypeGuard[Bury]:
+    return isinstance(outcome, Bury) and outcome.reason is DeadReason.UNREADABLE
 
 
 def _as_dead(outcome: JobOutcome, reason: DeadReason) -> Bury:

@@ -152,6 +152,7 @@ class SagaJobRun:
         codec = self._plan.codecs[step] if state == "done" else self._plan.note_codec
         value = await self._workflow.steps.record(entry.name, value, codec, flush=True)
         self._log.append(entry)
+        self._run.is_in_new_saga_step = True
         return value
 
     @property

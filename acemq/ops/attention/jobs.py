@@ -20,6 +20,7 @@ from acemq.jobs.values.schedules import ScheduleRecord
 from acemq.jobs.worker.options import WorkerSettings
 from acemq.ops.attention.entries import Entry, Findings, NextStep
 from acemq.ops.attention.failing_jobs import failing_entries, newest_retrying
+from acemq.ops.attention.left_jobs import left_findings
 from acemq.ops.attention.schedules import CONCURRENT_READS, ScheduleCheck, check_schedule
 from acemq.ops.attention.stalled_jobs import stalled_findings
 from acemq.ops.sources import read_parts
@@ -62,6 +63,7 @@ async def job_findings(jobs: Jobs, check_schedules: ScheduleCheck) -> Findings:
             "job queues": queues(),
             "dead jobs": dead,
             "retrying jobs": retries(),
+            "unreadable jobs": left_findings(store, now),
             "schedules": schedules(),
             "sagas": saga_findings(jobs, now),
             "stalled jobs": stalled_findings(store, now),

@@ -120,6 +120,8 @@ class JobData:
         due = None if end.delay is None else now + end.delay
         failure = end.failure
         self.count_run(row, end.in_series, now)
+        if end.replaces is not None:
+            row.attempts = [each for each in row.attempts if each.fence != end.replaces]
         row.attempts.append(
             AttemptRecord(
                 fence=row.fence,

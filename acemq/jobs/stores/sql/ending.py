@@ -41,6 +41,7 @@ class Ends:
         self._tx = tx
         self._series: defaultdict[tuple[str, str, str, int], list[int]] = defaultdict(lambda: [0, 0, 0])
         self._attempts: list[Values] = []
+        self._replaced_attempts: list[Values] = []
         self._archived: defaultdict[tuple[str, str | None], list[Row]] = defaultdict(list)
         self._dead: list[tuple[Row, Values]] = []
         self._pending: defaultdict[tuple[str, ...], list[Values]] = defaultdict(list)
@@ -70,6 +71,8 @@ class Ends:
         failure = end.failure
         due = None if end.delay is None else now + to_microseconds(end.delay)
         self.count_run(row, end.in_series)
+        if end.replaces is not None:
+            self._replaced_attempts.append({"job_id": row["id"], "fence": end.replaces})
         self._attempts.append(
             {
                 "job_id": row["id"],
@@ -201,6 +204,7 @@ class Ends:
     def _trim_attempts(self) -> None:
         tx = self._tx
         t = self._tx.tables.attempts
+        tx.delete_each(t, self._replaced_attempts)
         # A job has had no more runs than its token says.
         for chunk in chunks(each["job_id"] for each in self._attempts if each["fence"] > ATTEMPTS_KEPT):
             place = sa.func.row_number().over(partition_by=t.c.job_id, order_by=t.c.fence.desc()).label("place")

@@ -184,7 +184,7 @@ async def test_a_step_without_the_right_to_one_of_its_writes_makes_none(bench, r
 async def test_a_pending_job_whose_key_was_deleted_blocks_no_other(cluster, redis_server):
     first, second, _ = await cluster.jobs.enqueue_many([cluster.tasks.once.call()] * 3)
     redis_server.execute("DEL", f"{PREFIX}job:{first.id}", f"{PREFIX}call:{second.id}")
-    async with cluster.jobs.work("default", concurrency=1):
+    async with cluster.jobs.work("default", unreadable_after=0, concurrency=1):
         assert await cluster.worked_off() == {("unreadable", 0): 1, ("succeeded", 1): 1}
     assert [queue.pending for queue in await cluster.jobs.queues.all()] == [0]
 

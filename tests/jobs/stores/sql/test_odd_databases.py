@@ -119,6 +119,6 @@ async def test_rows_that_were_edited_by_hand_stop_neither_their_queue_nor_its_li
         for edit, handle in zip(edits, handles, strict=False):
             execute(url, f"UPDATE acemq_jobs SET {edit} WHERE id = '{handle.id}'")
         assert len((await operator.read.page("active")).rows) == 5
-        async with jobs.work("default"):
+        async with jobs.work("default", unreadable_after=0):
             reasons = [(await handle.wait(LIMIT)).reason for handle in handles]
     assert reasons == [None, None, None, "unreadable", None]

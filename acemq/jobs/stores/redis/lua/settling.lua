@@ -30,6 +30,14 @@ local function record_attempt(job, attempt, failure)
   end
 end
 
+local function forget_attempt(job, fence)
+  for place, each in ipairs(job.attempts or NONE) do
+    if each == fence then
+      return Attempts:put(job.id .. ':' .. table.remove(job.attempts, place), nil)
+    end
+  end
+end
+
 -- Count a run in the series. `attempt`: fields of its `AttemptRecord`.
 local function end_run(job, outcome, attempt, failure)
   local point, length = point_of(job, outcome), now - job.started_at
@@ -102,6 +110,7 @@ function outcomes.Snooze(job, snooze)
   elseif is_too_late(job, now + snooze.delay) then
     return end_as_dead(job, 'expired')
   end
+  forget_attempt(job, snooze.replaces)
   end_run(job, 'snoozed', { retry_at = due_at }, { text = snooze.note ~= '' and snooze.note or nil })
   job.attempt = job.attempt - 1
   Job.pend(job, due_at, 'busy')

@@ -1,0 +1,18 @@
+"""The times of work that this build of a program cannot read, and leaves for another build."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+UNREADABLE_AFTER = timedelta(hours=1)
+"""How long such work waits. A roll-out, and a rollback with its fix, usually fit into this time."""
+LONGEST_PAUSE = timedelta(seconds=20)
+_SHORTEST_PAUSE = timedelta(seconds=1)
+
+AWAITS_BUILD = "waits for another build"
+"""The log, the health and the overview all use these words."""
+
+
+def pause_after(waited: timedelta) -> timedelta:
+    """Return the time after which the work is offered to all processes again."""
+    return min(max(waited, _SHORTEST_PAUSE), LONGEST_PAUSE)
