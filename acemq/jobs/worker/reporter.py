@@ -99,7 +99,7 @@ class JobReporter:
         self._end_span(run, word, has_failed=isinstance(outcome, Retry | Bury))
 
     def awaits_build(self, run: JobRun, cause: FailureText, time_left: timedelta) -> None:
-        text = f"the job {AWAITS_BUILD}, for {time_left.total_seconds():.0f} s at most: {self._named(cause)}"
+        text = f"the job {AWAITS_BUILD}, for {time_left.total_seconds():.0f} s at most: {_named(cause)}"
         self._event(names.AWAITING_BUILD, "warning", text, run)
 
     def start_refused(self) -> None:
