@@ -7,7 +7,9 @@ import json
 import re
 import signal
 import socket
+import sys
 import textwrap
+from pathlib import Path
 
 import pytest
 import typer
@@ -263,7 +265,7 @@ def test_every_option_is_read_as_typer_reads_it() -> None:
     words = [
         *("--url", "memory://", "--close-timeout=5s", "--log-format", "json", "--health-port", "1"),
         *("--metrics-port=2", "--processes", "3", "--parent=4", "--number=5", "--reload"),
-        *("--max-jobs=6", "--max-memory", "1.5GiB", "--", "shop:app"),
+        *("--host=::1", "--max-jobs=6", "--max-memory", "1.5GiB", "--", "shop:app"),
     ]
     app(words, standalone_mode=False)
     assert read == [parse_run_arguments(words)]
@@ -372,6 +374,7 @@ async def test_a_refused_password_has_the_exit_code_of_a_broker_that_is_away(sta
     ("option", "value", "text"),
     [
         ("--health-port", "99999", "--health-port=99999 must lie between 1 and 65535"),
+        ("--host", "", "--host='' is no IP address"),
         ("--health-port", "0", "--health-port=0 must lie between 1 and 65535"),
         ("--close-timeout", "9999999999d", "time '9999999999d' is too long; write at most 999999999d"),
     ],
@@ -382,6 +385,22 @@ async def test_a_number_out_of_range_is_wrong_usage(start: Start, option: str, v
     assert await worker.ended() == ExitCode.USAGE, worker.output
     assert text in worker.output
     assert "Traceback" not in worker.output
+
+
+@pytest.mark.full
+@pytest.mark.skipif(sys.platform != "linux", reason="It reads the listening sockets from /proc.")
+async def test_the_ports_listen_only_on_the_given_host(start: Start) -> None:
+    write(start.folder, GREETER)
+    ports = free_ports(2)
+
+    def addresses():
+        tables = Path("/proc/net").glob("tcp*")
+        rows = (line.split() for table in tables for line in table.read_text().splitlines()[1:])
+        return [row[1][:-5] for row in rows if row[3] == "0A" and int(row[1][-4:], 16) in ports]
+
+    start("shop:app", f"--health-port={ports[0]}", f"--metrics-port={ports[1]}", "--host=127.0.0.1", url="memory://")
+    await until(lambda: len(addresses()) == 2)
+    assert addresses() == ["0100007F"] * 2
 
 
 @pytest.mark.full

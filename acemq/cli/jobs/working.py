@@ -37,6 +37,7 @@ def work(
     log_format: arguments.Format = None,
     health_port: arguments.HealthPort = None,
     metrics_port: arguments.MetricsPort = None,
+    host: arguments.Host = None,
     processes: arguments.ProcessCount = 1,
     reload: arguments.Reload = False,
     parent: arguments.ParentSocket = None,
@@ -60,7 +61,9 @@ def work(
         check_kill_after(kill_after, limit)
         return program_of(app).start
 
-    launcher = Launcher(log_format, health_port, metrics_port, processes, reload, parent, number, max_jobs, max_memory)
+    launcher = Launcher(
+        log_format, health_port, metrics_port, processes, reload, parent, number, max_jobs, max_memory, host
+    )
     launcher.run(program, Jobs, prepare)
 
 

@@ -48,6 +48,12 @@ MetricsPort = Annotated[
     int | None,
     typer.Option(metavar="PORT", help="Serve metrics for Prometheus. Needs the extra metrics. Default: none."),
 ]
+Host = Annotated[
+    str | None,
+    typer.Option(
+        metavar="ADDRESS", help="Address of the ports for health and metrics, such as 127.0.0.1. Default: all."
+    ),
+]
 ProcessCount = Annotated[
     int, typer.Option(min=1, metavar="N", help="Run several processes, and replace those that fail.")
 ]
@@ -73,6 +79,7 @@ READERS: Mapping[str, Callable[[str], Any]] = {
     "--log-format": LogFormat,
     "--health-port": int,
     "--metrics-port": int,
+    "--host": str,
     "--processes": int,
     "--max-jobs": int,
     "--max-memory": size,

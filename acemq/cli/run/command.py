@@ -27,6 +27,7 @@ def run_app(
     log_format: arguments.Format = None,
     health_port: arguments.HealthPort = None,
     metrics_port: arguments.MetricsPort = None,
+    host: arguments.Host = None,
     processes: arguments.ProcessCount = 1,
     reload: arguments.Reload = False,
     parent: arguments.ParentSocket = None,
@@ -47,7 +48,9 @@ def run_app(
         found = broker_url(given, creates_tables=True) if declared.needs_broker else given or named_broker_url()
         return partial(declared.start, url=found, close_timeout=close_timeout)
 
-    launcher = Launcher(log_format, health_port, metrics_port, processes, reload, parent, number, max_jobs, max_memory)
+    launcher = Launcher(
+        log_format, health_port, metrics_port, processes, reload, parent, number, max_jobs, max_memory, host
+    )
     launcher.run(program, App, prepare)
 
 

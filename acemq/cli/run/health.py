@@ -23,8 +23,8 @@ PREFIX = "/health/acemq"
 class HealthServer:
     """Answers `/live`, `/ready` and `/health`, to the end of the process."""
 
-    def __init__(self, port: int, probes: Probes) -> None:
-        """Raises `OSError` if the port cannot be used."""
+    def __init__(self, host: str, port: int, probes: Probes) -> None:
+        """An empty host stands for all addresses. Raises `OSError` if the port cannot be used."""
         questions = {"/live": probes.live, "/ready": probes.ready, "/health": probes.health, "": probes.health}
 
         class Handler(BaseHTTPRequestHandler):
@@ -53,15 +53,16 @@ class HealthServer:
             def log_message(self, format: str, *args: Any) -> None:
                 """Log nothing: orchestrators ask every few seconds."""
 
-        threading.Thread(target=_Server(port, Handler).serve_forever, name="acemq health", daemon=True).start()
+        threading.Thread(target=_Server(host, port, Handler).serve_forever, name="acemq health", daemon=True).start()
 
 
 class _Server(ThreadingHTTPServer):
     daemon_threads = True
-    address_family = socket.AF_INET6 if socket.has_dualstack_ipv6() else socket.AF_INET
 
-    def __init__(self, port: int, handler: type[BaseHTTPRequestHandler]) -> None:
-        super().__init__(("", port), handler)
+    def __init__(self, host: str, port: int, handler: type[BaseHTTPRequestHandler]) -> None:
+        is_ipv6 = ":" in host if host else socket.has_dualstack_ipv6()
+        self.address_family = socket.AF_INET6 if is_ipv6 else socket.AF_INET
+        super().__init__((host, port), handler)
 
     def server_bind(self) -> None:
         if self.address_family == socket.AF_INET6:

@@ -8,6 +8,7 @@ import socket
 import sys
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
+from ipaddress import ip_address
 from typing import TYPE_CHECKING, NoReturn, TypeVar
 
 import msgspec
@@ -43,6 +44,7 @@ class Launcher(msgspec.Struct, frozen=True):
     number: int
     max_jobs: int | None = None
     max_memory: int | None = None
+    host: str | None = None
 
     @property
     def _has_limits(self) -> bool:
@@ -53,6 +55,7 @@ class Launcher(msgspec.Struct, frozen=True):
         is_for_jobs = kind is not App
         with exit_on_error(StandardError()):
             try:
+                self._check_host()
                 lifetime = Lifetime(self.parent, is_for_jobs=is_for_jobs)
                 if self.parent is None and (self.reload or self.processes > 1 or self._has_limits):
                     raise typer.Exit(self._run_children(lifetime))
@@ -67,12 +70,22 @@ class Launcher(msgspec.Struct, frozen=True):
 
                     port = self.metrics_port + (self.number if self.processes > 1 else 0)
                     with _using_port("--metrics-port", port):
-                        lifetime.free_port = serve_metrics(port)
+                        lifetime.free_port = serve_metrics(port, self.host)
                 raise typer.Exit(asyncio.run(lifetime.run(start, self._watch_limits if self._has_limits else None)))
             except KeyboardInterrupt:  # A signal came before anything had started.
                 if is_for_jobs and self.parent is None:  # other children may have done work
                     raise
                 raise typer.Exit(ExitCode.DONE) from None
+
+    def _check_host(self) -> None:
+        """An empty text, as from a variable that is not set, would open the ports on all addresses."""
+        if self.host is not None:
+            try:
+                ip_address(self.host)
+            except ValueError:
+                raise ConfigurationError(
+                    f"--host={self.host!r} is no IP address; write one such as 127.0.0.1"
+                ) from None
 
     def _watch_limits(self, run: Run) -> LimitWatch:
         from acemq.cli.run.limits import LimitWatch  # This loads the modules for jobs.
@@ -92,10 +105,12 @@ class Launcher(msgspec.Struct, frozen=True):
             return asyncio.run(ChildProcesses(1, lifetime.signals, SourceFiles()).run())
         processes = ChildProcesses(self.processes, lifetime.signals)
         self._serve_health(processes)
+        host = self.host or ""
+        family = socket.AF_INET6 if ":" in host else socket.AF_INET
         for port in () if self.metrics_port is None else range(self.metrics_port, self.metrics_port + self.processes):
-            with _using_port("--metrics-port", port), socket.socket() as free:
+            with _using_port("--metrics-port", port), socket.socket(family) as free:
                 free.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-                free.bind(("", port))  # A port in use must be noticed before any process consumes.
+                free.bind((host, port))  # A port in use must be noticed before any process consumes.
         return asyncio.run(processes.run())
 
     def _load(self, program: str, kind: type[T]) -> T:
@@ -114,7 +129,7 @@ class Launcher(msgspec.Struct, frozen=True):
             from acemq.cli.run.health import HealthServer  # This loads the modules for HTTP.
 
             with _using_port("--health-port", self.health_port):
-                HealthServer(self.health_port, probes)
+                HealthServer(self.host or "", self.health_port, probes)
 
 
 @contextmanager

@@ -17,7 +17,7 @@ from acemq.errors import MissingExtraError
 log = logging.getLogger("acemq")
 
 
-def serve_metrics(port: int) -> Callable[[], None]:
+def serve_metrics(port: int, host: str | None = None) -> Callable[[], None]:
     """Serve the metrics of this process, the program's own included. Call it after the import.
 
     A program may have set up OpenTelemetry by itself, with another exporter. Its metrics are left as they are.
@@ -30,7 +30,7 @@ def serve_metrics(port: int) -> Callable[[], None]:
         start_http_server: Any = import_module("prometheus_client").start_http_server
     except ModuleNotFoundError as missing:
         raise MissingExtraError("--metrics-port", "metrics") from missing
-    started = start_http_server(port)
+    started = start_http_server(port, host or "0.0.0.0")
     if is_sdk(metrics.get_meter_provider()):
         log.info("the program sets up OpenTelemetry by itself: --metrics-port has only what it exports to Prometheus")
     else:
