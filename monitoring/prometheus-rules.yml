@@ -37,10 +37,20 @@ groups:
           summary: "Messages of {{ $labels.queue }} have waited for over a minute."
           runbook: docs/operations/troubleshooting.md#messages-stay-in-the-queue
 
+      # The outcome `rejected` includes `Ack.release()`, which is no failure. So the dead letters are counted instead.
+      - record: queue:acemq_failures:increase2m
+        expr: |
+          sum by (queue) (
+            queue_outcome:acemq_consume:increase2m{outcome="retried"}
+            or (acemq_dead_letters_total unless last_over_time(acemq_dead_letters_total[1h] offset 2m))
+            or increase(acemq_dead_letters_total[2m])
+          )
+
       - alert: AcemqFailing
         expr: |
-          sum by (queue) (queue_outcome:acemq_consume:increase2m{outcome=~"retried|rejected|dead_lettered|parked"}) >= 5
-          > sum by (queue) (queue_outcome:acemq_consume:increase2m{outcome!="in_progress"}) / 2
+          queue:acemq_failures:increase2m >= 5
+          unless queue:acemq_failures:increase2m
+            <= sum by (queue) (queue_outcome:acemq_consume:increase2m{outcome="acked"})
         labels: {severity: critical}
         annotations:
           summary: "Most attempts at messages of {{ $labels.queue }} fail."
@@ -123,6 +133,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A record in the outbox of {{ $labels.job }} has waited for over a minute."
+          runbook: docs/operations/outbox.md
+
+      - alert: AcemqOutboxRetired
+        expr: max by (job) (acemq_outbox_retired) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The outbox of {{ $labels.job }} has records that are no longer tried."
           runbook: docs/operations/outbox.md
 
   - name: acemq-jobs

@@ -22,6 +22,7 @@ from acemq.core.clock import Duration, optional_duration, sleep, waits_for_clock
 from acemq.core.connection import Connection, HealthPart, runtime_of
 from acemq.core.consuming import DrainResult, ShutdownOnce
 from acemq.core.telemetry import OUTBOX_FAILED, Diagnostic
+from acemq.core.telemetry.gauges import OutboxReading
 from acemq.core.transport import Phase
 from acemq.errors import ConfigurationError, TopologyError
 from acemq.patterns.relay_publisher import OutboxPublisher, RelayCounters, RelaySweep, call_store
@@ -178,7 +179,7 @@ class OutboxRelay(Closable):
             self.state = RelayState.CLOSED
             self._runtime.detach(self)
             self._runtime.checks.drop(self.name)
-            self._runtime.telemetry.outbox_oldest.pop(self, None)
+            self._runtime.telemetry.outboxes.pop(self, None)
         return DrainResult(finished=finished)
 
     def _start_task(self, work: Coroutine[Any, Any, None]) -> None:
@@ -296,13 +297,13 @@ class OutboxRelay(Closable):
             await sleep(self._runtime.clock, MAINTENANCE_INTERVAL.total_seconds())
 
     async def _measure(self, store: OutboxKeeper) -> None:
-        ages = self._runtime.telemetry.outbox_oldest
+        readings = self._runtime.telemetry.outboxes
         try:
-            oldest = (await self._maintained(store.status())).oldest
+            status = await self._maintained(store.status())
         except Exception:
-            ages.pop(self, None)  # its last value would hide a relay that cannot read the outbox
+            readings.pop(self, None)  # its last value would hide a relay that cannot read the outbox
             raise
-        ages[self] = 0.0 if oldest is None else oldest.total_seconds()
+        readings[self] = OutboxReading((status.oldest or timedelta()).total_seconds(), status.retired)
 
     async def _maintained(self, call: Awaitable[T]) -> T:
         """Await a call of the store that a close lets end. Cancelled while it connects, aiosqlite leaks the file."""

@@ -37,6 +37,7 @@ def series(name, instance="a", **labels):
 LAG, OLDEST, JOB_LAG = series("queue_lag_seconds"), series("outbox_oldest_seconds"), series("job_lag_seconds")
 ACKED, RETRIED = (series("consume_total", message_type="t", outcome=each) for each in ("acked", "retried"))
 SUCCEEDED, JOB_RETRIED, DIED = (series("job_run_total", task="t", outcome=x) for x in ("succeeded", "retried", "dead"))
+REJECTED = series("consume_total", message_type="t", outcome="rejected")
 DEAD_LETTERS = series("dead_letters_total")
 
 TROUBLES = {
@@ -54,6 +55,7 @@ TROUBLES = {
     "emptied broker": ("AcemqTopologyLost", {series("topology_restored_total"): BECOMES_ONE}),
     "stopped relay": ("AcemqRelayStopped", {OLDEST: VANISHES, series("outbox_oldest_seconds", job="mail"): ZERO}),
     "old record": ("AcemqOutboxLate", {OLDEST: GROWS_OLD}),
+    "retired record": ("AcemqOutboxRetired", {series("outbox_retired"): BECOMES_ONE}),
     "dead workers": ("AcemqJobsUnserved", {series("job_running"): VANISHES}),
     "late jobs": ("AcemqJobsLate", {JOB_LAG: GROWS_OLD}),
     "all jobs fail": ("AcemqJobsFailing", {SUCCEEDED: STOPS_GROWING, JOB_RETRIED: GROWS_FAST}),
@@ -75,6 +77,7 @@ HEALTHY = {
     "delayed messages": {LAG: ZERO, series("queue_depth", state="delayed"): GROWS_FAST},
     "waiting workflows": {JOB_LAG: ZERO, series("job_run_total", outcome="snoozed"): GROWS_FAST},
     "half of the runs fail": dict.fromkeys((ACKED, RETRIED, SUCCEEDED, JOB_RETRIED), STEADY),
+    "released messages": {REJECTED: GROWS_FAST, DEAD_LETTERS: ZERO},
     "four failures": dict.fromkeys((RETRIED, JOB_RETRIED), "0x20 4x59"),
     "short outage": {series("transport_connected"): "1x20 0 0 1x57", series("transport_blocked"): FLICKERS},
     "skipped occurrences": {series("job_tick_total", outcome="skipped"): STEADY},
@@ -112,6 +115,11 @@ def test_a_trouble_fires_its_alert_within_two_minutes(check, alert, inputs):
 @pytest.mark.parametrize("inputs", HEALTHY.values(), ids=HEALTHY)
 def test_a_healthy_system_stays_quiet(check, inputs):
     check(inputs, [], at="12m", within="12m")
+
+
+def test_rejected_messages_count_as_failures(check):
+    inputs = {ACKED: STOPS_GROWING, REJECTED: GROWS_FAST, DEAD_LETTERS: GROWS_FAST}
+    check(inputs, ["AcemqFailing", "AcemqDeadLetters"], at=IN_TIME, within="10s")
 
 
 def test_an_old_dead_letter_does_not_fire_again_after_failed_scrapes(check):

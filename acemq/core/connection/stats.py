@@ -180,7 +180,7 @@ class Statistics:
             state.outstanding,
             depths,
             halted,
-            max(self._telemetry.outbox_oldest.values(), default=None),
+            tuple(self._telemetry.outboxes.values()),
             lags,
         )
 

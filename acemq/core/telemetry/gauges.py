@@ -15,6 +15,12 @@ from acemq.core.telemetry.spans import SCOPE
 from acemq.core.transport import Depth
 
 
+class OutboxReading(msgspec.Struct, frozen=True):
+    oldest: float
+    """Seconds that the oldest record has waited, among those that are still tried."""
+    retired: int
+
+
 class GaugeSnapshot(msgspec.Struct, frozen=True):
     """Values of one connection for the gauges. Reading them needs no I/O, and works in the thread of any exporter."""
 
@@ -25,8 +31,7 @@ class GaugeSnapshot(msgspec.Struct, frozen=True):
     depths: Mapping[str, Depth]
     halted: Mapping[str, int]
     """1 for each partition or reader of a stream that is halted, by its queue."""
-    oldest: float | None = None
-    """Seconds that the oldest record of an outbox has waited; `None` without a relay."""
+    outboxes: tuple[OutboxReading, ...] = ()
     lags: Mapping[str, float] = {}
     """Seconds that the oldest message of each consumed queue has waited."""
 
@@ -54,7 +59,8 @@ class Gauges:
         gauge("acemq.queue.depth", self._depths)
         gauge("acemq.queue.lag", partial(self._worst_by_queue, "lags"), "s")
         gauge("acemq.ordered.halted", partial(self._worst_by_queue, "halted"))
-        gauge("acemq.outbox.oldest", self._oldest, "s")
+        gauge("acemq.outbox.oldest", partial(self._worst_outbox, "oldest"), "s")
+        gauge("acemq.outbox.retired", partial(self._worst_outbox, "retired"))
 
     @staticmethod
     def register(provider: MeterProvider, key: object, source: Source) -> None:
@@ -78,11 +84,11 @@ class Gauges:
         for transport, readings in self._read().items():
             yield Observation(over(int(getattr(each, what)) for each in readings), {"transport": transport})
 
-    def _oldest(self) -> Iterator[Observation]:
-        known = [source().oldest for source in tuple(self._sources.values())]
-        waited = [oldest for oldest in known if oldest is not None]
-        if waited:
-            yield Observation(max(waited))
+    def _worst_outbox(self, what: str) -> Iterator[Observation]:
+        """Several relays may read one outbox, so their values are not added."""
+        values = [getattr(each, what) for source in tuple(self._sources.values()) for each in source().outboxes]
+        if values:
+            yield Observation(max(values))
 
     def _depths(self) -> Iterator[Observation]:
         for transport, readings in self._read().items():

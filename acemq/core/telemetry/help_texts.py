@@ -33,6 +33,7 @@ HELP_TEXTS = {
     "acemq.queue.lag": "how long the oldest message of a consumed queue has waited; grows also while handlers hang",
     "acemq.ordered.halted": "1 while a partition or a reader of a stream in this process is stopped by a message",
     "acemq.outbox.oldest": "age of the oldest record that is still tried; left out while the relay cannot read it",
+    "acemq.outbox.retired": "retired records",
     "acemq.job.enqueued.total": "stored jobs",
     "acemq.job.duplicate.total": "calls whose dedupe key was taken",
     "acemq.job.run.total": "runs: succeeded, duplicate, retried, given_back, snoozed, dead",

@@ -19,6 +19,7 @@ from acemq.core import headers as h
 from acemq.core.headers import Headers, HeaderValue
 from acemq.core.message import Message
 from acemq.core.telemetry.diagnostics import Reporter
+from acemq.core.telemetry.gauges import OutboxReading
 from acemq.core.telemetry.meter import SERIES_CACHE_SIZE, BufferedMeter, Record, SeriesCount
 from acemq.core.telemetry.spans import SCOPE, context_of, end_span, headers_of, is_sdk, span_context_in, span_of_block
 from acemq.core.telemetry.unsampled import UnsampledSpans
@@ -78,8 +79,8 @@ class Telemetry:
         self._system = transport if known is None else known.messaging_system
         self._broker: dict[str, str | int] = {"messaging.system": self._system}
         """The attributes by which each span names the broker."""
-        self.outbox_oldest: dict[object, float] = {}
-        """Age of the oldest outbox record in seconds, by relay, at its last query. The gauge reads it."""
+        self.outboxes: dict[object, OutboxReading] = {}
+        """The last reading of each relay, for the gauges."""
         self._type = LimitedNames(MAX_TYPES)
         self._routing_key = LimitedNames(MAX_ROUTING_KEYS)
         self._publish_series = lru_cache(SERIES_CACHE_SIZE)(self._find_publish_series)
