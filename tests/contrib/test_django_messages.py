@@ -138,6 +138,9 @@ async def test_an_outbox_of_the_released_guide_keeps_its_records(bank, releases)
 @pytest.mark.parametrize("database", ["sqlite"])
 async def test_the_commands_and_the_deck_see_messages_and_jobs(bank):
     assert "run `manage.py migrate`" in bank.manage("acemq", "run", code=1)
+    overview = bank.manage("acemq", "overview", "--wide", "--timeout", "30s", code=1)
+    assert "Alembic" not in overview
+    assert overview.count("run `manage.py migrate`") >= 2
     bank.manage("migrate", "--run-syncdb")
     program = "from acemq.contrib.django import *; from bank.tasks import *; enqueue(confirm, 1)\n"
     bank.manage("shell", "-c", program + CLIENT + "client.post('/deposits/ada/1')")

@@ -32,7 +32,7 @@ from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
 
 S = TypeVar("S", DbOutboxStore, DbIdempotencyStore)
 
-_HOUSEKEEPING = ("check", "purge_periodically")
+_HOUSEKEEPING = ("purge_periodically",)
 """Calls that a test leaves out. They would use its connection at any time, also while a handler waits for them."""
 
 
@@ -93,6 +93,14 @@ class DjangoStore(Generic[S]):
                 f"this call would reach the table {self.name!r} past the transaction of the test; name the App in the "
                 "setting ACEMQ_APP, and run it with TaskHarness()"
             )
+
+    async def check(self) -> None:
+        """Raise `TopologyError` if the table is missing. A test leaves this out, as it does the housekeeping."""
+        if self._of_test is None:
+            try:
+                await self.table_owner.check()
+            except TopologyError as error:
+                raise TopologyError(*error.problems, advice=migrate_advice(self.alias)) from None
 
     def create_table_sql(self, dialect: str | None = None) -> str:
         return self._writer.create_table_sql(dialect)
