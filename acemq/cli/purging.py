@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
 from typing import Annotated
 
 import typer
@@ -11,7 +12,7 @@ from acemq.cli.access import BrokerAccess
 from acemq.cli.bulk import DryRun
 from acemq.cli.command import command
 from acemq.cli.finder import operator
-from acemq.cli.options import SOURCE_HELP, By, Where, Yes
+from acemq.cli.options import SOURCE_HELP, By, Where, Yes, duration
 from acemq.ops import bulk_messages, looks
 from acemq.ops.bulk import BulkResult, Pace
 
@@ -30,13 +31,17 @@ def purge_messages(
     broker: BrokerAccess,
     source: Annotated[str, typer.Argument(help=SOURCE_HELP)],
     where: Where = None,
+    older_than: Annotated[
+        timedelta | None,
+        typer.Option(parser=duration, metavar="TIME", help="Only messages that have failed longer ago than this."),
+    ] = None,
     dry_run: DryRun = False,
     yes: Yes = False,
     by: By = None,
 ) -> None:
     """Delete dead-lettered or parked messages for good."""
     output = broker.output
-    selection = bulk_messages.MessageSelection(source, tuple(where or ()))
+    selection = bulk_messages.MessageSelection(source, tuple(where or ()), older_than=older_than)
     actor = operator(by)
     # This connection is closed before the question, so that none stays open while the operator decides.
     preview = broker.run(lambda mq: bulk_messages.preview(mq, "purge", selection))

@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
+from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Literal
 
 import msgspec
+from msgspec.structs import force_setattr
 
 from acemq.core.connection import runtime_of
 from acemq.core.envelope import message_id_in
 from acemq.core.message import Message
 from acemq.errors import ConfigurationError
+from acemq.jobs.limits import optional_span
 from acemq.jobs.values import Acted, Actor
 from acemq.mq import AceMQ
 from acemq.ops import filters, looks
@@ -36,8 +39,11 @@ class MessageSelection(msgspec.Struct, frozen=True):
     """Filters as `filters.parse` reads them. A message must pass all of them."""
     ids: frozenset[str] = frozenset()
     """Ticked rows. Empty: any id."""
+    older_than: timedelta | None = None
+    """Counts from the last failure. A message whose headers have no time is not selected."""
 
     def __post_init__(self) -> None:
+        force_setattr(self, "older_than", optional_span("--older-than", self.older_than))
         if not self.source.endswith(DEAD_LETTER_SUFFIXES):
             raise ConfigurationError(
                 f"{self.source!r} does not end in {', '.join(DEAD_LETTER_SUFFIXES)}, so its messages may still be "
@@ -50,6 +56,8 @@ class MessageSelection(msgspec.Struct, frozen=True):
 
     def accepts(self, scope: BulkScope) -> filters.MessageFilter:
         tests = [filters.failed_before(scope.before), *map(filters.parse, self.where)]
+        if self.older_than is not None:
+            tests += [filters.has_time, filters.failed_before(scope.before - self.older_than)]
         return lambda message: (
             (not self.ids or message.id in self.ids)
             and (scope.covered is None or _hash_of(message) in scope.covered)
@@ -101,8 +109,10 @@ async def purge(
     try:
         await _change(selection.reader(mq, scope), tally, pace, partial(run_without_copies, most=scope.most, dry=False))
     finally:
-        detail = " and ".join(selection.where)
-        await audit_act(by, "purge_messages", selection.source, tally.result.acted, detail=detail, jobs=jobs)
+        age = () if selection.older_than is None else (f"older than {selection.older_than}",)
+        detail = " and ".join((*map(filters.for_audit, selection.where), *age))
+        acted = msgspec.structs.replace(tally.result.acted, sample=())  # The id of a message may name a person, too.
+        await audit_act(by, "purge_messages", selection.source, acted, detail=detail, jobs=jobs)
     return tally.result
 
 
@@ -123,7 +133,7 @@ async def replay(
     try:
         await _change(reader, tally, pace, lambda each: each.run(scope.most))
     finally:
-        detail = "; ".join((f"into {target_of(selection.source)}", *selection.where))
+        detail = "; ".join((f"into {target_of(selection.source)}", *map(filters.for_audit, selection.where)))
         await audit_act(by, "replay", selection.source, tally.result.acted, detail=detail, jobs=jobs)
     return tally.result
 

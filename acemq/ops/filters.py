@@ -30,6 +30,7 @@ FIELDS: dict[str, Callable[[Message[bytes]], object]] = {
     "body": lambda message: message.body.decode(errors="replace"),
 }
 HEADER = "header."
+_IMPERSONAL = ("type", "attempt", "replays", "how", "error-type", "fault", "queue", "by")
 
 _SYNTAX = re.compile(r"(?P<field>[A-Za-z][^=!~]*)(?P<operator>!=|=|~)(?P<value>.*)", re.DOTALL)
 
@@ -55,6 +56,19 @@ def parse(text: str) -> MessageFilter:
         case _:
             wanted = value.casefold()
             return lambda message: wanted in read(message).casefold()
+
+
+def for_audit(text: str) -> str:
+    """Return a filter without a value that could name a person, as the audit outlasts the messages."""
+    form = _SYNTAX.fullmatch(text)
+    assert form is not None
+    return text if form["field"].strip() in _IMPERSONAL else f"{form['field']}{form['operator']}…"
+
+
+def has_time(message: Message[bytes]) -> bool:
+    """Whether the headers show when the message was sent or has failed."""
+    failed_at = message.failure and message.failure.at
+    return message.age is not None or failed_at is not None or any(_times_of_death(message.wire_headers))
 
 
 def failed_before(moment: datetime) -> MessageFilter:

@@ -132,7 +132,7 @@ async def run(
     try:
         return await replay.run(request.limit)
     finally:
-        detail = "; ".join((f"into {request.target}", *request.where))
+        detail = "; ".join((f"into {request.target}", *map(filters.for_audit, request.where)))
         await audit_act(by, "replay", request.source, acted, detail=detail, jobs=jobs)
 
 
