@@ -42,7 +42,7 @@ def agree(
     if preview.more:
         output.line(_MORE)
     if most and not dry_run:
-        _ask_for_words(printable(f"{preview.verb.capitalize()} {those}?"), preview.words)
+        ask_for_words(printable(f"{preview.verb.capitalize()} {those}?"), preview.words)
         return
     sample = [each.id for each in preview.examples]
     output.json_result(most, skipped={}, took=timedelta(), sample=sample, more=preview.more, dry=dry_run)
@@ -50,7 +50,7 @@ def agree(
     raise typer.Exit(ExitCode.PARTLY if preview.more and not dry_run else ExitCode.DONE)
 
 
-def _ask_for_words(question: str, words: str) -> None:
+def ask_for_words(question: str, words: str) -> None:
     if not sys.stdin.isatty():
         confirm(question, yes=False)  # This raises an error that says why.
     try:

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from acemq import __version__
 from acemq._util.checks import check_range
 from acemq._util.urls import without_secrets
-from acemq.cli import asyncapi, deck, overview, purging, sending
+from acemq.cli import asyncapi, deck, erasure, overview, purging, sending
 from acemq.cli.access import BrokerAccess
 from acemq.cli.command import NO_AUDIT, command
 from acemq.cli.control import consumers, ordered
@@ -91,6 +91,7 @@ def _main(
 app.add_typer(overview.commands)
 app.add_typer(deck.commands)
 app.add_typer(sending.commands)
+app.add_typer(erasure.commands)
 app.command("run", epilog=EPILOG)(run_app)
 app.command("asyncapi", epilog=asyncapi.EPILOG)(asyncapi.print_asyncapi)
 

@@ -212,7 +212,7 @@ def to_json(value: Any) -> Any:
 
 @contextmanager
 def progress_bar(
-    label: str, total: int, output: Output, *, hidden: bool = False
+    label: str, total: int | None, output: Output, *, hidden: bool = False
 ) -> Generator[Callable[[int, int], None]]:
     """Show a progress bar on standard error if that is a terminal.
 
@@ -231,6 +231,8 @@ def progress_bar(
         task = progress.add_task(escape(printable(label)), total=total, more="")
 
         def update(read: int, staying: int) -> None:
-            progress.update(task, completed=min(read, total), more=f"{staying:,} stay" if staying else "")
+            progress.update(
+                task, completed=read if total is None else min(read, total), more=f"{staying:,} stay" if staying else ""
+            )
 
         yield update

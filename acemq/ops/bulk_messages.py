@@ -60,7 +60,7 @@ class MessageSelection(msgspec.Struct, frozen=True):
             tests += [filters.has_time, filters.failed_before(scope.before - self.older_than)]
         return lambda message: (
             (not self.ids or message.id in self.ids)
-            and (scope.covered is None or _hash_of(message) in scope.covered)
+            and (scope.covered is None or hash_of(message) in scope.covered)
             and all(test(message) for test in tests)
         )
 
@@ -68,7 +68,7 @@ class MessageSelection(msgspec.Struct, frozen=True):
         return mq.replay(self.source).in_batches(MESSAGES_PER_CALL).where(self.accepts(scope))
 
 
-def _hash_of(message: Message[bytes]) -> int:
+def hash_of(message: Message[bytes]) -> int:
     """Hash id, body and failure: another library may send no id, and a message can fail in several queues."""
     id = message_id_in(message.wire_headers, message.delivery.message_id)
     return hash((id, message.body, message.failure and (message.failure.queue, message.failure.at)))
@@ -85,7 +85,7 @@ async def preview(
 
     def see(place: int, message: Message[bytes]) -> None:
         if accepts(message):
-            covered.append(_hash_of(message))
+            covered.append(hash_of(message))
             if len(examples) < MAX_EXAMPLES:
                 examples.append(dead_letter_of(place, message))
 

@@ -321,6 +321,24 @@ class OutboxFinding(Protocol):
         ...
 
 
+class OutboxErasing(Protocol):
+    """A store in which an operator can search all records, and delete published ones before their time."""
+
+    async def records_after(self, position: int, most: int, /) -> list[tuple[int, OutboxRecord, bool]]:
+        """Return the next records in their order, each with its position and whether it is published or discarded."""
+        ...
+
+    async def delete_published(self, ids: Sequence[str], /) -> int:
+        """Delete those of these records that are published or discarded, and return their number."""
+        ...
+
+
+class OutboxCountingKeys(Protocol):
+    """A store that tells an operator how many records a failed one holds back."""
+
+    async def pending_with_key(self, key: str, /) -> int: ...
+
+
 @runtime_checkable
 class OutboxListening(Protocol):
     """A store that notifies relays of new records."""

@@ -356,6 +356,25 @@ class DbOutboxStore:
             return None
         return (read_record(row)[0], None if row.published_at is None else from_millis(row.published_at))
 
+    async def records_after(self, position: int, most: int, /) -> list[tuple[int, OutboxRecord, bool]]:
+        """Return the next records in their order, each with its position and whether it is published or discarded."""
+        check_range("most", most, 1)
+        given = {"after": position, "most": most}
+        rows = await self._engine.run(
+            lambda connection: connection.execute(self._statements.records_after, given).all()
+        )
+        return [(row.seq, read_record(row)[0], row.published_at is not None) for row in rows]
+
+    async def delete_published(self, ids: Sequence[str], /) -> int:
+        """Delete those of these records that are published or discarded, and return their number."""
+        return await self._execute(self._statements.delete_published, ids=[*map(self._text_parameter, ids)])
+
+    async def pending_with_key(self, key: str, /) -> int:
+        """Return the number of unpublished records with this key."""
+        statement = self._statements.pending_with_key
+        given = {"key": self._text_parameter(key)}
+        return int(await self._engine.run(lambda connection: connection.execute(statement, given).scalar_one()))
+
     async def _list(self, statement: TextClause, most: int) -> list[OutboxRecord]:
         check_range("most", most, 1)
         given = {"ceiling": self.max_attempts, "most": most}

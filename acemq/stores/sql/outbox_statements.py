@@ -265,6 +265,10 @@ class OutboxStatements:
             for attempts in ("attempts >= :ceiling", "attempts > 0 AND attempts < :ceiling")
         )
         self.find = sql(f"SELECT {columns}, published_at FROM {t} WHERE id = :id")
+        self.records_after = sql(f"SELECT {columns}, published_at FROM {t} WHERE seq > :after ORDER BY seq LIMIT :most")
+        self.delete_published = sql(f"DELETE FROM {t} WHERE {has_ids} AND published_at IS NOT NULL")
+        in_index = "published_at IS NULL" if kind == "mysql" else "COALESCE(published_at, 0) = 0"
+        self.pending_with_key = sql(f"SELECT count(*) FROM {t} WHERE order_key = :key AND {in_index}")
         self.is_unattended = sql(
             f"SELECT NOT EXISTS (SELECT 1 FROM {t} WHERE published_at > {now} - :since) "
             f"AND NOT EXISTS (SELECT 1 FROM {t} WHERE published_at IS NULL AND leased_until > {now}) "

@@ -80,6 +80,6 @@ async def test_a_relay_that_cannot_read_its_outbox_reports_no_age(provide, name,
 
     async with acemq.connect(f"memory://{name}") as mq, mq.outbox(store).relay():
         await until(lambda: "acemq.outbox.oldest" in points(reader))
-        assert points(reader)["acemq.outbox.retired"] == [({}, 1)]
+        assert [each.value for each in points(reader)["acemq.outbox.retired"]] == [1]
         monkeypatch.setattr(store, "status", fails)
         await until(lambda: "acemq.outbox.oldest" not in points(reader))

@@ -1,0 +1,85 @@
+"""`acemq erase`: finds and deletes what the sources keep of one person."""
+
+from __future__ import annotations
+
+import time
+from datetime import timedelta
+from typing import Annotated
+
+import typer
+
+from acemq.cli import bulk
+from acemq.cli.command import command
+from acemq.cli.exit_codes import ExitCode
+from acemq.cli.finder import operator
+from acemq.cli.options import By, Yes
+from acemq.cli.output import Output, counted, progress_bar
+from acemq.cli.overview import check_any_source
+from acemq.cli.sources import SourcesAccess
+from acemq.ops.attention.progress import listed
+from acemq.ops.erasure import Erasure, Holding
+
+commands = typer.Typer()
+
+
+@command(
+    commands,
+    "erase",
+    example="acemq erase amy@example.org --app shop:app --dry-run",
+    codes="0, 2, 3, and 5 if something stays or was not searched",
+)
+def erase(
+    access: SourcesAccess,
+    value: Annotated[str, typer.Argument(metavar="VALUE", help="A text that names only this person.")],
+    dry_run: Annotated[bool, typer.Option("--dry-run", help="Show what is found, and delete nothing.")] = False,
+    yes: Yes = False,
+    by: By = None,
+) -> None:
+    """Delete one person's data. It covers dead letters, ended jobs and published outbox records."""
+    output = access.output
+    actor = operator(by)
+    began = time.monotonic()
+    erasure = Erasure(value)
+    with progress_bar("search", None, output) as update:
+        access.run(lambda sources: erasure.search(sources, access.timeout, lambda searched: update(searched, 0)))
+    check_any_source(bool(erasure.looked or erasure.gaps))
+    _show(erasure, output)
+    if erasure.deletable and not dry_run:
+        if not yes:
+            bulk.ask_for_words(f"Delete {counted(erasure.deletable, 'item')} for good?", f"erase {erasure.deletable}")
+        shown = len(erasure.gaps)
+        access.run(lambda sources: erasure.delete(sources, actor))
+        output.line(f"{erasure.deleted:,} of {erasure.deletable:,} deleted.")
+        for gap in erasure.gaps[shown:]:
+            output.line(gap)
+    holdings = erasure.holdings.values()
+    affected = erasure.deletable if dry_run else erasure.deleted
+    left = sum(len(each.ids) for each in holdings) - affected
+    found = [
+        {"place": each.place, "ids": each.ids, "fields": sorted(each.fields), "action": _action(each)}
+        for each in holdings
+    ]
+    facts = {"found": found, "looked": erasure.looked, "gaps": erasure.gaps, "left": left, "dry": dry_run}
+    output.json_result(affected, skipped={}, took=timedelta(seconds=time.monotonic() - began), **facts)
+    if left or erasure.gaps:
+        output.line("This is not all. Deal with the rest as advised above, then repeat the command.")
+        raise typer.Exit(ExitCode.PARTLY)
+
+
+def _show(erasure: Erasure, output: Output) -> None:
+    rows = [
+        (each.place, len(each.ids), listed(sorted(each.fields)), listed(each.ids, 3), _action(each))
+        for each in erasure.holdings.values()
+    ]
+    if rows:
+        output.table(("PLACE", "FOUND", "IN FIELDS", "IDS", "ACTION"), rows, right=("FOUND",))
+    else:
+        output.line("The value was not found.")
+    output.line()
+    output.line(f"Looked in: {', '.join(erasure.looked) or 'nothing'}. Waiting messages and streams are not searched.")
+    for gap in erasure.gaps:
+        output.line(gap)
+
+
+def _action(holding: Holding) -> str:
+    return f"keep; {holding.remedy}" if isinstance(holding.remedy, str) else "delete"

@@ -1,0 +1,69 @@
+"""Finds the field in which a message, a job or an outbox record mentions a value, such as a person's address."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import cast
+
+from acemq.core.codec import Codecs, Reader
+from acemq.errors import ConfigurationError, DecodeError
+from acemq.jobs.arguments import from_stored
+
+MIN_CHARACTERS = 4
+
+
+class Mention:
+    """A value as a whole word, in any case. So `amy@example.org` is not found in `t.amy@example.org`."""
+
+    def __init__(self, value: str) -> None:
+        value = value.strip()
+        if len(value) < MIN_CHARACTERS:
+            raise ConfigurationError(
+                f"a value of fewer than {MIN_CHARACTERS} characters would match the data of others; "
+                "give one that names only this person, such as an address"
+            )
+        self._pattern = re.compile(rf"(?<!\w)(?<!\w[-+.@']){re.escape(value.casefold())}(?![-+.@]?\w)")
+
+    def field_in(self, fields: Mapping[str, object]) -> str | None:
+        """Return the path of the first field that has the value, such as `body.customer.email`."""
+        left = list(fields.items())[::-1]
+        while left:
+            path, value = left.pop()
+            if isinstance(value, Mapping):
+                members = cast("Mapping[object, object]", value)
+                left += ((f"{path}.{name}", each) for name, each in members.items())
+                left += ((path, name) for name in members)
+            elif isinstance(value, list | tuple):
+                left += ((path, each) for each in cast("Sequence[object]", value))
+            elif value is not None:
+                text = value.decode(errors="replace") if isinstance(value, bytes) else str(value)
+                if self._pattern.search(text.casefold()):
+                    return path
+        return None
+
+
+class PayloadReader:
+    """Decodes payloads without their classes, as a format may escape or encrypt the value."""
+
+    def __init__(self, codecs: Codecs) -> None:
+        self._readers = [Reader(each, object) for each in (codecs, Codecs.default())]
+        self.unreadable = 0
+        """The number of payloads that were neither decoded nor plain text."""
+
+    async def read(self, body: bytes, content_type: str | None) -> object:
+        for reader in self._readers:
+            with suppress(DecodeError):
+                if not isinstance(value := await reader.read_async(body, content_type), bytes):
+                    return value
+        if not "".join(body.decode(errors="surrogateescape").split()).isprintable():
+            self.unreadable += 1
+        return body
+
+    async def read_stored(self, payload: str, content_type: str) -> object:
+        """Decode a payload in the form in which job stores keep it."""
+        try:
+            return await self.read(*from_stored(payload, content_type))
+        except DecodeError:
+            return payload

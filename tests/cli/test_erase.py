@@ -1,0 +1,167 @@
+"""An operator deletes the data of one person, and dead letters of some age."""
+
+import sys
+import time
+from datetime import timedelta
+from functools import partial
+from types import SimpleNamespace
+
+import pytest
+
+import acemq
+from acemq import (
+    App,
+    DbJobStore,
+    DbOutboxStore,
+    EncryptedCodec,
+    FatalError,
+    JsonCodec,
+    Keyring,
+    Topology,
+)
+from acemq.core.connection import runtime_of
+from acemq.core.headers import ERROR, FAILED_AT, FIRST_SEEN
+from acemq.core.transport import Outgoing
+from acemq.jobs import JobContext, Jobs
+from acemq.ops.mentions import Mention
+from tests.jobs.databases import DATABASES, new_database, sync_engine
+from tests.waiting import LIMIT
+
+AMY, OTHER = "amy@example.org", "t.amy@example.org"
+TOPOLOGY = Topology().queue("orders", dead_letter=True)
+CODEC = EncryptedCodec(JsonCodec(), Keyring({"a": bytes(32)}, current="a"))
+PATIENT = "--timeout", "30s"
+
+
+@pytest.fixture
+def acemq_url(name, monkeypatch):
+    monkeypatch.setattr("acemq.ops.broker_survey.ANSWER_WAIT", timedelta(milliseconds=1))
+    return f"memory://{name[-8:]}"
+
+
+async def dead_letter(mq, payload, **options):
+    await mq.declare(TOPOLOGY)
+    await mq.send("orders", payload, **options)
+    await (await mq.pull("orders", bytes)).reject("no street")
+
+
+@pytest.mark.parametrize(
+    ("value", "field"),
+    [
+        ({"to": ["x", "Amy@Example.org"]}, "body.to"),
+        ({AMY: 1}, "body"),
+        (f"no mailbox '{AMY}'.", "body"),
+        (f"user:{AMY}".encode(), "body"),
+        *((each, None) for each in (OTHER, f"t{AMY}", f"o'{AMY}", f"{AMY}.uk", "amy@exampleXorg")),
+    ],
+)
+def test_only_the_whole_value_is_found(value, field):
+    assert Mention(AMY).field_in({"body": value}) == field
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("database", DATABASES)
+async def test_a_person_is_erased_from_encrypted_stores_but_work_is_kept(
+    run, mq, acemq_url, database, request, monkeypatch
+):
+    url = new_database(request, database)
+    engine = sync_engine(url)
+    request.addfinalizer(engine.dispose)
+    app, jobs, outbox = (
+        App(acemq_url, codec=CODEC),
+        Jobs(DbJobStore(url, create_schema=True), codec=CODEC),
+        DbOutboxStore(engine),
+    )
+    app.declare(TOPOLOGY)
+    app.work(jobs, "default")
+    app.relay(outbox)
+    monkeypatch.setitem(sys.modules, "shop", SimpleNamespace(app=app))
+
+    @jobs.task("mail", redact=["to"])
+    async def mail(to: str, fails: bool = False):
+        if fails:
+            raise FatalError("no")
+
+    @jobs.task("look-up", keep_result=600)
+    async def look_up() -> str:
+        return AMY
+
+    @jobs.task("flow")
+    async def flow(job: JobContext):
+        await job.step("address", look_up.function)
+
+    await outbox.create()
+    async with jobs, acemq.connect(acemq_url, codec=CODEC) as sender:
+        for to in (AMY, OTHER):
+            await dead_letter(sender, {"to": to}, message_id=to)
+        with engine.begin() as connection:
+            for number, to in enumerate((AMY, OTHER, AMY)):
+                sender.outbox(outbox).bind_sync(connection).send(
+                    "orders", to, message_id=f"r-{number}", key=f"k{number}"
+                )
+        await outbox.published(["r-0", "r-1"], (await outbox.claim(3)).token)
+        assert [await outbox.pending_with_key(each) for each in ("k0", "k2")] == [0, 1]
+        erased = await jobs.enqueue_many([mail.call(AMY), mail.call(AMY, fails=True), look_up.call(), flow.call()])
+        kept = await jobs.enqueue_many([mail.call(OTHER), mail.call(AMY), mail.call(AMY)])
+        kept.append(await mail.options(delay=600).enqueue(kept[2].id))
+        kept.append(await mail.options(delay=600, after=[kept[1]]).enqueue(AMY))
+        await jobs.run("default", until_idle=True)
+
+    words = "erase", AMY, "--app", "shop:app", *PATIENT
+    assert "body.to" in (await run(*words, "--dry-run")).out
+    assert (await run(*words)).code == 3
+    ended = await run(*words, "--yes", "--json")
+    assert (ended.code, ended.json["affected"], ended.json["left"], ended.json["gaps"]) == (5, 6, 4, [])
+    assert (await mq.pull("orders.dlq", bytes)).id == OTHER
+    assert [record.id for _, record, _ in await outbox.records_after(0, 10)] == ["r-1", "r-2"]
+    assert await outbox.delete_published(["r-2"]) == 0
+    async with jobs:
+        assert [each for each in (*erased, *kept) if await jobs.get(each.id)] == kept
+        audit = (await jobs.audit.page()).rows
+    assert {each.action for each in audit} == {"purge", "purge_messages", "purge_records"}
+    assert AMY not in repr(audit)
+
+
+@pytest.mark.full
+async def test_a_payload_that_cannot_be_read_is_not_taken_as_clean(run, mq):
+    words = "erase", AMY, "--topology", f"{__name__}:TOPOLOGY", "--yes", *PATIENT
+    await dead_letter(mq, b'"\\u0061my@example.org"', content_type="application/json")
+    ended = await run(*words)
+    assert (ended.code, "1 of 1 deleted" in ended.out) == (0, True)
+    await dead_letter(mq, CODEC.encode(AMY), content_type=CODEC.content_type)
+    ended = await run(*words)
+    assert (ended.code, "1 payload could not be decoded" in ended.out) == (5, True)
+    assert (await run("erase", " ", "--yes")).code == 2
+
+
+@pytest.mark.full
+async def test_a_purge_by_age_spares_newer_messages_and_those_without_a_time(run, mq, caplog):
+    now = int(time.time() * 1_000)
+    old = now - 31 * 86_400_000
+    times = {
+        "old": {FAILED_AT: old, ERROR: "no"},
+        "new": {FIRST_SEEN: old, FAILED_AT: now - 1, ERROR: "no"},
+        "unknown": {},
+    }
+    message = partial(Outgoing, exchange="", routing_key="orders.dlq", body=AMY.encode(), content_type=None)
+    await mq.declare(TOPOLOGY)
+    await runtime_of(mq).transport.publish(
+        [message(message_id=id, headers=each) for id, each in times.items()], within=LIMIT
+    )
+    ended = await run("dlq", "purge", "orders.dlq", "--older-than", "30d", "--where", f"body~{AMY}", "--yes", "--json")
+    assert (ended.json["sample"], (await mq.depth("orders.dlq")).ready) == (["old"], 2)
+    assert "body~… and older than 30 days" in caplog.text + ended.err
+
+
+@pytest.mark.full
+async def test_succeeded_jobs_are_purged_only_with_done(run, tmp_path, monkeypatch):
+    monkeypatch.setenv("ACEMQ_JOBS_URL", url := f"sqlite:///{tmp_path}/jobs.db")
+    async with Jobs(url) as jobs:
+        task = jobs.task("note")(lambda: None)
+        first, second, third = await jobs.enqueue_many(task.options(group=each).call() for each in "abc")
+        assert "DUE" in (await run("jobs", "ls", "--group", "a")).out
+        await jobs.run("default", until_idle=True)
+        assert "needs --done" in (await run("jobs", "purge", first.id, "--yes")).out
+        for selection in ([first.id], ["--group", "b"]):
+            assert (await run("jobs", "purge", "--done", *selection, "--yes")).code == 0
+        assert [each for each in (first, second, third) if await jobs.get(each.id)] == [third]
