@@ -9,6 +9,11 @@ UNREADABLE_AFTER = timedelta(hours=1)
 LONGEST_PAUSE = timedelta(seconds=20)
 _SHORTEST_PAUSE = timedelta(seconds=1)
 
+REPORT_SECONDS = 30.0
+"""Shortest time between two reports on one task or queue."""
+FORGET_SECONDS = 3 * LONGEST_PAUSE.total_seconds()
+"""Work that has not come back for so long was probably taken by another process."""
+
 AWAITS_BUILD = "waits for another build"
 """The log, the health and the overview all use these words."""
 

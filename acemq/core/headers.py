@@ -47,6 +47,8 @@ PUBLISHED_AT = "x-acemq-published-at"
 """Milliseconds of the epoch. Only beside an expiry, where `x-acemq-first-seen` may be older than the publish."""
 POSTPONED = "x-acemq-postponed"
 """Deliveries that do not count towards `max_deliveries`, such as those that were requeued as "in progress"."""
+UNREADABLE_SINCE = "x-acemq-unreadable-since"
+"""Milliseconds of the epoch at which the step of a pipeline first left this message for another build."""
 EARLIER_DELIVERIES = "x-acemq-earlier-deliveries"
 """Deliveries of the message that this copy has replaced. See `acemq.core.delivery_limit`."""
 EARLIER_EXCHANGE = "x-acemq-earlier-exchange"
@@ -74,7 +76,16 @@ DELIVERY_COUNT = "x-delivery-count"
 ACQUIRED_COUNT = "x-acquired-count"
 """RabbitMQ sets this header from 4.3 on. There, `x-delivery-count` does not count requeued deliveries."""
 DELIVERY_COUNTS = frozenset(
-    {DELIVERY_COUNT, ACQUIRED_COUNT, POSTPONED, EARLIER_DELIVERIES, EARLIER_EXCHANGE, EARLIER_ROUTING_KEY, FOLLOWS}
+    {
+        DELIVERY_COUNT,
+        ACQUIRED_COUNT,
+        POSTPONED,
+        UNREADABLE_SINCE,
+        EARLIER_DELIVERIES,
+        EARLIER_EXCHANGE,
+        EARLIER_ROUTING_KEY,
+        FOLLOWS,
+    }
 )
 """Headers about the deliveries from one queue. On a copy they would count against a queue that never delivered it."""
 DEATH_HEADERS = frozenset(

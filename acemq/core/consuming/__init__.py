@@ -24,7 +24,7 @@ from acemq.core.consuming.internal import INTERNAL_RETRY_DELAY, InternalConsumer
 from acemq.core.consuming.lease_standby import LeaseStandby
 from acemq.core.consuming.message_stream import MessageStream
 from acemq.core.consuming.options import ConsumeOptions, check_prefetch, normalized
-from acemq.core.consuming.outcomes import Case, ConsumerCounters, Decision, decide, give_up
+from acemq.core.consuming.outcomes import OUTCOMES, Case, ConsumerCounters, Decision, decide, give_up
 from acemq.core.consuming.poison import unexplained_deliveries
 from acemq.core.consuming.processor import MessageProcessor
 from acemq.core.consuming.registry import ConsumerRegistry, Pausable
@@ -41,6 +41,7 @@ __all__ = [
     "CURRENT_CLAIM_FAILURES",
     "INTERNAL_RETRY_DELAY",
     "MAX_STORE_CALL_SECONDS",
+    "OUTCOMES",
     "WRAPPER_ATTRIBUTE",
     "Admission",
     "AnyConsumer",

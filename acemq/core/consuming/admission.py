@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Callable
+from typing import Any, TypeAlias
 
 from acemq.core import headers as h
 from acemq.core.clock import Clock
@@ -15,11 +16,26 @@ from acemq.core.message import Message
 from acemq.core.transport import Delivery
 from acemq.errors import DecodeError, PayloadStoreError
 
+OnUndecodable: TypeAlias = Callable[[DecodeError, Delivery], Decision]
+
+
+def park_undecodable(error: DecodeError, _: Delivery) -> Decision:
+    return give_up(Case.UNDECODABLE, error)
+
 
 class Admission:
     """Decides whether the handler of a consumer gets a delivery, and decodes the payload."""
 
-    def __init__(self, reader: Reader[Any], poison: PoisonDetector, clock: Clock, *, drops_expired: bool) -> None:
+    def __init__(
+        self,
+        reader: Reader[Any],
+        poison: PoisonDetector,
+        clock: Clock,
+        *,
+        drops_expired: bool,
+        on_undecodable: OnUndecodable = park_undecodable,
+    ) -> None:
+        self.on_undecodable = on_undecodable
         self._reader, self.poison, self.clock = reader, poison, clock
         self._expired = Decision(outcome=OUTCOMES[Case.EXPIRED_DROPPED]) if drops_expired else give_up(Case.EXPIRED)
         self.declared_queue: str | None = None
@@ -47,7 +63,7 @@ class Admission:
         try:
             message: Message[Any] = Message(None if self.is_async else self._decode(delivery), delivery, self.clock)
         except DecodeError as error:
-            return give_up(Case.UNDECODABLE, _with_encoding(error, delivery))
+            return self.on_undecodable(_with_encoding(error, delivery), delivery)
         if self.declared_queue is not None:
             message.came_from(self.declared_queue)
         return message

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Self, TypedDict, Unpack
 from acemq._util.aio.deadline import Deadline
 from acemq.core.clock import Duration, optional_duration
 from acemq.core.codec import Reader
-from acemq.core.consuming.admission import Admission
+from acemq.core.consuming.admission import Admission, OnUndecodable, park_undecodable
 from acemq.core.consuming.any_consumer import AnyConsumer
 from acemq.core.consuming.groups import GroupOrder
 from acemq.core.consuming.handler import HandlerCall
@@ -46,6 +46,8 @@ class ConsumerHooks(TypedDict, total=False):
     """Makes the processor of a consumer that forms batches, or keeps failed messages in their place."""
     admission: type[Admission]
     """Decides which deliveries reach the handler."""
+    on_undecodable: OnUndecodable
+    """Decides about a message whose body cannot be decoded."""
     follow_up: FollowUp | None
     """Sends the handler's result on, such as a reply."""
     before_dead_letter: BeforeDeadLetter | None
@@ -109,7 +111,13 @@ class Consumer(AnyConsumer):
 
         # Each delivery is admitted, handled under its idempotency claim, and settled.
         admission = hooks.get("admission", Admission)
-        self._admission = admission(reader, poison, env.clock, drops_expired=options.get("expired") == "drop")
+        self._admission = admission(
+            reader,
+            poison,
+            env.clock,
+            drops_expired=options.get("expired") == "drop",
+            on_undecodable=hooks.get("on_undecodable", park_undecodable),
+        )
         self._runner = HandlerRunner(
             env,
             call,

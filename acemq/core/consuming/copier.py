@@ -116,6 +116,8 @@ def build_copy(
         expires_at = expiry_of(delivery, envelope)
         if expires_at is not None:
             wire.setdefault(h.EXPIRES_AT, expires_at)
+        if decision.unreadable_since is not None:
+            wire[h.UNREADABLE_SINCE] = decision.unreadable_since
         target = queue or delivery.queue
     else:
         wire.pop(h.EXPIRES_AT, None)

@@ -223,6 +223,8 @@ class Decision(msgspec.Struct, frozen=True, kw_only=True):
     """`x-acemq-error` of the copy. `None`: unchanged."""
     attempt: int | None = None
     """The attempt of a message that was tried in its place, and whose header has therefore not counted."""
+    unreadable_since: int | None = None
+    """`x-acemq-unreadable-since` of a message that is left for another build."""
 
     def without_error_text(self) -> Decision:
         """Return a copy with the class of the exception in place of its text."""

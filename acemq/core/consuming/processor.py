@@ -18,7 +18,7 @@ from acemq.core.consuming.groups import GroupOrder
 from acemq.core.consuming.handler_runner import HandlerRunner
 from acemq.core.consuming.idempotency import HeldClaim, IdempotencyGuard
 from acemq.core.consuming.interceptors import call_listeners
-from acemq.core.consuming.outcomes import Case, Decision, decide, give_up
+from acemq.core.consuming.outcomes import Case, Decision, decide
 from acemq.core.consuming.poison import PoisonDetector
 from acemq.core.consuming.settlements import Settlements
 from acemq.core.consuming.settler import Settler
@@ -123,7 +123,7 @@ class MessageProcessor(Processor):
         delivery = message.delivery
         failure = await self.try_decoding(message)
         if isinstance(failure, DecodeError):
-            self.reject(give_up(Case.UNDECODABLE, failure), delivery)
+            self.reject(self.admission.on_undecodable(failure, delivery), delivery)
         elif failure is not None:
             self.reject(self.decide(failure, message), delivery)
         elif self.settlements.is_taken_back(delivery):

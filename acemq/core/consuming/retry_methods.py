@@ -50,4 +50,4 @@ def _can_requeue(decision: Decision, delay: timedelta, can: Capabilities) -> boo
     # Headers carry the next attempt, and the due time of a long wait. They also explain the next delivery to a broker's
     # count, in which it would otherwise look like a crash.
     needs_headers = decision.outcome.attempt == "+1" or delay > can.requeue_delay or can.counts_deliveries
-    return can.requeue_rewrites or not needs_headers
+    return can.requeue_rewrites or (not needs_headers and decision.unreadable_since is None)

@@ -14,7 +14,7 @@ from math import inf
 import msgspec
 
 from acemq._util.inspection import implements
-from acemq.core.builds import AWAITS_BUILD, LONGEST_PAUSE, pause_after
+from acemq.core.builds import AWAITS_BUILD, FORGET_SECONDS, LONGEST_PAUSE, REPORT_SECONDS, pause_after
 from acemq.errors import StoreError
 from acemq.jobs.builds import LEFT_JOBS, BuildWait
 from acemq.jobs.limits import ERROR_LIMIT, cut
@@ -25,9 +25,6 @@ from acemq.jobs.worker.failures import BUSY_DELAY
 from acemq.jobs.worker.job_run import JobRun
 from acemq.jobs.worker.reporter import JobReporter
 
-_REPORT_SECONDS = 30.0
-_FORGET_SECONDS = 3 * LONGEST_PAUSE.total_seconds()
-"""A job that has not come back for so long was probably taken by another worker."""
 _HEAD_START = timedelta(milliseconds=250)
 
 
@@ -78,7 +75,7 @@ class LeftJobs:
         task.left_at = now = self._clock.monotonic()
         if waited >= LONGEST_PAUSE:
             task.long_wait_at = now
-        if now - task.reported_at < _REPORT_SECONDS:
+        if now - task.reported_at < REPORT_SECONDS:
             return False
         task.reported_at = now
         return True
@@ -98,6 +95,6 @@ class LeftJobs:
     @property
     def problem(self) -> str:
         """The text for the health. It is empty if the waits are short, as they are in each roll-out."""
-        since = self._clock.monotonic() - _FORGET_SECONDS
+        since = self._clock.monotonic() - FORGET_SECONDS
         names = sorted(name for name, task in self._tasks.items() if task.long_wait_at > since)
         return f"a job of {', '.join(names)} {AWAITS_BUILD}, as this one cannot read it" if names else ""

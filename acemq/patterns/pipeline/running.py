@@ -24,6 +24,7 @@ from acemq.core.message import Message
 from acemq.core.publishing import Encoder, MessageAddress, PublishOptions, Receipt, with_envelope
 from acemq.core.routes import Itinerary, ItineraryStop, Slip
 from acemq.errors import ConfigurationError, FatalError
+from acemq.patterns.pipeline.consumer import StepConsumer
 from acemq.patterns.pipeline.course import Course
 from acemq.patterns.pipeline.hand_over import hand_over
 from acemq.patterns.pipeline.steps import PipelineStep, check_route
@@ -177,7 +178,9 @@ class RunningPipeline(Closable, Generic[In, Out]):
             options["idempotency"] = idempotency_of_step(self._course, step.name, options["idempotency"])
 
         handle = self._handler_of(step)
-        make = functools.partial(Consumer, follow_up=functools.partial(self._go_on, step))
+        # The wire contract parks an undecodable message at once.
+        kind = Consumer if self._runtime.interop else StepConsumer
+        make = functools.partial(kind, follow_up=functools.partial(self._go_on, step))
         return await self._runtime.create_consumer(
             make, self.queue_for(step.name), step.takes, handle, options, may_postpone=True
         )

@@ -92,6 +92,7 @@ class Program:
             heartbeat_timeout=timedelta(seconds=times.LEASE_SECONDS),
             fetch_lease=1.5 * heartbeat,
             recovery_interval=1.5 * heartbeat,
+            unreadable_after=2 * heartbeat,
             poll=1.5 * heartbeat,
         )
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from random import Random
 from unittest.mock import patch
 
@@ -28,16 +28,21 @@ POLL_SECONDS = 2
 MAX_ROUNDS = 100_000
 
 
-def run(scenario, max_rounds=MAX_ROUNDS):
-    """Run a scenario and return its history."""
-    scheduler, history = Scheduler(Random(scenario.seed)), History()
+@contextmanager
+def repeatable_ids(seed):
+    """Ids are made of the time and of chance, and decide between jobs of the same age."""
     with (
-        isolated(scheduler, scenario.seed, history.errors),
-        # Ids are made of the time and of chance, and decide between jobs of the same age.
-        patch("os.urandom", Random(scenario.seed).randbytes),
+        patch("os.urandom", Random(seed).randbytes),
         patch("time.time_ns", lambda: int(time.time() * 1e9)),
         patch("acemq.jobs.ids._last", 0),
     ):
+        yield
+
+
+def run(scenario, max_rounds=MAX_ROUNDS):
+    """Run a scenario and return its history."""
+    scheduler, history = Scheduler(Random(scenario.seed)), History()
+    with isolated(scheduler, scenario.seed, history.errors), repeatable_ids(scenario.seed):
         main = Loop(scheduler).create_task(_conduct(World(scenario, history, scheduler)))
         try:
             try:

@@ -6,8 +6,10 @@ import asyncio
 import tempfile
 import threading
 from contextlib import nullcontext
+from datetime import timedelta
 from itertools import groupby
 from random import Random
+from unittest.mock import patch
 
 from tests.simulation.history import History, snapshot
 from tests.simulation.memory import operating
@@ -27,6 +29,8 @@ CALM_SECONDS = 7_200
 """Bound for the work that is left then. Ten messages of one partition may hang in each of their attempts."""
 IDLE_SECONDS = 300
 """Bound for the time in which no handler begins. It is longer than each lease, delay and pause of a scenario."""
+UNREADABLE_SECONDS = 60
+"""Replaces the hour for which a step of a pipeline leaves a message for another build."""
 POLL_SECONDS = 2
 MAX_ROUNDS = 1_000_000
 
@@ -36,7 +40,8 @@ def run(scenario, max_rounds=MAX_ROUNDS):
     scheduler = Scheduler(Random(scenario.seed))
     errors = []
     folder = tempfile.TemporaryDirectory() if scenario.has_database else nullcontext()
-    with folder as path, isolated(scheduler, scenario.seed, errors):
+    short_wait = patch("acemq.patterns.pipeline.consumer.UNREADABLE_AFTER", timedelta(seconds=UNREADABLE_SECONDS))
+    with folder as path, short_wait, isolated(scheduler, scenario.seed, errors):
         return _run(World(scenario, History(errors=errors), scheduler, path), scheduler, max_rounds)
 
 
