@@ -317,6 +317,8 @@ class Task(ConfiguredTask[P, R_co]):
         self.is_async = is_async(function)
         self.fatal: tuple[type[BaseException], ...] = (FatalError, *defaults.retry.never_for)
         """Errors after which it is not retried."""
+        self.check_arguments: Callable[..., None] | None = None
+        """Raises for decoded arguments that do not fit a function to which the task only passes them on."""
         idempotency = defaults.idempotency
         self.key_parameters = () if idempotency is None else _key_parameters(name, idempotency.key)
         """Parameters from which its idempotency key is made."""

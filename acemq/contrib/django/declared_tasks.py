@@ -42,6 +42,12 @@ class Declared(msgspec.Struct, frozen=True):
     call: TaskCall | AsyncTaskCall
     on_death: Callable[[TaskResult], object] | None
 
+    def check_arguments(self, args: Sequence[object], kwargs: Mapping[str, object]) -> None:
+        try:
+            self.signature.bind(*(None,) * self.task.takes_context, *args, **kwargs)
+        except TypeError as error:
+            raise TypeError(f"{self.task.module_path}() {error}") from None
+
 
 class DeclaredTasks:
     """The tasks that one backend can enqueue and run."""
@@ -91,6 +97,7 @@ class DeclaredTasks:
             warn_of_steps_in_process(name, task.func)
         call.job_task = job_task
         declared = Declared(task, job_task, signature_of(task.func, follow_wrapped=False), is_atomic, call, on_death)
+        job_task.check_arguments = declared.check_arguments
         self.by_name.update(dict.fromkeys((name, *job_task.defaults.aliases), declared))
         self._by_path[task.module_path] = declared
         return declared
@@ -131,10 +138,7 @@ class DeclaredTasks:
         declared = self.add(task)
         if declared.is_atomic and self._project.store.other is not None:
             raise InvalidTask(f"{task.module_path}: atomic=True needs the jobs in a database of Django; {_OWN_ATOMIC}")
-        try:
-            declared.signature.bind(*(None,) * task.takes_context, *args, **kwargs)
-        except TypeError as error:
-            raise TypeError(f"{task.module_path}() {error}") from None
+        declared.check_arguments(args, kwargs)
         options = dict(call_options_of(task))
         defaults = declared.job_task.defaults
         if (task.queue_name, task.priority) != (defaults.queue, defaults.priority):

@@ -25,7 +25,7 @@ from acemq.jobs import Task as JobTask
 from acemq.jobs.context import run_of
 from acemq.jobs.values import FencedId
 from acemq.jobs.worker.children.soft_timeouts import call_interruptibly
-from acemq.jobs.worker.failures import decide
+from acemq.jobs.worker.failures import decide, is_unreadable
 from acemq.jobs.worker.job_run import JobRun
 
 log = logging.getLogger("acemq")
@@ -86,6 +86,8 @@ class _Call:
             outcome = None if run.is_suspended else run.decide(value)
         else:
             outcome = decide(FencedId(job.id, job.fence), value, self.job_task, job.attempt, job.cancelled)
+        if is_unreadable(outcome):  # The job may be left for another build. If it dies, `TaskDeaths` reports that.
+            outcome = None
         task_finished.send_robust(self.sender, task_result=ended(result, outcome, value))
 
 

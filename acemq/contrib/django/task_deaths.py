@@ -69,7 +69,7 @@ def _has_sent_failure(history: History, *, in_child: bool) -> bool:
     if run is None or run.outcome != "dead" or run.ended_at != job.finished_at or job.abandoned:
         return False
     # With these reasons, the job has died in place of its next run.
-    if job.reason in (DeadReason.EXPIRED, DeadReason.EXHAUSTED, DeadReason.INTERRUPTED):
+    if job.reason in (DeadReason.EXPIRED, DeadReason.EXHAUSTED, DeadReason.INTERRUPTED, DeadReason.UNREADABLE):
         return False
     if in_child and job.error_type != SoftTimeoutError.__name__:
         return job.reason not in _ENDED_BY_WORKER and job.error_type != ChildDiedError.__name__

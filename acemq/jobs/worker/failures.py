@@ -7,7 +7,7 @@ import math
 from contextlib import suppress
 from datetime import timedelta
 from hashlib import blake2b
-from typing import TYPE_CHECKING, ClassVar, Literal
+from typing import TYPE_CHECKING, ClassVar, Literal, TypeGuard
 
 import msgspec
 
@@ -148,6 +148,10 @@ def decide(
         reason = DeadReason.THROTTLED if failure.kind == "throttled" else DeadReason.TRANSIENT
     asked = result.delay if isinstance(result, Ack) else _limited(failure.retry_after, task)
     return _retry(job, task, attempt, asked, reason, describe(task, reason, error))
+
+
+def is_unreadable(outcome: JobOutcome | None) -> TypeGuard[Bury]:
+    return isinstance(outcome, Bury) and outcome.reason is DeadReason.UNREADABLE
 
 
 def timeout_error(task: Task[..., object], raised: object) -> HandlerTimeoutError:

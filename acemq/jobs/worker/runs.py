@@ -9,7 +9,7 @@ from collections.abc import Coroutine, Sequence
 from contextlib import suppress
 from contextvars import copy_context
 from datetime import datetime, timedelta
-from typing import Any, TypeGuard
+from typing import Any
 
 from msgspec.structs import replace
 
@@ -35,7 +35,7 @@ from acemq.jobs.values import (
 )
 from acemq.jobs.worker.breakers import BreakerReports, counts_as_failure
 from acemq.jobs.worker.context import WorkerContext
-from acemq.jobs.worker.failures import Abandoned, describe, timeout_error
+from acemq.jobs.worker.failures import Abandoned, describe, is_unreadable, timeout_error
 from acemq.jobs.worker.job_run import JobRun, OnEnd
 from acemq.jobs.worker.left_jobs import LeftJobs
 from acemq.jobs.worker.reporter import JobReporter
@@ -116,6 +116,8 @@ class Runs:
             return run
         try:
             run.arguments = task.arguments.decode(job.payload, job.content_type)
+            if task.check_arguments is not None:
+                task.check_arguments(**run.arguments)
         except Exception as error:  # the classes of the arguments may raise anything
             run.refusal = _dead(run, DeadReason.UNREADABLE, error)
         return run
@@ -134,7 +136,7 @@ class Runs:
         return is_late and not run.task.defaults.is_saga
 
     async def leave_if_unreadable(self, run: JobRun) -> None:
-        if _is_unreadable(run.refusal):
+        if is_unreadable(run.refusal):
             run.refusal = await self.left_jobs.decide(run, run.refusal)
 
     def admit(self, runs: Sequence[JobRun]) -> list[JobRun]:
@@ -178,7 +180,7 @@ class Runs:
         if outcome is None:
             self._reporter.lease_lost(run)
             self.forget(run)
-        elif run.is_repeatable and _is_unreadable(outcome):
+        elif run.is_repeatable and is_unreadable(outcome):
             self._call_store(self._leave_after_run(run, outcome))
         elif (breaker := run.task.defaults.breaker) is not None and counts_as_failure(outcome):
             # The breaker hears of it first: the settlement of a failed probe makes room for the next one.
@@ -333,10 +335,6 @@ class Runs:
         self._worker.threads.close()
         self._deaths.announce([death for job in self.leased if (death := self._deaths.take(job))])
         return tuple(job.id for job in self.leased)
-
-
-def _is_unreadable(outcome: JobOutcome | None) -> TypeGuard[Bury]:
-    return isinstance(outcome, Bury) and outcome.reason is DeadReason.UNREADABLE
 
 
 def _as_dead(outcome: JobOutcome, reason: DeadReason) -> Bury:

@@ -26,6 +26,7 @@ from acemq.contrib.django import (
 from acemq.contrib.django.testing import TaskHarness
 from acemq.errors import FatalError, JobFailedError, JobRefusedError, NotWaitingError
 from acemq.jobs import BlockingJobs, Dedupe, Until
+from acemq.jobs.jobs import tasks_of
 from acemq.testing import MessageHarness
 from depot import tasks
 from depot.api import InvalidTask, errors, signals, task
@@ -48,6 +49,14 @@ class WithHarness(TestCase):
         self.harness.run_until_idle()
         result.refresh()
         return result
+
+
+class Builds(WithHarness):
+    def test_a_job_with_the_argument_of_a_newer_build_waits_for_that(self):
+        job = enqueue(tasks_of(get_jobs())["depot.tasks.pack"], ["box"], {"is_fragile": True})
+        self.harness.advance(MINUTE)
+        result = pack.get_result(job.id)
+        assert (result.status, result.attempts, result.errors) == ("READY", 0, [])
 
 
 class Waiting(WithHarness):
