@@ -27,6 +27,7 @@ from acemq.core.consuming.batching import Batch, BatchDecorator
 from acemq.core.consuming.options import ConsumeOptions, normalized
 from acemq.core.consuming.shutdown import DrainResult
 from acemq.core.message import HandlerDecorator, Message, callable_name
+from acemq.core.publishing import DeclaredClasses
 from acemq.core.topology import Topology, check_key, check_name
 from acemq.core.transport import ApplyMode
 from acemq.errors import ConfigurationError, LoopError
@@ -427,6 +428,10 @@ class App:
             self._program.add_inbox(options.get("idempotency"))
             part = HandlerPart(added, lambda mq: opening(mq, handler), own)
             self._program.add(part, f"handler {callable_name(handler)!r}")
+            # A codec of the handler may read what the sender's codec cannot.
+            self._program.queue_classes[source] = (
+                DeclaredClasses(payload) if codec is None else DeclaredClasses(payload, refuses=())
+            )
             return handler
 
         return decorate

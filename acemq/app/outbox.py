@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 from acemq._drivers import django
 from acemq._util.urls import read_variable
 from acemq.app.program import URL_VARIABLE, Program
+from acemq.core.connection import runtime_of
 from acemq.errors import AcemqError, ClosedError, ConfigurationError
 from acemq.mq import AceMQ
 from acemq.patterns.outbox import BoundOutbox, BoundSyncOutbox, Outbox
@@ -51,6 +52,7 @@ class AppOutbox:
             mq = self._unopened
         outbox = self._last
         if outbox is None or outbox.connection is not mq:
+            runtime_of(mq).producer.encoder.read_back.queues = self._program.queue_classes
             outbox = self._last = Outbox(mq, self.store, self._check_queue)
         return outbox
 

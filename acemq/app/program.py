@@ -21,6 +21,7 @@ from acemq.core.clock import check_duration
 from acemq.core.connection import runtime_of
 from acemq.core.connection.options import CLOSE_TIMEOUT, ConnectOptions, Control, check_control
 from acemq.core.consuming.shutdown import DrainResult
+from acemq.core.publishing import DeclaredClasses
 from acemq.core.topology import Topology, TopologyMode, merge_latest, union
 from acemq.core.transport import ApplyMode
 from acemq.errors import CapabilityError, ClosedError, ConfigurationError
@@ -75,6 +76,8 @@ class Program:
         self.topologies: list[tuple[Topology, ApplyMode]] = []
         self.parts: list[Part] = []
         self.ordered_names: set[str] = set()
+        self.queue_classes: dict[str, DeclaredClasses] = {}
+        """The payload classes of the plain queues that have a handler."""
         self.named_work: list[JobWork] = []
         self.own_jobs: Jobs | None = None
         """The result of `App.jobs`."""
@@ -287,6 +290,7 @@ class Program:
         for part in self.parts if consume else ():
             if (opening := part.opening(mq)) is not None:
                 opening.drop()
+        runtime_of(mq).producer.encoder.read_back.queues = self.queue_classes
         self.current = run = Run(self, mq, consume=consume, wait=wait, may_join=may_join, runs_jobs=runs_jobs)
         run.task.add_done_callback(self._ended)
         return run

@@ -10,7 +10,7 @@ from acemq.app.parts import HandlerPart, Input
 from acemq.core.clock import optional_duration
 from acemq.core.codec import Payload
 from acemq.core.message import HandlerDecorator, callable_name
-from acemq.core.publishing import Encoder, MessageAddress
+from acemq.core.publishing import DeclaredClasses, Encoder, MessageAddress
 from acemq.core.publishing.options import PublishOptions
 from acemq.core.publishing.receipt import Receipt
 from acemq.core.topology import Topology, check_name
@@ -28,6 +28,7 @@ class AppStream(Generic[T]):
     def __init__(self, program: Program, name: str, payload: Payload[T]) -> None:
         self.name = check_name("stream", name)
         self._program, self._payload = program, payload
+        self._declared = DeclaredClasses(payload)
 
     @needs_parentheses
     def read(self, **options: Unpack[ReadOptions]) -> HandlerDecorator[T]:
@@ -59,8 +60,7 @@ class AppStream(Generic[T]):
 
     def address_of(self, payload: T, key: str | None, options: PublishOptions, encoder: Encoder, /) -> MessageAddress:
         """Called by an outbox that sends to this stream."""
-        encoder.check_class(payload, self._payload, options)
-        return stream_address(self.name, key, options)
+        return stream_address(self.name, self._declared, key, options)
 
     async def publish_many(self, payloads: Iterable[T], **options: Unpack[PublishOptions]) -> list[Receipt]:
         """See `Stream.publish_many`. Raises `ClosedError` unless the `App` runs."""

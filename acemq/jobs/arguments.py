@@ -14,6 +14,7 @@ import msgspec
 from acemq._util.annotations import Annotations
 from acemq._util.inspection import signature_of
 from acemq.core.codec import Codecs, Reader
+from acemq.core.codec.changes import find_changes, warn_of_changes
 from acemq.core.dependencies import Injection, dependencies_among, is_success
 from acemq.core.message import callable_name
 from acemq.errors import (
@@ -25,7 +26,6 @@ from acemq.errors import (
     TaskDefinitionError,
 )
 from acemq.jobs.context import JobContext
-from acemq.jobs.round_trip import are_equal, find_garbling
 
 _FITTING_CACHE_SIZE = 64
 _BASE64 = ";base64"
@@ -90,7 +90,7 @@ class Arguments:
         return bound.arguments
 
     def encode(self, arguments: Mapping[str, object]) -> tuple[str, str]:
-        """Return the encoded arguments and their content type. Refuses those that would not arrive intact."""
+        """Return the encoded arguments and their content type. Refuses or warns of those that would change."""
         try:
             body, content_type = self._codecs.write(dict(arguments))
         except EncodeError:
@@ -105,9 +105,11 @@ class Arguments:
         except DecodeError as error:
             raise JobRefusedError("arguments", list(arguments), f"do not fit task {self._task!r}: {error}") from error
         for name, value in arguments.items():
-            if not are_equal(value, decoded := getattr(read, name)) and (change := find_garbling(name, value, decoded)):
-                rule = f"do not fit task {self._task!r}: {change}; convert the value, or correct the annotation"
-                raise JobRefusedError("arguments", list(arguments), rule)
+            if changes := find_changes(name, value, getattr(read, name), self._task):
+                if severe := [change.text for change in changes if change.kind != "changed"]:
+                    rule = f"do not fit task {self._task!r}: {severe[0]}; convert the value, or correct the annotation"
+                    raise JobRefusedError("arguments", list(arguments), rule)
+                warn_of_changes(f"the {type(value).__name__} for task {self._task!r}", changes)
         return to_stored(body, content_type)
 
     def decode(self, payload: str, content_type: str) -> dict[str, object]:

@@ -16,10 +16,10 @@ import msgspec
 from acemq._util.inspection import is_union, return_annotation, without_alias
 from acemq.core.ack import Ack
 from acemq.core.codec import Codecs, Reader
+from acemq.core.codec.changes import are_equal, find_changes, warn_of_changes
 from acemq.core.codec.class_parts import is_record
 from acemq.errors import DecodeError, EncodeError, FatalError, HandlerTypeError, UnreadableResultError
 from acemq.jobs.arguments import from_stored, to_stored
-from acemq.jobs.round_trip import are_equal, find_garbling
 from acemq.jobs.snooze import JobSnooze
 from acemq.jobs.values import MAX_RESULT_BYTES, EncodedResult
 
@@ -59,7 +59,7 @@ class ResultCodec:
             decoded = self.decode(encoded, what)
         except UnreadableResultError:
             return encoded
-        change = self._change(value, decoded)
+        change = self._change(value, decoded, what)
         if change is not None and (named := self._as_subclass(value, decoded, what)) is not None:
             return named
         return encoded if change is None else self._write({"result": value, "unfit": [repr(self._kind), change]}, what)
@@ -110,7 +110,7 @@ class ResultCodec:
             read = self.decode(named, what)
         except UnreadableResultError:
             return None
-        if type(read) is type(value) and self._change(value, read) is None:
+        if type(read) is type(value) and self._change(value, read, what) is None:
             return named
         return None
 
@@ -129,10 +129,16 @@ class ResultCodec:
         except (DecodeError, HandlerTypeError) as error:
             raise UnreadableResultError(f"{what} does not fit its class {name}: {error}") from error
 
-    def _change(self, value: object, decoded: object) -> str | None:
-        if self._kind is not Any:
-            return find_garbling("result", value, decoded)
-        return None if are_equal(value, decoded) else f"it is a {type(value).__name__}, and no type is given"
+    def _change(self, value: object, decoded: object, what: str) -> str | None:
+        """Return the change that makes a result unreadable. Smaller ones are only warned of."""
+        if self._kind is Any:
+            return None if are_equal(value, decoded) else f"it is a {type(value).__name__}, and no type is given"
+        changes = find_changes("result", value, decoded, type(value))
+        for change in changes:
+            if change.kind != "changed":
+                return change.text
+        warn_of_changes(what, changes)
+        return None
 
     def _write(self, fields: dict[str, object], what: str) -> EncodedResult:
         return write_fields(fields, self._codecs, what)

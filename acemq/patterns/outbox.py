@@ -15,7 +15,16 @@ from acemq.core import headers as h
 from acemq.core.clock import Duration, check_duration
 from acemq.core.codec import Codecs
 from acemq.core.connection import Connection, Runtime, runtime_of
-from acemq.core.publishing import Destination, Draft, MessageAddress, PublishOptions, check_max_delay, check_payloads
+from acemq.core.publishing import (
+    Destination,
+    Draft,
+    MessageAddress,
+    PublishOptions,
+    check_max_delay,
+    check_payloads,
+    declared_for,
+    name_class,
+)
 from acemq.core.routes import Itinerary, RoutingSlip
 from acemq.core.topology import check_key
 from acemq.core.transport import Outgoing
@@ -108,7 +117,7 @@ class BoundOutbox:
         """Write a message for a queue, an ordered queue, a pipeline, a stream, a bus, a publisher or a routing slip.
 
         It needs no broker. Messages for an ordered queue keep the order of their commits within each key. See `publish`
-        for `key` and the options.
+        for `key` and the options. Raises `EncodeError` for a payload that the class of the destination cannot read.
         """
         return await self._write(_address_of(self._runtime, queue, payload, key, options), payload)
 
@@ -275,6 +284,8 @@ def _build_draft(
             raise ConfigurationError(f"{type(store).__name__} has no release_due(), so it cannot keep delay=")
     draft = Draft(address.exchange, address.routing_key, payload, **options)
     draft.complete(runtime.producer.encoder.envelope, runtime.codecs)
+    draft.declared = address.declared
+    name_class(draft, runtime.producer.encoder)
     return draft, delay
 
 
@@ -293,8 +304,11 @@ def _build_record(
     runtime.producer.encoder.check_size(replace(outgoing, headers=headers))
     # A hook may have changed the destination.
     is_redirected = (draft.exchange, draft.routing_key) != (address.exchange, address.routing_key)
-    if address.target is not None and not is_redirected:
+    if is_redirected:
+        draft.declared = None
+    elif address.target is not None:
         headers[h.TARGET] = address.target
+    _read_back(runtime, draft, outgoing)
     record = OutboxRecord.written(
         outgoing.exchange,
         outgoing.routing_key,
@@ -306,3 +320,11 @@ def _build_record(
         mandatory=draft.mandatory,
     )
     return replace(record, due_at=record.created_at + delay) if delay else record
+
+
+def _read_back(runtime: Runtime, draft: Draft, outgoing: Outgoing) -> None:
+    encoder = runtime.producer.encoder
+    codecs = Codecs.of(draft.codec or runtime.codecs)
+    encoded = (outgoing.body, outgoing.content_type or codecs.content_type)
+    declared = declared_for(draft, encoder)
+    encoder.read_back.check(draft.payload, encoded, codecs, declared, outgoing.headers[h.TYPE], always=True)

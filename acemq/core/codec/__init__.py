@@ -25,7 +25,6 @@ from acemq.core.codec.formats import (
     media_type,
 )
 from acemq.core.codec.reader import Payload, PayloadType, Reader, one_of
-from acemq.core.codec.subclasses import check_not_subclass
 from acemq.core.codec.unset_fields import without_marks
 
 __all__ = [
@@ -52,7 +51,6 @@ __all__ = [
     "Reader",
     "TextCodec",
     "WrappingCodec",
-    "check_not_subclass",
     "media_type",
     "one_of",
     "without_marks",

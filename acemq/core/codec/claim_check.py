@@ -16,6 +16,7 @@ from typing import Any, Protocol, TypeVar
 from acemq._util.aio import is_cancelled
 from acemq._util.inspection import implements
 from acemq.core.clock import Duration, check_duration
+from acemq.core.codec.codecs import without_io
 from acemq.core.codec.formats import AnyCodec, WrappingCodec, as_bytes, names_records
 from acemq.core.envelope import new_id
 from acemq.errors import ConfigurationError, DecodeError, PayloadStoreError
@@ -152,6 +153,7 @@ class ClaimCheckCodec:
         self._wrapping = inner if implements(inner, WrappingCodec) else None
         self.content_type = inner.content_type
         self.names_records = names_records(inner)
+        self.without_io = without_io(inner)
 
     def can_decode(self, content_type: str | None) -> bool:
         return self._inner.can_decode(content_type)

@@ -47,7 +47,7 @@ def field_types(kind: Any) -> Mapping[str, Any]:
     """Return the annotations of the fields of a record, a `TypedDict` or a named tuple. Empty for other classes."""
     if is_model(kind):
         return {name: field.annotation for name, field in kind.model_fields.items()}
-    names = _field_names(kind) if _is_class(kind) else []
+    names = field_names(kind) if _is_class(kind) else []
     if not names:
         return {}
     try:
@@ -57,7 +57,7 @@ def field_types(kind: Any) -> Mapping[str, Any]:
     return {name: hints.get(name, Any) for name in names}
 
 
-def _field_names(kind: Any) -> list[str]:
+def field_names(kind: Any) -> list[str]:
     if hasattr(kind, "__dataclass_fields__"):
         return [field.name for field in dataclasses.fields(kind)]
     if hasattr(kind, "__attrs_attrs__"):

@@ -14,6 +14,7 @@ from acemq.core.codec.formats import (
     AnyCodec,
     AsyncCodec,
     BytesCodec,
+    Codec,
     JsonCodec,
     MsgpackCodec,
     TextCodec,
@@ -102,9 +103,13 @@ class Codecs:
             return (None, label) if self._wrapping is None else (self._write, self._wrapping.label(label))
         if content_type is None:
             return self._write, self.content_type
-        return self._writer_of(content_type), content_type
+        return self._first_for(content_type), content_type
 
-    def _writer_of(self, content_type: str) -> AnyCodec:
+    def writer_of(self, content_type: str) -> AnyCodec:
+        """Return the codec that has written a body of this content type."""
+        return self._write if content_type == self.content_type else self._first_for(content_type)
+
+    def _first_for(self, content_type: str) -> AnyCodec:
         for codec in self._read:
             if media_type(codec.content_type) != OCTET_STREAM and codec.can_decode(content_type):
                 return codec
@@ -142,6 +147,11 @@ class Codecs:
 def is_async(codec: AnyCodec | Codecs) -> bool:
     """Whether the codec has to be awaited."""
     return codec.is_async if isinstance(codec, Codecs) else is_async_class(type(codec))
+
+
+def without_io(codec: AnyCodec) -> Codec | None:
+    """Return a codec that treats payloads as this one does, and needs no store or registry. `None`: there is none."""
+    return getattr(codec, "without_io", None) if is_async(codec) else cast("Codec", codec)
 
 
 @lru_cache(256)

@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from acemq._util.inspection import implements
-from acemq.core.codec.codecs import is_async, is_async_class
+from acemq.core.codec.codecs import is_async, is_async_class, without_io
 from acemq.core.codec.formats import ENCRYPTED, AnyCodec, WrappingCodec, as_bytes, media_type, names_records
 from acemq.errors import ConfigurationError, DecodeError, DecryptError, MissingExtraError, PayloadStoreError
 
@@ -107,6 +107,7 @@ class EncryptedCodec:
         self._inner: Any = inner
         self._keyring = keyring
         self.names_records = names_records(inner)
+        self.without_io = without_io(inner)
         self._wraps = implements(inner, WrappingCodec)
         self._aesgcm = AESGCM
         self._invalid = InvalidTag

@@ -19,7 +19,7 @@ from acemq._util.inspection import signature_of
 from acemq.core.codec.class_parts import COLLECTIONS, MAX_CACHED_CLASSES, is_pydantic, is_row
 from acemq.core.codec.pydantic_models import dump_model, refused_by_pydantic, validated
 from acemq.core.codec.pydantic_types import StandIn, adapter_of, is_pydantic_type
-from acemq.core.codec.unset_fields import mark_unset, warn_of_unset
+from acemq.core.codec.unset_fields import lose_unset, mark_unset, omit_unset
 from acemq.core.headers import to_builtin
 from acemq.core.telemetry import text_of
 
@@ -98,15 +98,17 @@ def encode_foreign(value: Any) -> Any:
     return dump_model(value) if is_pydantic(type(value)) else encode_single(value)
 
 
-def encode_for_json(value: Any) -> Any:
-    return mark_unset(value, dump_model(value)) if is_pydantic(type(value)) else encode_single(value)
+def encoding_hook(*, has_marks: bool, exclude_unset: bool) -> Callable[[Any], Any]:
+    """Return the encoding hook of a codec. `has_marks`: its format can mark the unset fields that it writes."""
+    finish = mark_unset if has_marks else lose_unset
 
+    def encode(value: Any) -> Any:
+        if not is_pydantic(type(value)):
+            return encode_single(value)
+        dumped = dump_model(value)
+        return finish(value, omit_unset(value, dumped) if exclude_unset else dumped)
 
-def encode_for_msgpack(value: Any) -> Any:
-    if is_pydantic(type(value)):
-        warn_of_unset(value, "MessagePack")
-        return dump_model(value)
-    return encode_single(value)
+    return encode
 
 
 def encode_single(value: Any) -> Any:
@@ -160,6 +162,8 @@ PLAIN_CLASSES: dict[type, bool] = {str: False, int: False, float: True, bool: Fa
 """Classes that contain no attrs or pydantic class, so that msgspec needs no help. The value: whether they can contain a
 float."""
 _BUILTINS = len(PLAIN_CLASSES)
+_OMITS_EXPIRED_FIELDS = msgspec.__version__.startswith("0.21.")
+"""That version omits a field whose access raises, as it does for an expired row of SQLAlchemy without a session."""
 
 
 def with_all_fields(payload: Any) -> Any:
@@ -167,7 +171,9 @@ def with_all_fields(payload: Any) -> Any:
 
     msgspec itself omits fields whose names begin with an underscore, and adds cached properties.
     """
-    if not gc.is_tracked(payload) or (issubclass(payload.__class__, _CONTAINERS) and "attr" not in sys.modules):
+    if not gc.is_tracked(payload):
+        return payload
+    if issubclass(payload.__class__, _CONTAINERS) and "attr" not in sys.modules and not _OMITS_EXPIRED_FIELDS:
         return payload
     return _completed(payload) if _is_incomplete(payload) else payload
 
@@ -214,6 +220,8 @@ def _leads_to_incomplete(kind: Any) -> bool:
 
 
 def _hides_fields(kind: Any) -> bool:
+    if _OMITS_EXPIRED_FIELDS and is_row(kind) and _dataclass_fields(kind):
+        return True
     fields = {field.name for field in _attrs_of(kind)}
     return any(name.startswith("_") for name in fields) or (
         bool(fields) and not fields.issuperset(_public_attributes(kind))

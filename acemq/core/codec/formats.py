@@ -8,6 +8,7 @@ from typing import Any, Protocol, TypeAlias, runtime_checkable
 
 import msgspec
 
+from acemq._util.checks import check_switch
 from acemq._util.inspection import type_name
 from acemq.core.codec.class_parts import MAX_CACHED_CLASSES
 from acemq.core.codec.foreign_classes import (
@@ -17,8 +18,7 @@ from acemq.core.codec.foreign_classes import (
     check_secrets,
     converted,
     decode_foreign,
-    encode_for_json,
-    encode_for_msgpack,
+    encoding_hook,
     has_bytes,
     has_converters,
     pydantic_reader,
@@ -85,16 +85,18 @@ class JsonCodec:
 
     NaN and infinity raise `EncodeError`; `MsgpackCodec` can send them. To send a secret type of pydantic, give its
     model a `field_serializer` that returns `get_secret_value()`. In a field of type `Any` or `object`, an attrs object
-    loses its private fields. With msgspec 0.21, a detached and expired `MappedAsDataclass` loses its values.
+    loses its private fields.
 
-    Unset fields of a pydantic model arrive as set if the model is in a `set`, if the receiver has an earlier version
-    of acemq, or if a tool has rewritten the JSON, as an operator's edit of a job's arguments does.
+    Unset fields of a pydantic model are written with their values, and with a mark that is lost if a tool rewrites the
+    JSON. `exclude_unset=True` leaves them out, so that a partial update stays partial for every reader. It still writes
+    `Literal` fields, and values that the receiver could not restore, such as a new UUID.
     """
 
     content_type = "application/json"
 
-    def __init__(self) -> None:
-        self._encoder = msgspec.json.Encoder(enc_hook=encode_for_json)
+    def __init__(self, *, exclude_unset: bool = False) -> None:
+        check_switch("exclude_unset", exclude_unset)
+        self._encoder = msgspec.json.Encoder(enc_hook=encoding_hook(has_marks=True, exclude_unset=exclude_unset))
         self._decoders = Decoders(msgspec.json.Decoder)
 
     def can_decode(self, content_type: str | None) -> bool:
@@ -126,12 +128,16 @@ class JsonCodec:
 
 
 class MsgpackCodec:
-    """`application/msgpack`, also read as `application/x-msgpack`, by msgspec."""
+    """`application/msgpack`, also read as `application/x-msgpack`, by msgspec.
+
+    Unset fields of a pydantic model arrive as set, with a warning. `exclude_unset` leaves them out as in `JsonCodec`.
+    """
 
     content_type = "application/msgpack"
 
-    def __init__(self) -> None:
-        self._encoder = msgspec.msgpack.Encoder(enc_hook=encode_for_msgpack)
+    def __init__(self, *, exclude_unset: bool = False) -> None:
+        check_switch("exclude_unset", exclude_unset)
+        self._encoder = msgspec.msgpack.Encoder(enc_hook=encoding_hook(has_marks=False, exclude_unset=exclude_unset))
         self._decoders = Decoders(msgspec.msgpack.Decoder)
 
     def can_decode(self, content_type: str | None) -> bool:
@@ -209,7 +215,7 @@ def _decoder(kind: Callable[..., Any], into: Any) -> Callable[[bytes], Any]:
         decode = _then(decode, as_original)
     if contains_rows(into):
         decode = _then(decode, with_validated_rows)
-    return keeping_unset(decode) if kind is msgspec.json.Decoder and may_have_unset_fields(into) else decode
+    return keeping_unset(decode, into) if kind is msgspec.json.Decoder and may_have_unset_fields(into) else decode
 
 
 def _then(decode: Callable[[bytes], Any], finish: Callable[[Any], Any]) -> Callable[[bytes], Any]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import sys
 from collections.abc import Callable, Mapping
 from functools import lru_cache
@@ -19,8 +18,6 @@ from acemq.core.codec.class_parts import (
     is_row,
     parts_of,
 )
-
-log = logging.getLogger("acemq")
 
 _MAX_REFUSED = 10
 """Largest number of refused fields in an error. A list may have thousands."""
@@ -96,40 +93,14 @@ def _has_json(schema: Any) -> bool:
 
 def dump_model(model: Any, mode: str = "json") -> Any:
     """Return the fields of a model as builtins. Raises `ValueError` for a row that lacks values."""
-    layout = _layout_to_write(model.__class__)
+    layout = layout_of(model.__class__)
+    assert layout is not None
     if layout.has_rows:
         _visit_rows(model, _check_loaded)
     dumped = model.model_dump(mode=mode, by_alias=True)
     if layout.has_json:  # only `round_trip` writes such a field as text again, but it omits computed fields
         return _overlaid(dumped, model.model_dump(mode=mode, by_alias=True, round_trip=True))
     return dumped
-
-
-@lru_cache(MAX_CACHED_CLASSES)
-def _layout_to_write(model: Any) -> Layout:
-    for kind in filter(is_model, parts_of(model, fields_of=is_model)):
-        _warn_of_aliases(kind)
-    layout = layout_of(model)
-    assert layout is not None
-    return layout
-
-
-def _warn_of_aliases(kind: Any) -> None:
-    """Warn of fields that a model writes under a name that it does not read, and then fills with their default.
-
-    It is no error, because the consumer may have another class.
-    """
-    by_name = kind.model_config.get("populate_by_name") or kind.model_config.get("validate_by_name")
-    for name, field in kind.model_fields.items():
-        written = field.serialization_alias or name
-        alias = field.validation_alias or name
-        is_read = written in getattr(alias, "choices", (alias,)) or (by_name and written == name)
-        if not (is_read or field.is_required() or field.exclude):
-            log.warning(
-                "%s.%s is written as %r, which its class does not read: a consumer with this class gets the "
-                "default. Give the field one alias=",
-                *(kind.__name__, name, written),
-            )
 
 
 def _overlaid(under: Any, over: Any) -> Any:

@@ -137,7 +137,7 @@ class Connection(ReleasedMembers, Closable):
     ) -> Publisher[T]:
         """Return a publisher of one payload class to one destination. Type checkers refuse any other payload."""
         self._producer.check_options(exchange, routing_key, options)
-        return Publisher(self._producer, exchange, routing_key, options)
+        return Publisher(self._producer, exchange, routing_key, options, payload)
 
     def pause_publishing(self) -> None:
         """Refuse the application's publishes, in handlers too, with `PublishingPausedError`.

@@ -8,6 +8,7 @@ import msgspec
 
 from acemq.core.headers import Headers
 from acemq.core.publishing.options import PublishOptions
+from acemq.core.publishing.read_back import DeclaredClasses
 
 if TYPE_CHECKING:
     from acemq.core.publishing.encoding import Encoder
@@ -27,6 +28,8 @@ class MessageAddress(msgspec.Struct, frozen=True):
     """The kind of destination that the sender expects. See `acemq.patterns.relay_targets`."""
     reserved_headers: Headers = {}
     """Headers that the pattern adds to those of the envelope."""
+    declared: DeclaredClasses | None = None
+    """The payload classes of the destination."""
 
 
 class Destination(Protocol[T_contra]):

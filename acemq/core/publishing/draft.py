@@ -16,6 +16,7 @@ from acemq.core.publishing.checks import check_envelope, check_envelope_options,
 from acemq.core.publishing.delays import DelayMethod
 from acemq.core.publishing.encoding import CheckedPublish, Encoder, envelope_headers
 from acemq.core.publishing.options import PUBLISH_OPTIONS, PublishOptions, delay_of, with_envelope, without_options
+from acemq.core.publishing.read_back import DeclaredClasses
 from acemq.core.topology import check_key
 from acemq.errors import ConfigurationError
 
@@ -33,6 +34,7 @@ class Draft:
         "_headers",
         "_options",
         "_type",
+        "declared",
         "exchange",
         "mandatory",
         "payload",
@@ -50,6 +52,8 @@ class Draft:
         self.mandatory = options.get("mandatory", True)
         self.reserved_headers: Headers = NONE
         """Headers that a pattern of the library adds to those of the envelope."""
+        self.declared: DeclaredClasses | None = None
+        """The payload classes of the destination, if a pattern of the library knows them."""
         self._type = routing_key
         self._codec = options.get("codec")
         self._envelope = options.get("envelope")
@@ -139,11 +143,29 @@ class Draft:
         return f"<Draft for {self.exchange or 'queue'} {self.routing_key!r}>"
 
 
-def build_draft(exchange: str, routing_key: str, payload: object, options: PublishOptions | None) -> Draft:
+def build_draft(
+    exchange: str,
+    routing_key: str,
+    payload: object,
+    options: PublishOptions | None,
+    declared: DeclaredClasses | None = None,
+) -> Draft:
     """Return the draft of one publish, whose time limit and transaction stay with the call."""
-    if not options:
-        return Draft(exchange, routing_key, payload)
-    return Draft(exchange, routing_key, payload, **without_options(options, ("timeout", "transaction")))
+    own: PublishOptions = without_options(options, ("timeout", "transaction")) if options else {}
+    draft = Draft(exchange, routing_key, payload, **own)
+    draft.declared = declared
+    return draft
+
+
+def name_class(draft: Draft, encoder: Encoder) -> None:
+    """Give a draft the type by which its destination selects its class, unless the caller has given one."""
+    declared = declared_for(draft, encoder)
+    if declared is not None and declared.names and "type" not in draft.given:
+        draft.envelope = draft.envelope.replace(type=declared.type_for(draft.payload, draft.envelope.type))
+
+
+def declared_for(draft: Draft, encoder: Encoder) -> DeclaredClasses | None:
+    return draft.declared or encoder.read_back.declared_for(draft.exchange, draft.routing_key, draft.payload)
 
 
 def _check_option_names(options: PublishOptions) -> None:

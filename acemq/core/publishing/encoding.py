@@ -11,7 +11,7 @@ import msgspec
 from acemq._util.inspection import implements
 from acemq.core import headers as h
 from acemq.core.clock import SYSTEM, Clock, Duration, check_duration, optional_duration
-from acemq.core.codec import Codecs, check_not_subclass
+from acemq.core.codec import Codecs
 from acemq.core.envelope import MAX_EPOCH_MS, Envelope, new_id, to_millis, write
 from acemq.core.headers import Headers, HeaderValue
 from acemq.core.message import IN_BATCH, Message, current_message
@@ -20,6 +20,7 @@ from acemq.core.publishing.checks import check_destination, check_envelope_optio
 from acemq.core.publishing.delays import DelayMethod
 from acemq.core.publishing.options import PublishOptions, delay_of, without_options
 from acemq.core.publishing.public_errors import publish_error
+from acemq.core.publishing.read_back import ReadBack
 from acemq.core.topology import SCHEDULE_QUEUE, check_key, lane_queues_of
 from acemq.core.topology.names import MAX_NAME_BYTES
 from acemq.core.transport import (
@@ -69,6 +70,7 @@ class Encoder:
         self.extra_delay_ms = delay_queues.MAX_EARLY_MS if interop else 0
         """Added to each wait in the delay queues. The sister libraries never deliver early."""
         self.has_quorum_delay_queues = False
+        self.read_back = ReadBack(codecs)
 
     def encode(
         self,
@@ -143,10 +145,6 @@ class Encoder:
                 "consumer gets it. Both count from the publish"
             )
         return method
-
-    def check_class(self, payload: object, into: Any, options: PublishOptions | None = None) -> None:
-        """Raise `EncodeError` if a consumer of the class `into` would get an object of a subclass as its base class."""
-        check_not_subclass(payload, into, options.get("codec", self.codecs) if options else self.codecs)
 
     # The envelope
 

@@ -11,11 +11,14 @@ from acemq._util.aio import waiting_for
 from acemq.core import headers as h
 from acemq.core.headers import Headers
 from acemq.core.message import CURRENT
-from acemq.core.publishing.draft import Draft
+from acemq.core.publishing.delay_queues import SCHEDULED_TYPE
+from acemq.core.publishing.delays import DelayMethod
+from acemq.core.publishing.draft import Draft, declared_for, name_class
 from acemq.core.publishing.encoding import CheckedPublish, Encoder, is_first_publish
 from acemq.core.publishing.interceptors import PublishChain
 from acemq.core.publishing.lookups import Lookups
 from acemq.core.publishing.pending import PendingPublish
+from acemq.core.publishing.read_back import DeclaredClasses
 from acemq.core.telemetry import Telemetry
 
 
@@ -30,12 +33,25 @@ class Preparer:
         self._lookups = lookups
         self._telemetry = telemetry
 
-    def encode(self, checked: CheckedPublish, payload: object, reserved_headers: Headers = h.NONE) -> PendingPublish:
+    def encode(
+        self,
+        checked: CheckedPublish,
+        payload: object,
+        declared: DeclaredClasses | None,
+        reserved_headers: Headers = h.NONE,
+    ) -> PendingPublish:
         """Encode a payload with a codec that is not awaited."""
         headers = self._encoder.headers(checked.routing_key, checked.options)
         headers |= reserved_headers
+        read_back = self._encoder.read_back
+        if declared is None and checked.routing_key in read_back.queues:
+            declared = read_back.declared_for(checked.exchange, checked.routing_key, payload)
+        if declared is not None and declared.names and "type" not in checked.options:
+            headers[h.TYPE] = declared.type_for(payload, str(headers[h.TYPE]))
         try:
             body, content_type = checked.codecs.write(payload, checked.options.get("content_type"))
+            if declared is not None or type(payload) not in read_back.settled:
+                self._check(checked, headers, payload, (body, content_type), declared)
             outgoing = self._encoder.build(checked, headers, body, content_type)
         except Exception as error:
             refused = PendingPublish(checked, headers, result=error)
@@ -50,6 +66,8 @@ class Preparer:
 
     def begin_draft(self, checked: CheckedPublish, draft: Draft) -> PendingPublish:
         """Give a draft its envelope and its codec. `encode_draft` is the next step."""
+        draft.written_headers(self._encoder, checked)
+        name_class(draft, self._encoder)
         return PendingPublish(checked, draft.written_headers(self._encoder, checked))
 
     async def encode_draft(
@@ -66,6 +84,8 @@ class Preparer:
                 await chain.run_before(draft, message.span)
                 message.hooks = (chain, draft)
             if draft.differs_from(asked):
+                if (draft.exchange, draft.routing_key) != (asked.exchange, asked.routing_key):
+                    draft.declared = None
                 options = draft.options_without_envelope()
                 message.checked, _ = await self._lookups.check(draft.exchange, draft.routing_key, options, within)
             checked = message.checked
@@ -76,6 +96,7 @@ class Preparer:
                 body, content_type = await waiting_for("a codec or the store of claim checks", writing)
             else:
                 body, content_type = checked.codecs.write(draft.payload, wanted_type)
+            self._check(checked, headers, draft.payload, (body, content_type), declared_for(draft, self._encoder))
             outgoing = self._encoder.build(checked, {**headers, **draft.reserved_headers}, body, content_type)
         except Exception as error:
             message.result = error
@@ -89,3 +110,14 @@ class Preparer:
             outgoing.headers.update(trace_headers)
             if checked is not asked or headers is not message.headers or "delay" in checked.options:
                 self._telemetry.redirected(message.span, outgoing.exchange, outgoing.routing_key, outgoing.headers)
+
+    def _check(
+        self,
+        checked: CheckedPublish,
+        headers: Headers,
+        payload: object,
+        encoded: tuple[bytes, str],
+        declared: DeclaredClasses | None,
+    ) -> None:
+        arriving_type = SCHEDULED_TYPE if checked.delay_method is DelayMethod.DELAY_QUEUES else headers[h.TYPE]
+        self._encoder.read_back.check(payload, encoded, checked.codecs, declared, arriving_type)

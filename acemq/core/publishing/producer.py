@@ -2,6 +2,7 @@
 
     check    `lookups.py` and `encoding.py` refuse a wrong destination or option. Nothing is counted, and no hook runs.
     encode   `preparer.py` makes the message for the transport: as a draft if there is a hook or a codec to await.
+             `read_back.py` checks that the first payload of each class would arrive as it is.
     write    `writer.py` passes the gate, which a pause or a blocked broker shuts, and takes one of the permits, which
              limit the unconfirmed messages. It turns the broker's answer into a receipt or an error.
     end      `Producer._end` counts the result, tells it to the hooks, and ends the span.
@@ -37,6 +38,7 @@ from acemq.core.publishing.options import PublishOptions, without_options
 from acemq.core.publishing.pending import PendingPublish, Window
 from acemq.core.publishing.permits import Permits
 from acemq.core.publishing.preparer import Preparer
+from acemq.core.publishing.read_back import DeclaredClasses
 from acemq.core.publishing.receipt import Receipt, receipts_or_raise
 from acemq.core.publishing.writer import Reservation, Writer, shared_destination
 from acemq.core.telemetry import Telemetry, end_span
@@ -129,10 +131,11 @@ class Producer:
         *,
         internal: bool = False,
         reserved_headers: h.Headers = h.NONE,
+        declared: DeclaredClasses | None = None,
     ) -> Receipt:
         """Return once the broker has confirmed the message. `internal`: publish it even while publishing is paused.
 
-        `reserved_headers`: headers that a pattern adds to those of the envelope.
+        `reserved_headers`: headers that a pattern adds to those of the envelope. `declared`: its payload classes.
         """
         if options is None:
             options = {}
@@ -146,11 +149,11 @@ class Producer:
 
         draft = None
         if self.chain is not None or checked.codecs.is_async:
-            draft = build_draft(exchange, routing_key, payload, options)
+            draft = build_draft(exchange, routing_key, payload, options, declared)
             draft.reserved_headers = reserved_headers
             message = self._preparer.begin_draft(checked, draft)
         else:
-            message = self._preparer.encode(checked, payload, reserved_headers)
+            message = self._preparer.encode(checked, payload, declared, reserved_headers)
         try:
             if draft is not None:
                 await self._preparer.encode_draft(message, draft, self.chain, within)
@@ -168,7 +171,13 @@ class Producer:
         raise message.result
 
     async def publish_many(
-        self, exchange: str, routing_key: str, payloads: Iterable[object], options: PublishOptions | None = None
+        self,
+        exchange: str,
+        routing_key: str,
+        payloads: Iterable[object],
+        options: PublishOptions | None = None,
+        *,
+        declared: DeclaredClasses | None = None,
     ) -> list[Receipt]:
         """Publish all payloads, in parts. Return their receipts in the same order.
 
@@ -185,10 +194,10 @@ class Producer:
         checked, _ = await self._lookups.check(exchange, routing_key, options, within)
 
         if self.chain is not None or checked.codecs.is_async:
-            drafts = (build_draft(exchange, routing_key, payload, options) for payload in remaining)
+            drafts = (build_draft(exchange, routing_key, payload, options, declared) for payload in remaining)
             fill = partial(self._fill_with_drafts, drafts, checked)
         else:
-            fill = partial(self._fill_with_payloads, remaining, checked)
+            fill = partial(self._fill_with_payloads, remaining, checked, declared)
         return await self._publish_windows(fill, exchange or checked.final_key, within, transaction)
 
     async def publish_batch(self, messages: Iterable[Draft], options: PublishOptions) -> list[Receipt]:
@@ -291,13 +300,18 @@ class Producer:
         return receipts_or_raise(results)
 
     async def _fill_with_payloads(
-        self, payloads: Iterator[object], checked: CheckedPublish, window: Window, reservation: Reservation
+        self,
+        payloads: Iterator[object],
+        checked: CheckedPublish,
+        declared: DeclaredClasses | None,
+        window: Window,
+        reservation: Reservation,
     ) -> None:
         # Permits come first, so that no payload is taken from the caller's iterable before there is room for it.
         await self._writer.reserve(reservation, window.most)
         window.most = reservation.permits or window.most
         for payload in payloads:
-            message = self._preparer.encode(checked, payload)
+            message = self._preparer.encode(checked, payload, declared)
             window.entries.append(message)
             if message.outgoing is not None:
                 window.size += len(message.outgoing.body)

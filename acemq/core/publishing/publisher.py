@@ -9,6 +9,7 @@ from acemq.core.publishing.destination import MessageAddress
 from acemq.core.publishing.encoding import Encoder
 from acemq.core.publishing.options import PublishOptions
 from acemq.core.publishing.producer import Producer
+from acemq.core.publishing.read_back import DeclaredClasses
 from acemq.core.publishing.receipt import Receipt
 
 T_contra = TypeVar("T_contra", contravariant=True)
@@ -17,24 +18,32 @@ T_contra = TypeVar("T_contra", contravariant=True)
 class Publisher(Generic[T_contra]):
     """Publishes payloads of one class to one exchange and routing key. It needs no I/O to make; tasks can share it."""
 
-    def __init__(self, outbound: Producer, exchange: str, routing_key: str, options: PublishOptions) -> None:
+    def __init__(
+        self, outbound: Producer, exchange: str, routing_key: str, options: PublishOptions, payload: object = object
+    ) -> None:
         self._producer, self._exchange, self._routing_key, self._options = outbound, exchange, routing_key, options
+        # Each queue of an exchange may read another class than the publisher's, such as one of its subclasses.
+        self._declared = DeclaredClasses(payload, refuses=()) if exchange else DeclaredClasses(payload)
 
     async def publish(
         self, payload: T_contra, *, routing_key: str | None = None, **options: Unpack[PublishOptions]
     ) -> Receipt:
-        return await self._producer.publish(self._exchange, self._key(routing_key), payload, self._with(options))
+        return await self._producer.publish(
+            self._exchange, self._key(routing_key), payload, self._with(options), declared=self._declared
+        )
 
     async def publish_many(
         self, payloads: Iterable[T_contra], *, routing_key: str | None = None, **options: Unpack[PublishOptions]
     ) -> list[Receipt]:
-        return await self._producer.publish_many(self._exchange, self._key(routing_key), payloads, self._with(options))
+        return await self._producer.publish_many(
+            self._exchange, self._key(routing_key), payloads, self._with(options), declared=self._declared
+        )
 
     def address_of(
         self, payload: T_contra, key: str | None, options: PublishOptions, encoder: Encoder, /
     ) -> MessageAddress:
         """Called by an outbox that sends to this publisher's destination."""
-        return MessageAddress(self._exchange, self._routing_key, self._with(options), key)
+        return MessageAddress(self._exchange, self._routing_key, self._with(options), key, declared=self._declared)
 
     def _key(self, routing_key: str | None) -> str:
         return self._routing_key if routing_key is None else routing_key

@@ -10,7 +10,15 @@ from typing import Any
 
 from acemq.core.clock import check_duration
 from acemq.core.connection import Runtime
-from acemq.core.publishing import DelayMethod, MessageAddress, PublishOptions, Receipt, build_draft, check_envelope
+from acemq.core.publishing import (
+    DeclaredClasses,
+    DelayMethod,
+    MessageAddress,
+    PublishOptions,
+    Receipt,
+    build_draft,
+    check_envelope,
+)
 from acemq.core.transport import Kind
 from acemq.errors import (
     AuthenticationError,
@@ -30,6 +38,7 @@ class Target:
     def __init__(self, route: CommandRoute | EventRoute, *, is_alone: bool) -> None:
         """`is_alone`: no other class goes to that queue."""
         self.type = route.type
+        self.declared = DeclaredClasses(route.payload)
         self.is_alone = is_alone
         if isinstance(route, CommandRoute):
             self.exchange = ""
@@ -75,12 +84,16 @@ class Sender:
                 f"publish({event.exchange!r}, {event.key!r}, …, type={event.type!r})"
             )
         target = event or self.command(payload)
-        return MessageAddress(target.exchange, target.key, _with_type(target, options), key, BUS)
+        return MessageAddress(
+            target.exchange, target.key, _with_type(target, options), key, BUS, declared=target.declared
+        )
 
     async def publish(self, target: Target, payload: object, options: PublishOptions) -> Receipt:
         given = self._options(target, options)
         await self._ensure(target, options)
-        return await self._runtime.producer.publish(target.exchange, target.key, payload, given)
+        return await self._runtime.producer.publish(
+            target.exchange, target.key, payload, given, declared=target.declared
+        )
 
     async def publish_many(self, messages: Iterable[tuple[Target, object]], options: PublishOptions) -> list[Receipt]:
         """Publish several messages. Their classes were checked before, so none is published if one has no route."""
@@ -93,8 +106,11 @@ class Sender:
         producer = self._runtime.producer
         if len(given) == 1:
             ((target, one),) = given.items()
-            return await producer.publish_many(target.exchange, target.key, [each for _, each in messages], one)
-        drafts = (build_draft(target.exchange, target.key, each, given[target]) for target, each in messages)
+            payloads = [each for _, each in messages]
+            return await producer.publish_many(target.exchange, target.key, payloads, one, declared=target.declared)
+        drafts = (
+            build_draft(target.exchange, target.key, each, given[target], target.declared) for target, each in messages
+        )
         return await producer.publish_batch(drafts, options)
 
     def _options(self, target: Target, options: PublishOptions) -> PublishOptions:

@@ -24,6 +24,7 @@ from acemq.core.idempotency import with_default_lease
 from acemq.core.message import HandlerFunction
 from acemq.core.publishing import (
     PUBLISH_OPTIONS,
+    DeclaredClasses,
     Draft,
     Encoder,
     MessageAddress,
@@ -41,7 +42,6 @@ from acemq.errors import (
     CapabilityError,
     ClosedError,
     ConfigurationError,
-    EncodeError,
     PartitionCountError,
     PublishingPausedError,
     PublishRefusedError,
@@ -79,6 +79,7 @@ class OrderedQueue(Generic[T]):
         self.queues = queues_of(described.name, described.count)
         """Names of the partitions' queues, by number."""
         self._described = described
+        self._declared = DeclaredClasses(described.payload)
         self._connection: Connection = described.connection
         self._runtime = runtime_of(self._connection)
         self._counters = OrderedCounters()
@@ -101,11 +102,12 @@ class OrderedQueue(Generic[T]):
         one key in order, await the first one.
         """
         queue, headers = self._route(self._key_of(payload) if key is None else key, key)
-        self._runtime.producer.encoder.check_class(payload, self._described.payload, options)
         checked = check_order(options) if options else None
         if self._count is not None and self._count.is_due():
             await self._count.verify(options)
-        receipt = await self._runtime.producer.publish("", queue, payload, checked, reserved_headers=headers)
+        receipt = await self._runtime.producer.publish(
+            "", queue, payload, checked, reserved_headers=headers, declared=self._declared
+        )
         self._counters.sent += 1
         return receipt
 
@@ -114,9 +116,8 @@ class OrderedQueue(Generic[T]):
         given_key = key
         key = self._key_of(payload) if key is None else key
         queue, headers = self._route(key, given_key)
-        encoder.check_class(payload, self._described.payload, options)
         target = None if self._described.moves_keys else ordered_target(len(self.queues), key)
-        return MessageAddress("", queue, check_order(options), _storable(key), target, headers)
+        return MessageAddress("", queue, check_order(options), _storable(key), target, headers, self._declared)
 
     def _route(self, key: str, given_key: str | None = None) -> tuple[str, Headers]:
         """Return the queue of a key's partition, and the headers with which the key travels."""
@@ -145,7 +146,6 @@ class OrderedQueue(Generic[T]):
     ) -> list[Receipt | Exception]:
         results: list[Receipt | Exception] = [_NOT_SENT] * len(payloads)
         waiting: dict[str, deque[int]] = {}
-        refused: dict[int, EncodeError] = {}
         for at, payload in enumerate(payloads):
             try:
                 key = self._key_of(payload)
@@ -153,17 +153,8 @@ class OrderedQueue(Generic[T]):
             except ConfigurationError as error:
                 results[at] = error
                 continue
-            try:
-                self._runtime.producer.encoder.check_class(payload, self._described.payload, options)
-            except EncodeError as error:
-                refused[at] = error
             waiting.setdefault(key, deque()).append(at)
         while waiting:
-            if refused:  # each fails in its turn, so that the earlier messages of its key are sent
-                for key, places in waiting.items():
-                    if places[0] in refused and key not in failed:
-                        results[places[0]] = failed[key] = refused[places[0]]
-                        places.popleft()
             for key in waiting.keys() & failed.keys():
                 for at in waiting.pop(key):
                     results[at] = _not_sent_after(key, failed[key])
@@ -198,6 +189,7 @@ class OrderedQueue(Generic[T]):
             queue, headers = self._route(key)
             draft = Draft("", queue, payload, **each)
             draft.reserved_headers = headers
+            draft.declared = self._declared
             drafts.append(draft)
         return await _results_of(self._runtime.producer.publish_batch(drafts, options), len(drafts))
 

@@ -9,7 +9,7 @@ from acemq.core.clock import sleep
 from acemq.core.connection import Runtime
 from acemq.core.envelope import Envelope
 from acemq.core.message import Message
-from acemq.core.publishing import with_envelope
+from acemq.core.publishing import DeclaredClasses, with_envelope
 from acemq.core.retry import RetryPolicy
 from acemq.core.routes import ItineraryStop
 from acemq.core.telemetry import MOVE_FAILED, Diagnostic, text_of
@@ -35,7 +35,7 @@ async def hand_over(
     runtime: Runtime,
     handled: Message[Any],
     result: object,
-    declared: Any,
+    declared: DeclaredClasses,
     envelope: Envelope,
     addresses: Sequence[ItineraryStop],
     policy: RetryPolicy,
@@ -49,8 +49,7 @@ async def hand_over(
     tries = counted = 0
     while True:
         try:
-            runtime.producer.encoder.check_class(result, declared)
-            return await _publish(runtime, result, envelope, addresses)
+            return await _publish(runtime, result, declared, envelope, addresses)
         except ClosedError:
             raise
         except Exception as error:
@@ -70,11 +69,15 @@ async def hand_over(
         await sleep(runtime.clock, pause)
 
 
-async def _publish(runtime: Runtime, result: object, envelope: Envelope, addresses: Sequence[ItineraryStop]) -> None:
+async def _publish(
+    runtime: Runtime, result: object, declared: DeclaredClasses, envelope: Envelope, addresses: Sequence[ItineraryStop]
+) -> None:
     unroutable: list[UnroutableError] = []
     for to in addresses:
         try:
-            await runtime.producer.publish(to.exchange, to.routing_key, result, with_envelope(envelope), internal=True)
+            await runtime.producer.publish(
+                to.exchange, to.routing_key, result, with_envelope(envelope), internal=True, declared=declared
+            )
         except UnroutableError as error:
             unroutable.append(error)
         else:

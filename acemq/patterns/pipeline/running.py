@@ -21,7 +21,7 @@ from acemq.core.direct_calls import DIRECT_CALL_WATCHER
 from acemq.core.envelope import Envelope
 from acemq.core.headers import HeaderValue
 from acemq.core.message import Message
-from acemq.core.publishing import Encoder, MessageAddress, PublishOptions, Receipt, with_envelope
+from acemq.core.publishing import DeclaredClasses, Encoder, MessageAddress, PublishOptions, Receipt, with_envelope
 from acemq.core.routes import Itinerary, ItineraryStop, Slip
 from acemq.errors import ConfigurationError, FatalError
 from acemq.patterns.pipeline.consumer import StepConsumer
@@ -75,6 +75,9 @@ class RunningPipeline(Closable, Generic[In, Out]):
         self._described = described
         self._runtime = runtime_of(described.connection)
         self._course = Course(self.name, self.steps)
+        self._inputs = {step.name: DeclaredClasses(step.takes) for step in described.steps}
+        # A result that cannot be read is still sent, because the queue of the next step keeps it for a repair.
+        self._results = {step.name: DeclaredClasses(step.gives, refuses=("subclass",)) for step in described.steps}
         self._consumers: list[Consumer] = []
         self._counters = PipelineCounters()
 
@@ -97,16 +100,18 @@ class RunningPipeline(Closable, Generic[In, Out]):
             raise ConfigurationError(f"via={via!r} must be a list, also for one step: via=[…]")
         if via is not None:
             check_route(payload, [self._step(name) for name in via])
-        to = self._first_address(self._runtime.producer.encoder, payload, self.steps if via is None else via, options)
+        to = self._first_address(self._runtime.producer.encoder, self.steps if via is None else via, options)
         if (watcher := DIRECT_CALL_WATCHER.get()) is not None:
             watcher.before_send(options)  # The producer cannot tell that the id of this envelope is new.
-        receipt = await self._runtime.producer.publish(to.exchange, to.routing_key, payload, to.options)
+        receipt = await self._runtime.producer.publish(
+            to.exchange, to.routing_key, payload, to.options, declared=to.declared
+        )
         self._counters = replace(self._counters, entered=self._counters.entered + 1)
         return receipt
 
     def address_of(self, payload: In, key: str | None, options: PublishOptions, encoder: Encoder, /) -> MessageAddress:
         """Return the address for an outbox that sends to this pipeline."""
-        return replace(self._first_address(encoder, payload, self.steps, options), key=key)
+        return replace(self._first_address(encoder, self.steps, options), key=key)
 
     async def resume(self, payload: object, wire_headers: Mapping[str, HeaderValue]) -> Receipt:
         """Continue the run of a message at the step that it had reached, with the same id, attempt 1 and no error.
@@ -156,14 +161,12 @@ class RunningPipeline(Closable, Generic[In, Out]):
             raise ConfigurationError(f"pipeline {self.name!r} has no step {name!r}; it has {', '.join(self.steps)}")
         return self._described.steps[self.steps.index(name)]
 
-    def _first_address(
-        self, encoder: Encoder, payload: In, steps: Sequence[str], options: PublishOptions
-    ) -> MessageAddress:
+    def _first_address(self, encoder: Encoder, steps: Sequence[str], options: PublishOptions) -> MessageAddress:
         if "envelope" in options:
             raise ConfigurationError("envelope= cannot start a new run; use resume() for a message that has one")
         slip = self._course.start(steps, self._described.form)
-        encoder.check_class(payload, self._step(steps[0]).takes, options)
-        return self._address(slip, encoder.envelope(self.name, options), options, interop=encoder.interop)
+        address = self._address(slip, encoder.envelope(self.name, options), options, interop=encoder.interop)
+        return replace(address, declared=self._inputs[steps[0]])
 
     def _address(self, slip: Slip, envelope: Envelope, options: PublishOptions, *, interop: bool) -> MessageAddress:
         ((_, to),) = self._course.destinations(slip, interop=interop)
@@ -235,7 +238,7 @@ class RunningPipeline(Closable, Generic[In, Out]):
             onward = slip.advance(now=runtime.clock.now()) if isinstance(slip, Itinerary) else slip.advance()
             hop = envelope_of_hop(done.envelope, done.addresses[0], interop=runtime.interop)
             envelope = onward.on(hop.replace(attempt=1, error=None))
-            await hand_over(runtime, message, result, step.gives, envelope, done.addresses, policy)
+            await hand_over(runtime, message, result, self._results[step.name], envelope, done.addresses, policy)
         return None
 
     def _finish_run(self, message: Message[Any], step: str, outcome: str) -> None:

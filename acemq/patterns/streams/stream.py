@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from datetime import timedelta
 from functools import partial
 from typing import Generic, TypedDict, TypeVar, Unpack
@@ -16,7 +16,7 @@ from acemq.core.connection import Runtime
 from acemq.core.consuming import ConsumeOptions, adapt_handler
 from acemq.core.idempotency import queue_and_id
 from acemq.core.message import Handler, HandlerFunction, callable_name
-from acemq.core.publishing import Encoder, MessageAddress, PublishOptions, Receipt
+from acemq.core.publishing import DeclaredClasses, Encoder, MessageAddress, PublishOptions, Receipt
 from acemq.core.retry import RetryPolicy
 from acemq.core.topology import check_name
 from acemq.errors import CapabilityError, ConfigurationError, UnroutableError
@@ -71,6 +71,7 @@ class Stream(Generic[T]):
     def __init__(self, runtime: Runtime, name: str, payload: Payload[T]) -> None:
         self.name = check_name("stream", name)
         self._runtime, self._payload = runtime, payload
+        self._declared = DeclaredClasses(payload)
         can = runtime.transport.capabilities
         if not can.streams:
             raise CapabilityError(can.transport, "streams", f"stream({name!r})", "Use RabbitMQ")
@@ -83,9 +84,10 @@ class Stream(Generic[T]):
 
         It refuses `priority`, `expires_in`, and a header that is a list or dict unless its name begins with `x-`.
         """
-        self._runtime.producer.encoder.check_class(payload, self._payload, options)
         try:
-            return await self._runtime.producer.publish("", self.name, payload, _for_stream(options))
+            return await self._runtime.producer.publish(
+                "", self.name, payload, _for_stream(options), declared=self._declared
+            )
         except UnroutableError as error:  # its advice would create a queue of this name
             raise UnroutableError(
                 f"there is no stream {self.name!r}; declare it first, with Topology().stream({self.name!r})",
@@ -97,16 +99,13 @@ class Stream(Generic[T]):
 
     async def publish_many(self, payloads: Iterable[T], **options: Unpack[PublishOptions]) -> list[Receipt]:
         """Append many entries, in order. Returns and raises as `Connection.send_many` does."""
-        # A collection is checked before its first entry is sent. An iterator can be read only once.
-        if isinstance(payloads, Collection):
-            for payload in payloads:
-                self._runtime.producer.encoder.check_class(payload, self._payload, options)
-        return await self._runtime.producer.publish_many("", self.name, payloads, _for_stream(options))
+        return await self._runtime.producer.publish_many(
+            "", self.name, payloads, _for_stream(options), declared=self._declared
+        )
 
     def address_of(self, payload: T, key: str | None, options: PublishOptions, encoder: Encoder, /) -> MessageAddress:
         """Called by an outbox that sends to this stream."""
-        encoder.check_class(payload, self._payload, options)
-        return stream_address(self.name, key, options)
+        return stream_address(self.name, self._declared, key, options)
 
     def read(self, handler: HandlerFunction[T], **options: Unpack[ReadOptions]) -> Opening[StreamReader]:
         """Call `handler` with each entry, one at a time and in order. Each reader gets every entry.
@@ -204,8 +203,8 @@ def check_own_offsets(stream: str, store: OffsetStore | None, of_others: Iterabl
         )
 
 
-def stream_address(name: str, key: str | None, options: PublishOptions) -> MessageAddress:
-    return MessageAddress("", name, _for_stream(options), key, STREAM)
+def stream_address(name: str, declared: DeclaredClasses, key: str | None, options: PublishOptions) -> MessageAddress:
+    return MessageAddress("", name, _for_stream(options), key, STREAM, declared=declared)
 
 
 def _for_stream(options: PublishOptions) -> PublishOptions:

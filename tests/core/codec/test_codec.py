@@ -726,24 +726,3 @@ def test_a_class_variable_beside_a_class_of_attrs_is_no_field():
     body = JsonCodec().encode(Versioned(Numbered(4)))
     assert json.loads(body) == {"numbered": {"_id": 4}}
     assert JsonCodec().decode(body, Versioned) == Versioned(Numbered(4))
-
-
-@pytest.mark.parametrize(
-    ("names", "by_name", "is_lost"),
-    [
-        ({"serialization_alias": "Cents"}, True, True),
-        ({"validation_alias": "Cents"}, False, True),
-        ({"validation_alias": "Cents"}, True, False),
-        ({"validation_alias": pydantic.AliasChoices("Cents", "cents")}, False, False),
-        ({"alias": "Cents"}, False, False),
-    ],
-)
-def test_a_field_that_its_own_class_would_not_read_is_warned_of_once(names, by_name, is_lost, caplog):
-    fee = pydantic.create_model(
-        "Fee", __config__={"populate_by_name": by_name}, cents=(int, pydantic.Field(0, **names))
-    )
-    bill = pydantic.create_model("Bill", fees=(list[fee] | None, None))
-    sent = bill(fees=[fee().model_copy(update={"cents": 4})])
-    for _ in range(2):
-        assert JsonCodec().decode(JsonCodec().encode(sent), bill).fees[0].cents == (0 if is_lost else 4)
-    assert caplog.text.count("Fee.cents is written as") == is_lost

@@ -1,10 +1,11 @@
 """Models of pydantic arrive as they were sent: unset fields, unions, special types and rows of SQLModel."""
 
 import json
+from collections import deque
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
-from typing import Annotated, Any, Literal, TypedDict
+from typing import Annotated, Any, Generic, Literal, TypedDict, TypeVar
 from uuid import UUID, uuid4
 
 import msgspec
@@ -22,6 +23,7 @@ from pydantic import (
     Tag,
     computed_field,
     field_validator,
+    model_validator,
 )
 from sqlalchemy import create_engine, orm
 
@@ -170,11 +172,102 @@ async def test_a_message_keeps_unset_fields_and_has_the_fingerprint_that_release
 
 def test_a_format_without_marks_warns_once_of_a_partial_update(caplog):
     class Partial(BaseModel):
+        id: int
         name: str | None = None
 
-    for payload in (Update(id=1), Partial(name="a"), Partial(), Partial()):
-        MsgpackCodec().encode(payload)
-    assert [each.getMessage()[:42] for each in caplog.records] == ["the unset fields of Partial arrive as set,"]
+    MsgpackCodec().encode([Mail(to="1"), Partial(id=1, name="a")])
+    MsgpackCodec(exclude_unset=True).encode(Partial(id=1))
+    assert not caplog.messages
+    MsgpackCodec().encode([Partial(id=1), Partial(id=2)])
+    assert [each.partition(".")[0] for each in caplog.messages] == ["the unset fields of Partial arrive as set: name"]
+
+
+@pytest.mark.parametrize("kind", [JsonCodec, MsgpackCodec])
+def test_a_codec_can_leave_out_the_unset_fields_that_their_class_restores(kind):
+    codec = kind(exclude_unset=True)
+    patch = Patch(mail=None)
+    patch.tags.append("a")
+    written = {"mail": None, "tags": ["a"], "request": str(patch.request)}
+    assert arrived(Update(id=1, changes=[patch]), dict, codec) == {"id": 1, "changes": [written]}
+    assert arrived(SMS, dict, codec) == {"kind": "sms", "to": "1"}
+
+
+class Watched(BaseModel):
+    kind: Literal["watched"] = "watched"
+    name: str
+    email: str | None = Field(None, alias="mail")
+    share: float = 0
+    since: date = date(2027, 1, 2)
+    tags: list[str] = Field(default_factory=list)
+    _seen: set[str]
+
+    @model_validator(mode="after")
+    def note_given_fields(self):
+        self._seen = self.model_fields_set - {"kind"}
+        return self
+
+
+class Other(BaseModel):
+    kind: Literal["other"] = "other"
+    name: str
+
+
+class Tree(BaseModel):
+    items: deque[Annotated[Other | Watched, Field(discriminator="kind")]] = Field(default_factory=deque)
+    parent: "Tree | None" = None
+
+
+T = TypeVar("T")
+
+
+@dataclass
+class Box(Generic[T]):
+    items: list[T]
+
+
+WATCHED = Watched(name="a")
+
+
+@pytest.mark.parametrize(
+    ("into", "value"),
+    [
+        (Watched, WATCHED),
+        (Other | Watched | None, WATCHED),
+        (Tree, Tree(parent=Tree(items=[WATCHED]))),
+        (Box[Watched], Box([WATCHED])),
+        (tuple[msgspec.Raw, dict[str, Watched]], (msgspec.Raw(b"[ 1.10 ]"), {"a\0": WATCHED})),
+        (RootModel[list[Watched]], RootModel[list[Watched]]([WATCHED])),
+    ],
+)
+def test_a_validator_sees_only_the_fields_that_were_given(into, value):
+    assert arrived(value, into) == value
+
+
+def test_unset_fields_stay_unset_in_a_set():
+    class Label(BaseModel, frozen=True):
+        colour: str = "red"
+
+    labels = RootModel[set[Label]]({Label(), Label(colour="blue")})
+    read = arrived(labels, type(labels)).root
+    assert {each.colour: each.model_fields_set for each in read} == {"red": set(), "blue": {"colour"}}
+
+
+def test_a_receiver_with_another_default_gets_the_written_value_as_unset():
+    class Receiver(BaseModel):
+        part: float = Field(1, validation_alias="share")
+
+    read = arrived(WATCHED, Receiver)
+    assert (read.part, read.model_fields_set) == (0, set())
+
+
+def test_an_unset_field_still_selects_its_member_of_a_union():
+    class Percent(BaseModel):
+        percent: int = 0
+
+    class Cents(BaseModel):
+        cents: int = 0
+
+    assert arrived(Cents(), RootModel[Percent | Cents]).root == Cents()
 
 
 # Unions and special types
@@ -360,7 +453,6 @@ def test_a_mapped_dataclass_is_refused_as_a_row():
         Reader(Codecs.default(), Account)
 
 
-@pytest.mark.skipif(msgspec.__version__.startswith("0.21."), reason="it omits a field whose access raises")
 def test_a_mapped_dataclass_is_never_sent_without_its_values(session):
     session.add(row := Account())
     assert arrived(row, dict) == {"id": 1}

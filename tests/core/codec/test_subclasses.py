@@ -8,8 +8,7 @@ import msgspec
 import pydantic
 import pytest
 
-from acemq import App, BatchPublishError, Codecs, EncodeError, JsonCodec, MemoryOutboxStore, connect, one_of
-from acemq.core.codec import check_not_subclass
+from acemq import App, BatchPublishError, EncodeError, JsonCodec, MemoryOutboxStore, connect, one_of
 
 T = TypeVar("T")
 
@@ -51,6 +50,12 @@ class Page(pydantic.BaseModel, Generic[T]):
 PARTIAL = PartialRefund("o-7", 500)
 
 
+async def send(into, *payloads, **options):
+    async with connect("memory://") as mq:
+        for payload in payloads:
+            await mq.publisher("", "q", into).publish(payload, mandatory=False, **options)
+
+
 @pytest.mark.parametrize(
     ("into", "payload"),
     [
@@ -64,9 +69,9 @@ PARTIAL = PartialRefund("o-7", 500)
         (Event, Paid()),
     ],
 )
-def test_an_object_of_a_subclass_is_refused(into, payload):
-    with pytest.raises(EncodeError, match=r"class (PartialRefund would arrive as Refund|Paid would arrive as Event)"):
-        check_not_subclass(payload, into, Codecs.default())
+async def test_an_object_of_a_subclass_is_refused(into, payload):
+    with pytest.raises(EncodeError, match=r"PartialRefund, and would arrive as Refund|Paid .* read as Event"):
+        await send(into, payload)
 
 
 @pytest.mark.parametrize(
@@ -83,11 +88,16 @@ def test_an_object_of_a_subclass_is_refused(into, payload):
         (Page, Page[int](items=[1])),
     ],
 )
-def test_any_other_payload_passes(into, payload):
-    check_not_subclass(payload, into, Codecs.default())
+async def test_any_other_payload_passes(into, payload):
+    await send(into, payload)
 
 
-def test_a_codec_that_keeps_classes_may_send_a_subclass():
+async def test_a_subclass_in_a_field_is_refused_also_after_a_value_has_passed():
+    with pytest.raises(EncodeError, match="would arrive as Refund"):
+        await send(Batch, Batch({}), Batch({"a": [PARTIAL]}))
+
+
+async def test_a_codec_that_keeps_classes_may_send_a_subclass():
     class Pickle(JsonCodec):
         def encode(self, payload):
             return pickle.dumps(payload)
@@ -95,7 +105,7 @@ def test_a_codec_that_keeps_classes_may_send_a_subclass():
         def decode(self, body, into):
             return pickle.loads(body)
 
-    check_not_subclass(PARTIAL, Refund, Codecs(Pickle()))
+    await send(Refund, PARTIAL, codec=Pickle())
 
 
 async def test_an_ordered_queue_refuses_a_subclass_and_sends_nothing_later_of_its_key():
@@ -121,7 +131,7 @@ async def test_a_pipeline_refuses_a_subclass_at_its_start_and_from_a_step():
             await refunds.send(PARTIAL)
         await refunds.send(Refund("o-7"))
         dead = await mq.pull(f"{refunds.queue_for('decide')}.dlq", Refund, wait=30)
-        assert "PartialRefund would arrive as Refund" in dead.failure.text
+        assert "PartialRefund, and would arrive as Refund" in dead.failure.text
 
 
 @pytest.mark.filterwarnings("ignore:InMemoryOutboxStore is no outbox")

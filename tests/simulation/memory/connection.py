@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from acemq import AceMQ, DecodeError, JsonCodec
+from acemq import AceMQ, JsonCodec
 from acemq.core.connection.connection import opening
 from acemq.core.transport_registry import transport_for
 from tests.simulation.memory.broker import payload_in
@@ -43,5 +43,6 @@ class _PickyCodec:
     def decode(self, body, into):
         label, *passed = payload_in(body)
         if self._world.is_undecodable(label, len(passed)):
-            raise DecodeError(f"{label} is of an unknown kind")
+            # With a DecodeError, the sender would refuse the payload, because it has this codec too.
+            raise ValueError(f"{label} is of an unknown kind")
         return self._json.decode(body, into)

@@ -172,6 +172,7 @@ class RegisteredAvroCodec(AvroCodec):
         check_registration(subject, _KIND, self._definition)
         self._registry, self._subject = registry, subject
         self._timeout = check_duration("timeout", timeout).total_seconds()
+        self.without_io = FixedAvroCodec(self._definition)
         self._frame: bytes | None = None
         self._writers: dict[bytes, AvroSchema] = {}
         """Schemas by their frame."""

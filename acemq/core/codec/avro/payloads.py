@@ -15,7 +15,7 @@ from acemq.core.codec.class_parts import MAX_CACHED_CLASSES, is_model, is_pydant
 from acemq.core.codec.foreign_classes import PLAIN_CLASSES, encode_single, with_all_fields
 from acemq.core.codec.formats import Decoders
 from acemq.core.codec.pydantic_models import dump_model
-from acemq.core.codec.unset_fields import warn_of_unset
+from acemq.core.codec.unset_fields import lose_unset
 
 NATIVE_TYPES = (bytes, bytearray, datetime, date, time, Decimal)
 """Classes that Avro has, and that msgspec would write as text."""
@@ -28,8 +28,7 @@ def builtins_of(payload: object) -> Any:
 
 def _foreign(value: Any) -> Any:
     if is_pydantic(type(value)):
-        warn_of_unset(value, "Avro")
-        return dump_model(value, "python")
+        return lose_unset(value, dump_model(value, "python"))
     return str(value) if type(value).__module__ == "pydantic.networks" else encode_single(value)
 
 

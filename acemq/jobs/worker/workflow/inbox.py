@@ -6,10 +6,10 @@ from collections.abc import Container
 from contextlib import suppress
 from functools import cached_property
 
+from acemq.core.codec.changes import are_equal
 from acemq.errors import UnreadableResultError
 from acemq.jobs.notes import end_of_wait
 from acemq.jobs.results import ResultCodec
-from acemq.jobs.round_trip import are_equal
 from acemq.jobs.stores.signals import ENDED, PREFIX, SIGNAL, TIMED_OUT, Entries, receipt_of, signal_entry, signals_for
 from acemq.jobs.values import EncodedResult
 

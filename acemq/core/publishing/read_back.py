@@ -1,0 +1,193 @@
+"""The one check of a payload: a sender decodes the body that it has made, and compares the result with the payload.
+
+An outbox checks each message, because its transaction cannot be taken back later. A direct send checks the values of a
+class until one has passed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Mapping
+from typing import Any, get_args, get_origin
+
+import msgspec
+
+from acemq._util.inspection import type_name
+from acemq.core.codec import MAX_CACHED_CLASSES, Codecs, PayloadType, Reader
+from acemq.core.codec.changes import Change, ChangeKind, find_changes, warn_of_changes
+from acemq.core.codec.class_parts import field_types, is_model, is_record, parts_of, union_members
+from acemq.core.codec.codecs import without_io
+from acemq.core.codec.formats import JsonCodec, as_bytes
+from acemq.core.publishing.delay_queues import SCHEDULED_TYPE
+from acemq.errors import DecodeError, EncodeError, HandlerTypeError
+
+_ADVICE: Mapping[ChangeKind, str] = {
+    "unreadable": "",
+    "subclass": "; send the class that is declared, or declare both with one_of()",
+}
+_ANY_BODY = (Any, object, dict, bytes, None)
+"""Payload classes that say nothing about the fields."""
+_JSON = JsonCodec()
+
+
+class DeclaredClasses:
+    """The payload classes of a destination."""
+
+    def __init__(self, payload: Any, *, refuses: tuple[ChangeKind, ...] = ("unreadable", "subclass")) -> None:
+        """`refuses`: the changes that raise `EncodeError`. The others are warned of."""
+        self.into: Any = payload
+        self.names: Mapping[str, Any] = {}
+        if isinstance(payload, PayloadType):
+            self.into = payload.into
+            self.names = payload.names or {}
+        self.refuses = refuses
+        self.records = frozenset(filter(is_record, (get_origin(each) or each for each in union_members(self.into))))
+
+    def type_for(self, payload: object, default: str) -> str:
+        """Return the message type that selects a payload's class. It is `default` if that fits, or if none does."""
+        for kind in type(payload).__mro__:
+            names = [name for name, named in self.names.items() if (get_origin(named) or named) is kind]
+            if names:
+                return default if default in names else names[0]
+        return default
+
+
+class _Reading(msgspec.Struct):
+    """What is known about the payloads of one class that are read into `into`."""
+
+    into: Any
+    is_possible: bool
+    """Whether this process can build a decoder."""
+    hides_subclasses: bool
+    """Whether a field may hold an object of a subclass, so that the first value says too little about the others."""
+    has_passed: bool = False
+
+
+class ReadBack:
+    """Checks the payloads of one connection. It does no I/O, and any thread may use it."""
+
+    def __init__(self, codecs: Codecs) -> None:
+        self._codecs = codecs
+        self.queues: Mapping[str, DeclaredClasses] = {}
+        """The classes of the queues that have a handler in the connection's `App`."""
+        self.settled: set[type] = set()
+        """Classes that need no further check if their destination declares nothing."""
+        self._readings: dict[Hashable, _Reading] = {}
+
+    def declared_for(self, exchange: str, routing_key: str, payload: object) -> DeclaredClasses | None:
+        """Return the classes of a queue that is given by its name, if the payload is an object of one of them."""
+        declared = None if exchange else self.queues.get(routing_key)
+        return None if declared is None or declared.records.isdisjoint(type(payload).__mro__) else declared
+
+    def check(
+        self,
+        payload: object,
+        encoded: tuple[bytes, str],
+        codecs: Codecs,
+        declared: DeclaredClasses | None,
+        message_type: object,
+        *,
+        always: bool = False,
+    ) -> None:
+        """Refuse or warn of a payload that would not arrive as it is. `encoded`: its body and content type."""
+        if declared is None or declared.into in _ANY_BODY:
+            self._check_own_class(payload, encoded, codecs)
+        elif as_bytes(payload) is not None:
+            return  # The caller has encoded this body.
+        elif not declared.names:
+            self._read(payload, encoded, codecs, declared.into, declared.refuses, always=always)
+        elif wrong := _wrong_type(payload, declared, str(message_type)):
+            _report(payload, [wrong], declared.refuses)
+        else:
+            self._read(payload, encoded, codecs, declared.names[str(message_type)], declared.refuses, always=always)
+
+    def _check_own_class(self, payload: object, encoded: tuple[bytes, str], codecs: Codecs) -> None:
+        """Warn if a model cannot read what it writes. It is no error, because the consumer may have another class."""
+        kind = type(payload)
+        if kind in self.settled:
+            return
+        if len(self.settled) >= MAX_CACHED_CLASSES:
+            self.settled.clear()
+        self.settled.add(kind)
+        if any(map(is_model, parts_of(kind))):
+            self._read(payload, encoded, codecs, kind, (), always=True)
+
+    def _read(
+        self,
+        payload: object,
+        encoded: tuple[bytes, str],
+        codecs: Codecs,
+        into: Any,
+        refuses: tuple[ChangeKind, ...],
+        *,
+        always: bool,
+    ) -> None:
+        # An annotation need not be hashable. Its reading keeps it alive, so that no other one gets its id.
+        key = (type(payload), id(into), encoded[1], refuses)
+        reading = self._readings.get(key)
+        if reading is None:
+            if len(self._readings) >= MAX_CACHED_CLASSES:
+                self._readings.clear()
+            reading = self._readings[key] = _Reading(into, _has_decoder(codecs, into), _hides_subclasses(into))
+        if reading.is_possible and (always or reading.hides_subclasses or not reading.has_passed):
+            _report(payload, self._changes_of(payload, encoded, codecs, into), refuses)
+            reading.has_passed = True
+
+    def _changes_of(self, payload: object, encoded: tuple[bytes, str], codecs: Codecs, into: Any) -> list[Change]:
+        body, content_type = encoded
+        kind = type(payload)
+        writer = codecs.writer_of(content_type)
+        codec = without_io(writer)
+        if codec is None:
+            return _subclasses_in(payload, into)
+        try:
+            decoded = codec.decode(body if codec is writer else Codecs.of(codec).write(payload)[0], into)
+        except Exception as error:  # A validator or a codec may raise anything.
+            # A consumer may lack the codec of this call, and a sender's codec may be unable to decode at all.
+            is_certain = Codecs.of(codec).are_builtin or (codecs is self._codecs and isinstance(error, DecodeError))
+            reason = str(error) if isinstance(error, DecodeError) else f"decoding raises {type(error).__name__}"
+            text = f"it cannot be read as {type_name(into)}: {reason}"
+            return [Change("unreadable" if is_certain else "changed", text, kind)]
+        return find_changes(kind.__name__, payload, decoded, (kind, type(codec)))
+
+
+def _subclasses_in(payload: object, into: Any) -> list[Change]:
+    """Find only the subclasses for a codec that needs I/O. JSON stands in for it, as neither writes classes."""
+    try:
+        decoded = _JSON.decode(_JSON.encode(payload), into)
+    except (EncodeError, DecodeError, TypeError):
+        return []
+    changes = find_changes(type(payload).__name__, payload, decoded, type(payload))
+    return [change for change in changes if change.kind == "subclass"]
+
+
+def _wrong_type(payload: object, declared: DeclaredClasses, message_type: str) -> Change | None:
+    if message_type in declared.names and declared.type_for(payload, message_type) == message_type:
+        return None
+    is_lost = message_type == SCHEDULED_TYPE
+    advice = "this broker's delays lose the type, so delay it in an outbox" if is_lost else "give it the right type="
+    text = f"its type {message_type!r} does not select its class among {sorted(declared.names)}; {advice}"
+    return Change("unreadable", text, type(payload))
+
+
+def _report(payload: object, changes: list[Change], refuses: tuple[ChangeKind, ...]) -> None:
+    name = type(payload).__name__
+    for change in changes:
+        if change.kind in refuses:
+            raise EncodeError(f"{name} is not sent, because {change.text}{_ADVICE[change.kind]}")
+    warn_of_changes(name, changes)
+
+
+def _has_decoder(codecs: Codecs, into: Any) -> bool:
+    try:
+        Reader(codecs, into)
+    except HandlerTypeError:
+        return False
+    return True
+
+
+def _hides_subclasses(into: Any) -> bool:
+    for member in union_members(into):
+        for inner in (*get_args(member), *field_types(get_origin(member) or member).values()):
+            if any(is_record(part) and part.__subclasses__() for part in parts_of(inner)):
+                return True
+    return False

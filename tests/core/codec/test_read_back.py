@@ -1,0 +1,231 @@
+"""Each way of sending writes the type of its payload, and refuses or warns of one that would not arrive as it is."""
+
+from dataclasses import dataclass
+from datetime import date
+
+import pytest
+from pydantic import AliasChoices, BaseModel, ConfigDict, Field, computed_field, create_model, field_validator
+
+from acemq import (
+    App,
+    BatchPublishError,
+    ClaimCheckCodec,
+    Draft,
+    EncodeError,
+    Envelope,
+    Jobs,
+    JsonCodec,
+    MemoryJobStore,
+    MemoryOutboxStore,
+    MemoryPayloadStore,
+    Message,
+    Routes,
+    Topology,
+    connect,
+    one_of,
+)
+from acemq.testing import MessageHarness
+from acemq.transports.memory import Profile
+
+pytestmark = pytest.mark.filterwarnings("ignore:InMemoryOutboxStore is no outbox")
+
+
+@dataclass
+class Placed:
+    order: int
+
+
+@dataclass
+class Cancelled:
+    order: int
+
+
+@dataclass
+class Gift(Placed): ...
+
+
+CHANGES = one_of(Placed, Cancelled, names={"placed": Placed, "cancelled": Cancelled})
+
+
+class Shop:
+    def __init__(self):
+        self.app = App(name="shop")
+        self.seen = []
+
+        async def handle(message: Message) -> None:
+            self.seen.append((message.type, message.payload))
+
+        self.app.declare(Topology().queue("plain").stream("log"))
+        self.app.consume("plain", CHANGES)(handle)
+        self.ordered = self.app.ordered("ordered", CHANGES).keyed_by(lambda _: "key")
+        self.ordered.consume()(handle)
+        self.stream = self.app.stream("log", CHANGES)
+        self.stream.read()(handle)
+
+    async def by_outbox(self, destination, payload):
+        outbox = self.app.mq.outbox(MemoryOutboxStore())
+        await outbox.bind(None).send(destination, payload)
+        await outbox.sweep()
+
+
+WAYS = {
+    "ordered": lambda shop, each: shop.ordered.send(each),
+    "many ordered": lambda shop, each: shop.ordered.send_many([each]),
+    "with an envelope": lambda shop, each: shop.ordered.send(each, envelope=Envelope.of("other")),
+    "stream": lambda shop, each: shop.stream.publish(each),
+    "many to a stream": lambda shop, each: shop.stream.publish_many(iter([each])),
+    "name": lambda shop, each: shop.app.mq.send("plain", each),
+    "many by name": lambda shop, each: shop.app.mq.send_many("plain", [each]),
+    "draft": lambda shop, each: shop.app.mq.publish_batch([Draft("", "plain", each)]),
+    "outbox, ordered": lambda shop, each: shop.by_outbox(shop.ordered, each),
+    "outbox, stream": lambda shop, each: shop.by_outbox(shop.stream, each),
+    "outbox, name": lambda shop, each: shop.by_outbox("plain", each),
+}
+
+
+@pytest.mark.parametrize("way", WAYS)
+async def test_each_way_writes_the_type_and_refuses_what_would_not_arrive(way):
+    shop = Shop()
+    async with MessageHarness(shop.app) as harness:
+        for wrong, text in ((Placed(None), r"Expected `int`.*\$.order"), (Gift(1), "would arrive as Placed")):
+            with pytest.raises((EncodeError, BatchPublishError), match=text):
+                await WAYS[way](shop, wrong)
+        for each in (Placed(1), Cancelled(1)):
+            await WAYS[way](shop, each)
+        await harness.advance(1)
+    assert shop.seen == [("placed", Placed(1)), ("cancelled", Cancelled(1))]
+
+
+@pytest.fixture
+async def mq():
+    async with connect("memory://") as mq:
+        await mq.declare(Topology().queue("q").exchange("events"))
+        yield mq
+
+
+async def test_a_given_type_must_select_the_class(mq):
+    publisher = mq.publisher("", "q", CHANGES)
+    await publisher.publish_many([Placed(1), Cancelled(1)])
+    await publisher.publish({"order": 2}, type="cancelled")
+    for payload, options in ((Placed(1), {"type": "cancelled"}), (Placed(1), {"type": "x"}), ({"order": 1}, {})):
+        with pytest.raises(EncodeError, match="right type="):
+            await publisher.publish(payload, **options)
+    assert [each.payload for each in await mq.pull_many("q", CHANGES, most=9)] == [
+        Placed(1),
+        Cancelled(1),
+        Cancelled(2),
+    ]
+
+
+async def test_a_delay_that_would_lose_the_type_is_refused():
+    shop = Shop()
+    async with MessageHarness(shop.app, profile=Profile.RABBITMQ):
+        with pytest.raises(EncodeError, match="delay it in an outbox"):
+            await shop.app.mq.send("plain", Placed(1), delay=60)
+
+
+async def test_a_publisher_for_an_exchange_only_warns_because_consumers_may_read_the_subclass(mq, caplog):
+    class Urgent(Placed): ...
+
+    await mq.publisher("events", "urgent", Placed).publish(Urgent(1), mandatory=False)
+    assert "is of class Urgent, and would arrive as Placed" in caplog.text
+
+
+async def test_a_direct_send_reads_the_first_value_and_an_outbox_reads_each(mq):
+    reads = []
+
+    class Counting(JsonCodec):
+        def decode(self, body, into):
+            reads.append(body)
+            return super().decode(body, into)
+
+    publisher = mq.publisher("", "q", Cancelled, codec=Counting())
+    await publisher.publish_many(map(Cancelled, range(5)))
+    assert len(reads) == 1
+    await mq.outbox(MemoryOutboxStore()).bind(None).send_many(publisher, map(Cancelled, range(5)))
+    assert len(reads) == 6
+
+
+class Line(BaseModel):
+    model_config = ConfigDict(extra="forbid")
+
+    @computed_field
+    @property
+    def euros(self) -> int:
+        return 5
+
+
+@pytest.mark.parametrize("codec", [JsonCodec(), ClaimCheckCodec(JsonCodec(), MemoryPayloadStore(), threshold=0)])
+async def test_an_outbox_stores_no_model_that_its_class_cannot_read(mq, codec):
+    store = MemoryOutboxStore()
+    with pytest.raises(EncodeError, match="euros: Extra inputs"):
+        await mq.outbox(store).bind(None).send(mq.bus(Routes().command(Line)), Line(), codec=codec)
+    assert await store.pending_count() == 0
+
+
+async def test_a_codec_that_only_writes_can_send(mq):
+    class Writing(JsonCodec):
+        def decode(self, body, into):
+            raise NotImplementedError
+
+    await mq.publisher("", "q", Placed, codec=Writing()).publish(Placed(1))
+    assert (await mq.pull("q", Placed)).payload == Placed(1)
+
+
+@pytest.mark.parametrize("way", ["send", "outbox", "enqueue"])
+async def test_one_warning_names_the_fields_that_change_and_none_of_their_values(mq, way, caplog):
+    class Fee(BaseModel):
+        cents: int
+        note: str = Field("", exclude=True)
+        due: date | str
+        account: str
+
+        @field_validator("cents")
+        @classmethod
+        def from_euros(cls, euros):
+            return euros * 100
+
+    @Jobs(MemoryJobStore()).task("charge")
+    def charge(fee: Fee): ...
+
+    fee = Fee(cents=5, note="hunter2", due=date(2027, 1, 2), account="a")
+    for _ in range(2):
+        if way == "send":
+            await mq.send("q", fee)
+        elif way == "outbox":
+            await mq.outbox(MemoryOutboxStore()).bind(None).send(mq.publisher("", "q", Fee), fee)
+        else:
+            charge.call(fee)
+    (text,) = caplog.messages
+    assert all(part in text for part in ("Fee", ".cents`", ".note`", ".due` is of class date, and would arrive as str"))
+    assert not any(part in text for part in ("account", "hunter2", "500"))
+
+
+@pytest.mark.parametrize(
+    ("names", "by_name", "is_lost"),
+    [
+        ({"serialization_alias": "Cents"}, True, True),
+        ({"validation_alias": "Cents"}, False, True),
+        ({"validation_alias": "Cents"}, True, False),
+        ({"validation_alias": AliasChoices("Cents", "cents")}, False, False),
+        ({"alias": "Cents"}, False, False),
+    ],
+)
+async def test_a_field_that_its_own_class_would_not_read_is_warned_of_once(mq, names, by_name, is_lost, caplog):
+    fee = create_model("Fee", __config__={"populate_by_name": by_name}, cents=(int, Field(0, **names)))
+    bill = create_model("Bill", fees=(list[fee] | None, None))
+    sent = bill(fees=[fee().model_copy(update={"cents": 4})])
+    for _ in range(2):
+        await mq.send("q", sent)
+        assert (await mq.pull("q", bill)).payload.fees[0].cents == (0 if is_lost else 4)
+    assert caplog.text.count("`Bill.fees[…].cents` would arrive") == is_lost
+
+
+async def test_any_codec_that_loses_unset_fields_is_warned_of(mq, caplog):
+    class Plain(JsonCodec):
+        def encode(self, payload):
+            return payload.model_dump_json().encode()
+
+    patch = create_model("Patch", name=(str, ""))
+    await mq.send("q", create_model("Update", patches=(list[patch], ...))(patches=[patch()]), codec=Plain())
+    assert "the unset fields of Patch arrive as set: name" in caplog.text
