@@ -32,7 +32,6 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from datetime import timedelta
-from itertools import takewhile
 from weakref import WeakSet
 
 from msgspec.structs import replace
@@ -63,7 +62,7 @@ from acemq.core.transport import (
     Verb,
 )
 from acemq.errors import AcemqError, AuthenticationError, TopologyError
-from acemq.patterns.ordered.batch_moves import copies_behind_gap, linked_copies
+from acemq.patterns.ordered.batch_moves import copies_behind_gap, linked_copies, may_have_gap, next_batch
 
 NO_DELIVERY_LIMIT = 1_000_000_000
 """A limit that no message reaches. RabbitMQ 3 refuses -1, which means no limit."""
@@ -108,6 +107,7 @@ class PartitionSubscription:
         """The deliveries whose copies were not confirmed, and may still arrive."""
         self._waiting: deque[Delivery] = deque()
         """Deliveries of the partition that wait for the head queue."""
+        self._has_arrived = asyncio.Event()
         self._from_head: list[Delivery] = []
         """Deliveries of the head queue that wait until all others are safe. Their handler may crash the process."""
         self._work: asyncio.Task[None] | None = None
@@ -141,6 +141,7 @@ class PartitionSubscription:
         else:
             self._note_counts(batch)
             self._waiting.extend(batch)
+            self._has_arrived.set()
             self._start_work()
 
     def lost(self, batch: Sequence[Delivery], by: LostBy, /) -> None:
@@ -262,13 +263,13 @@ class PartitionSubscription:
     async def _run(self) -> None:
         try:
             await self._closing.wait()
-            while self._waiting or not self._is_head_read:
+            while self._waiting or self._from_head or not self._is_head_read:
                 try:
                     await self._step()
                 except AcemqError as error:
                     self._set_error(f"the partition waits for its head queue {self._name!r}: {error}")
                     await asyncio.sleep(RETRY_SECONDS)
-            self._pass_on([])
+            self._set_error(None)
         finally:
             if self._work is asyncio.current_task():
                 self._work = None
@@ -285,9 +286,31 @@ class PartitionSubscription:
             self._is_head_read = True
             self._set_error(None)
             return
-        for copy in copies_behind_gap(self._from_head, self._waiting):
-            await self._settler.acknowledge(copy)
-            self._from_head.remove(copy)
+        for copy, comes_again in copies_behind_gap(self._from_head, self._waiting).items():
+            if comes_again:
+                await self._settler.acknowledge(copy)
+                self._from_head.remove(copy)
+        if self._waiting:
+            await self._move_or_pass_on()
+        elif not (may_have_gap(self._from_head) and await self._has_more_deliveries()):
+            self._pass_on([])
+
+    async def _has_more_deliveries(self) -> bool:
+        """Wait a moment for a delivery of the partition. Return whether one has arrived, or is still to be expected."""
+        if self._is_stopped:
+            return False
+        has_passed_on = self._partition.state.held > 0
+        self._has_arrived.clear()
+        depth = await self._transport.depth(self.queue)
+        # The depth leaves out deliveries that are on their way.
+        with suppress(TimeoutError):
+            async with asyncio.timeout(RETRY_SECONDS):
+                await self._has_arrived.wait()
+        has_no_leader = depth.consumers == 0
+        is_expected = (depth.ready > 0 or has_no_leader) and not has_passed_on
+        return bool(self._waiting) or is_expected
+
+    async def _move_or_pass_on(self) -> None:
         first = self._waiting[0]
         # The queue is created some deliveries early: a broker that is killed may lose one that is seconds old.
         refusal = await self._create() if self._head is None and self._has_high_count(first) else None
@@ -308,8 +331,7 @@ class PartitionSubscription:
         """
         producer = self._env.producer
         while self._head is not None and self._head.held and self._waiting and self._must_move(self._waiting[0]):
-            urgent = takewhile(lambda each: delivery_limit.is_near_limit(each, self._can), self._waiting)
-            batch = list(urgent) or [self._waiting[0]]
+            batch = next_batch(self._waiting, self._can)
             copies = linked_copies(batch, self._name, self._env.clock)
             results = dict(zip(batch, await producer.publish_copies(copies, producer.timeout), strict=False))
             self._in_doubt |= {each for each, result in results.items() if result.outcome is Published.FAILED}
@@ -369,6 +391,8 @@ class PartitionSubscription:
             self._in_doubt.add(delivery)
             raise result.error or TransportError("the copy was not confirmed")
         if result.outcome is not Published.ROUTED:
+            if refusal is None and copies_behind_gap(self._from_head, self._waiting):
+                raise result.error or TransportError("the copy was refused")  # later messages are there already
             await save_from_limit(self._settler, delivery, self._name, result)
             return False
         await self._settler.acknowledge(delivery)

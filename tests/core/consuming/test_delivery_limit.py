@@ -9,7 +9,7 @@ import pytest
 import acemq
 from acemq import Ack, Backoff, PartitionFailure, Topology, TopologyMode
 from acemq.core.connection import runtime_of
-from acemq.core.transport import Settlement, Verb
+from acemq.core.transport import Outgoing, Settlement, Verb
 from acemq.ops.dead_letters import peek
 from acemq.transports.memory import MemoryBroker, Profile
 from acemq.transports.memory.faults import delay
@@ -425,30 +425,88 @@ async def test_consumers_that_stop_at_once_keep_a_partition_whole(mq, prefetch):
     assert handled == list(range(10))
 
 
-@pytest.mark.parametrize(
-    ("effect", "times", "crashes"),
-    [("refuse", 1, False), ("refuse", 99, False), ("fail", 1, False), ("refuse", 1, True)],
-)
-async def test_no_message_passes_one_whose_copy_has_missed_the_head_queue(url, broker, mq, effect, times, crashes):
-    def is_chosen(copy):
-        if copy.body == b"5" and crashes:
-            broker.faults.next("publish", delay(600), match=lambda mark: not mark.body)
-        return copy.body == b"5"
-
-    ledger, handled = await ledger_of(mq), []
+async def near_the_limit(mq):
+    """Return a partition whose ten messages move to the head queue in one batch."""
+    ledger = await ledger_of(mq)
     for number in range(10):
         await ledger.send(number, key="a")
     await redeliver(mq, "ledger.0", 17, most=10)
-    broker.faults.next("publish", effect, times=times, match=is_chosen)
-    if crashes:
-        async with acemq.connect(url) as first:
-            await (await ledger_of(first)).consume(refuse, prefetch=10)
-            await until(lambda: not broker.faults.planned)
-            await crash(first)
-    async with ledger.consume(lambda message: handled.append(message.payload), prefetch=10):
-        await until(lambda: ledger.resume() or len(handled) >= 10)
-        await until(lambda: len(handled) >= 10)
-    assert handled == list(range(10))
+    return ledger
+
+
+async def handle_all(ledger, count, prefetch):
+    async def apply(number: int):
+        handled.append(number)
+
+    handled = []
+    async with ledger.consume(apply, prefetch=prefetch):
+        await until(lambda: ledger.resume() or len(handled) >= count)
+    return handled
+
+
+@pytest.mark.parametrize(("effect", "times"), [("refuse", 1), ("refuse", 99), ("fail", 1)])
+async def test_no_message_passes_one_whose_copy_has_missed_the_head_queue(broker, mq, effect, times):
+    ledger = await near_the_limit(mq)
+    broker.faults.next("publish", effect, times=times, match=lambda copy: copy.body == b"5")
+    assert await handle_all(ledger, 10, prefetch=10) == list(range(10))
+
+
+@pytest.mark.parametrize("prefetch", [1, 10])
+@pytest.mark.parametrize(
+    ("refused", "then"), [(b"5", "nothing"), (b"458", "nothing"), (b"5", "late deliveries"), (b"5", "another refusal")]
+)
+async def test_the_next_consumer_finds_the_gap_in_a_batch_after_a_crash(
+    url, broker, mq, monkeypatch, prefetch, refused, then
+):
+    def is_refused(copy):
+        if copy.body == b"5":
+            broker.faults.next("publish", delay(600), match=lambda mark: not mark.body)
+        return bool(copy.body) and copy.body in refused
+
+    def feed_late(queue):
+        asyncio.get_running_loop().call_later(2 if queue is broker.queues["ledger.0"] else 0, feed, queue)
+
+    ledger, feed = await near_the_limit(mq), broker.feed
+    broker.faults.next("publish", "refuse", times=len(refused), match=is_refused)
+    async with acemq.connect(url) as first:
+        await (await ledger_of(first)).consume(refuse, prefetch=10)
+        await until(lambda: not broker.faults.planned)
+        await crash(first)
+    if then == "late deliveries":
+        monkeypatch.setattr(broker, "feed", feed_late)
+    elif then == "another refusal":
+        broker.faults.next("publish", "refuse", match=lambda copy: copy.body == b"5")
+    assert await handle_all(ledger, 10, prefetch) == list(range(10))
+    assert await ledger.depths() == {0: 0}
+
+
+async def test_a_batch_whose_first_messages_are_handled_goes_on_after_a_restart(mq):
+    async def apply(number: int):
+        if number == 5:
+            raise LookupError("no such account")
+
+    ledger = await near_the_limit(mq)
+    async with ledger.consume(apply, prefetch=10):
+        await until(lambda: ledger.counters.handled == 5 or ledger.resume())
+    assert await handle_all(ledger, 5, prefetch=10) == [5, 6, 7, 8, 9]
+
+
+async def test_equal_messages_without_an_id_are_not_taken_for_copies_of_each_other(mq):
+    ledger = await ledger_of(mq)
+    ticks = [
+        Outgoing(exchange="", routing_key="ledger.0", body=body, headers={}, message_id="", content_type=None)
+        for body in (b"0", b"0", b"1", b"2", b"1", b"2")
+    ]
+    await runtime_of(mq).transport.publish(ticks, within=timedelta(seconds=30))
+    await redeliver(mq, "ledger.0", 17, most=4)
+
+    async def apply(number: int):
+        if number == 2:
+            raise LookupError("no such account")
+
+    async with ledger.consume(apply, prefetch=5):
+        await until(lambda: ledger.counters.handled == 3 or ledger.resume())
+    assert await handle_all(ledger, 3, prefetch=5) == [2, 1, 2]
 
 
 async def test_a_message_from_the_head_queue_is_skipped_into_the_dead_letters_of_its_partition(mq):
