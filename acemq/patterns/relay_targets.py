@@ -11,6 +11,7 @@ import itertools
 import logging
 import re
 from collections.abc import Sequence
+from contextlib import suppress
 
 from msgspec.structs import replace
 
@@ -97,15 +98,15 @@ class RelayTargets:
         return record
 
     async def _known_count(self, name: str, deadline: float) -> int | None:
-        """Return the number of partitions that was last found, unless it has changed. A relay can outlive a change."""
+        """Return the number of partitions that was last found, if it still holds. A relay can outlive a change."""
         known = self._partitions.get(name)
         if known is None:
             return None
         if known.is_due():
-            try:
+            with suppress(PartitionCountError):
                 async with asyncio.timeout_at(deadline):
                     await known.verify({})
-            except PartitionCountError:
+            if known.is_due():  # the number has changed, or the broker could not be asked
                 self._partitions.pop(name, None)
                 return None
         return known.count

@@ -3,17 +3,21 @@
 import asyncio
 import itertools
 from contextlib import AsyncExitStack
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
 import acemq
 from acemq import BatchPublishError, MemoryIdempotencyStore, PartitionCountError, Topology
 from acemq.core.connection import runtime_of
+from acemq.core.headers import ID, TARGET
 from acemq.core.telemetry import KEY_MISPLACED, OWNER_CHANGED
 from acemq.core.transport import AccessDenied
-from acemq.patterns.ordered.members import EXCHANGE, Members
+from acemq.patterns.ordered.members import EXCHANGE, Member, Members, shares_of
+from acemq.patterns.relay_targets import RelayTargets, ordered_target
+from acemq.stores import OutboxRecord
 from acemq.testing import MessageHarness
+from acemq.transports.memory import MemoryBroker
 from tests.waiting import until
 
 
@@ -24,7 +28,8 @@ async def ignore(message):
 @pytest.fixture
 async def connect(name, diagnostics):
     async with AsyncExitStack() as stack:
-        yield lambda: stack.enter_async_context(acemq.connect(f"memory://{name}", on_diagnostic=diagnostics.append))
+        url = f"memory://{name}"
+        yield lambda **given: stack.enter_async_context(acemq.connect(url, on_diagnostic=diagnostics.append, **given))
 
 
 def described(mq, count=4):
@@ -41,6 +46,11 @@ def shares(*processes):
 
 
 # Sharing
+
+
+def test_the_remainder_stays_with_the_process_that_has_it():
+    served = {"a": 1, "b": 2, "c": 1}
+    assert shares_of([Member(name, count, is_available=True) for name, count in served.items()], 4) == served
 
 
 async def test_no_partition_moves_while_nothing_changes(connect, diagnostics):
@@ -231,6 +241,69 @@ async def test_a_sender_that_was_idle_during_the_change_sends_nothing(connect):
     with pytest.raises(BatchPublishError, match="now has 8 partitions"):
         await old.send_many(["a", "b"])
     assert not any((await new.depths()).values())
+
+
+async def test_a_sender_whose_sends_failed_during_the_change_sends_nothing(connect, name):
+    old = await described(mq := await connect()).declare()
+    await mq.purge((await old.send("a")).routing_key)
+    MemoryBroker.named(name).block("low on disk")
+    growing = asyncio.ensure_future(described(await connect(), 8).declare())
+    while not growing.done():
+        with pytest.raises(acemq.BlockedError):
+            await old.send("a")
+        await asyncio.sleep(0.7)
+    MemoryBroker.named(name).unblock()
+    await asyncio.sleep(0.1)
+    with pytest.raises(PartitionCountError):
+        await old.send("a")
+
+
+@pytest.mark.parametrize("method", ["send", "send_many"])
+async def test_a_send_that_waited_for_its_connection_during_the_change_is_reported(connect, name, diagnostics, method):
+    old, new = await described(await connect(name="old")).declare(), await connect()
+    broker = MemoryBroker.named(name)
+    broker.refuse_dials()
+    broker.disconnect("no route", client="old")
+    sending = asyncio.ensure_future(getattr(old, method)("a", timeout=60))
+    await described(new, 8).declare()
+    broker.refuse_dials(False)
+    await sending
+    await until(lambda: KEY_MISPLACED in [each.name for each in diagnostics])
+    broker.disconnect("no route", client="old")
+    with pytest.raises(PartitionCountError):
+        await old.send("a")
+
+
+async def test_a_count_that_has_failed_is_not_taken_for_an_answer(connect, name):
+    old = await described(await connect()).declare()
+    await described(await connect(), 8).declare()
+    MemoryBroker.named(name).faults.next("exists", "fail")
+    await old.send("a")
+    with pytest.raises(PartitionCountError):
+        await old.send("a")
+
+
+async def test_a_busy_sender_counts_once(connect, name):
+    ledger, asked = await described(await connect()).declare(), []
+    MemoryBroker.named(name).faults.next("exists", "fail", match=asked.append)
+    for _ in range(20):
+        await ledger.send("a")
+        await asyncio.sleep(1)
+    assert asked == ["ledger.4", "ledger.3"]
+
+
+async def test_a_relay_without_a_connection_does_not_trust_its_last_count(connect, name):
+    old = await described(mq := await connect(name="old")).declare()
+    headers = {ID: "m-1", TARGET: ordered_target(len(old.queues), "a")}
+    record = OutboxRecord.written(
+        "", "ledger.0", b"", content_type=None, headers=headers, key="a", now=datetime.now(UTC)
+    )
+    targets = RelayTargets(runtime_of(mq))
+    assert await targets.check([record], 10) == ([record], [])
+    await described(await connect(), 8).declare()
+    MemoryBroker.named(name).disconnect("no route", client="old")
+    ready, _ = await targets.check([record], 10)
+    assert ready == []
 
 
 @pytest.mark.parametrize("count", [3, 5])

@@ -3,9 +3,12 @@
 The broker knows the number only by the queues that exist, and does not know the senders. So two rules work together:
 
 - `check_change`: partitions are added only after the queue was empty and without a consumer for `QUIET_SECONDS`.
-- `CountCheck`: a sender that has sent nothing for that long asks the broker before its next message.
+- `CountCheck`: a sender that has had no confirm for that long asks the broker before its next message.
 
 A sender that has not paused has left a message, or a consumer has taken it. Both prevent the change.
+
+A message that waits for the broker, as during a lost connection, can still arrive after a change. So a confirm that
+ends a pause is followed by the same question, and another number is reported.
 """
 
 from __future__ import annotations
@@ -19,6 +22,7 @@ from acemq._util.inspection import implements
 from acemq.core.clock import check_duration
 from acemq.core.connection import Connection, Runtime, runtime_of
 from acemq.core.publishing import PublishOptions
+from acemq.core.telemetry import KEY_MISPLACED, Diagnostic
 from acemq.core.topology import MAX_NAME_BYTES
 from acemq.core.topology.names import head_queue_of
 from acemq.core.transport import Claims, Phase
@@ -26,7 +30,7 @@ from acemq.errors import AcemqError, AuthenticationError, PartitionCountError, T
 from acemq.patterns.ordered.keys import queue_of, queues_of
 
 QUIET_SECONDS = 3.0
-"""It is also longer than the gap between two consumers of a partition."""
+"""Time for which a queue must be unused. It is longer than the gap between two consumers of a partition."""
 RECOUNT_SECONDS = 30.0
 """A busy sender asks this often, too, because an operator can create and delete queues without any check."""
 MAX_WAIT_SECONDS = 2.0
@@ -92,38 +96,47 @@ class CountCheck:
         self._wait_ended: asyncio.Event | None = None
         """All sends wait for this one event, so that they go on in the order of their calls."""
         self._waiting_sends = 0
+        self._has_sent_unchecked = False
 
     def is_due(self) -> bool:
-        """Call it before each send. True: await `verify` first."""
-        now = time.monotonic()
-        if self._waiting_sends or self._is_outdated(now):
-            return True
-        self._used_at = now
-        return False
+        """Whether the next send must await `verify` first."""
+        return self._waiting_sends > 0 or self._is_outdated()
 
-    def _is_outdated(self, now: float) -> bool:
+    def _is_outdated(self) -> bool:
+        now = time.monotonic()
         return now - self._used_at >= QUIET_SECONDS or now - self._counted_at >= RECOUNT_SECONDS
+
+    def note_sent(self) -> None:
+        """Note that the broker has confirmed a message. A send that has failed prevents no change."""
+        now = time.monotonic()
+        if now - self._used_at < QUIET_SECONDS:
+            self._used_at = now
+        elif not self._runtime.producer.is_closed:
+            self._start_asking()
+        if self._asking is not None:
+            self._has_sent_unchecked = True
 
     async def verify(self, options: PublishOptions) -> None:
         """Raise `PartitionCountError` if the broker has another number. The send itself reports all other failures."""
         state = self._runtime.transport.state
         can_ask = state.phase is Phase.CONNECTED and state.blocked is None
-        if not (can_ask or self._waiting_sends):
-            return
-        self._runtime.check_usable()
-        most = MAX_WAIT_IN_TRANSACTION_SECONDS if "transaction" in options else MAX_WAIT_SECONDS
-        seconds = min(most, check_duration("timeout", options.get("timeout", most)).total_seconds())
-        if can_ask and self._wait_ended is None and self._is_outdated(time.monotonic()):
-            self._wait_ended = asyncio.Event()
-            if self._asking is None or self._asking.done():
-                self._asking = self._runtime.run_background(self._ask(), f"counts the partitions of {self._name}")
-        await self._wait(seconds)
+        if can_ask or self._waiting_sends:
+            self._runtime.check_usable()
+            most = MAX_WAIT_IN_TRANSACTION_SECONDS if "transaction" in options else MAX_WAIT_SECONDS
+            seconds = min(most, check_duration("timeout", options.get("timeout", most)).total_seconds())
+            if can_ask and self._wait_ended is None and self._is_outdated():
+                self._wait_ended = asyncio.Event()
+                self._start_asking()
+            await self._wait(seconds)
         if self._found != self.count:
-            raise PartitionCountError(
-                f"ordered queue {self._name!r} now has {self._found} partitions, but this sender has {self.count}, so "
-                f"nothing was sent. Deploy it with partitions({self._found})",
-                name=self._name, wanted=self.count, found=self._found,
-            )  # fmt: skip
+            text = self._describe_change("nothing was sent")
+            raise PartitionCountError(text, name=self._name, wanted=self.count, found=self._found)
+
+    def _describe_change(self, consequence: str) -> str:
+        return (
+            f"ordered queue {self._name!r} now has {self._found} partitions, but this sender has {self.count}, so "
+            f"{consequence}. Deploy it with partitions({self._found})"
+        )
 
     async def _wait(self, seconds: float) -> None:
         limit = asyncio.get_running_loop().call_later(seconds, self._end_wait)
@@ -136,20 +149,41 @@ class CountCheck:
             limit.cancel()
 
     def _end_wait(self) -> None:
+        """Let the sends go on. If the answer is late, the next ones do not wait for it again."""
         if self._wait_ended is not None:
             self._wait_ended.set()
             self._wait_ended = None
-            self._used_at = self._counted_at = time.monotonic()
-        if self._found != self.count:
-            self._counted_at = -inf
+            if self._found == self.count:
+                self._used_at = self._counted_at = time.monotonic()
+
+    def _start_asking(self) -> None:
+        if self._asking is None:
+            self._asking = self._runtime.run_background(self._ask(), f"counts the partitions of {self._name}")
 
     async def _ask(self) -> None:
         try:
-            with suppress(AcemqError):  # a sender may lack the right to look
-                # A broker without any partition has lost them, and the send declares them again or fails.
-                self._found = await _count(self._runtime, self._name, self.count) or self.count
+            found = await self._count_on_broker()
         finally:
+            self._asking = None
             self._end_wait()
+        self._used_at = self._counted_at = time.monotonic() if found == self.count else -inf
+        if found is None:
+            return
+        self._found = found
+        if found != self.count and self._has_sent_unchecked:
+            text = self._describe_change("its last messages may have lost their order")
+            self._runtime.report(Diagnostic(KEY_MISPLACED, "warning", text, self._name))
+        self._has_sent_unchecked = False
+
+    async def _count_on_broker(self) -> int | None:
+        """Return the number of partitions, or `None` if the broker has not answered."""
+        try:
+            # A broker without any partition has lost them, and the send declares them again or fails.
+            return await _count(self._runtime, self._name, self.count) or self.count
+        except AuthenticationError:
+            return self.count  # a sender may lack the right to look
+        except AcemqError:
+            return None
 
 
 async def count_partitions(connection: Connection, name: str) -> int:

@@ -109,6 +109,8 @@ class OrderedQueue(Generic[T]):
             "", queue, payload, checked, reserved_headers=headers, declared=self._declared
         )
         self._counters.sent += 1
+        if self._count is not None:
+            self._count.note_sent()
         return receipt
 
     def address_of(self, payload: T, key: str | None, options: PublishOptions, encoder: Encoder, /) -> MessageAddress:
@@ -191,7 +193,10 @@ class OrderedQueue(Generic[T]):
             draft.reserved_headers = headers
             draft.declared = self._declared
             drafts.append(draft)
-        return await _results_of(self._runtime.producer.publish_batch(drafts, options), len(drafts))
+        results = await _results_of(self._runtime.producer.publish_batch(drafts, options), len(drafts))
+        if self._count is not None and any(isinstance(result, Receipt) for result in results):
+            self._count.note_sent()
+        return results
 
     async def _send_heads_in_transaction(
         self, heads: list[tuple[str, T]], options: PublishOptions
@@ -239,8 +244,8 @@ class OrderedQueue(Generic[T]):
         tries again after pauses of 5 to 60 s, unless the error is fatal, or `on_failure` or `interop=True` is set.
 
         For other partitions this process is on standby. With `idempotency`, a message waits in its place while another
-        worker has its claim; the default lease of claims is 30 s. A failed message is kept for `hold`, and then waits
-        in its place in the broker. A connection can consume an ordered queue only once.
+        worker has its claim; the default lease of claims is 30 s. On RabbitMQ and in memory, a failed message is kept
+        for `hold`, and then waits in its place in the broker. A connection can consume an ordered queue only once.
 
         `prefetch` applies to each partition. Default: 1, or twice `concurrency` and at least 32. A crash counts as a
         delivery of each fetched message. RabbitMQ puts a returned message behind those returned earlier, so a consumer
@@ -248,7 +253,7 @@ class OrderedQueue(Generic[T]):
         acknowledgements if the broker's disk is slow.
 
         SQS has no standby: it gives a partition's next messages to any process, once the earlier ones are settled. A
-        halted message is kept there for 12 h; `hold` has no effect.
+        halted message is kept there for 12 h.
         """
         handler = adapt_handler(handler, self._described.payload)
         prefetch = self._prefetch_for(concurrency, prefetch)
