@@ -61,7 +61,12 @@ KEY = "x-acemq-key"
 """The key of a message in an ordered queue. See `acemq.patterns.ordered.keys.key_headers`."""
 
 MANDATORY = "x-acemq-mandatory"
-"""False: an outbox record that need not reach a queue. For relays only; they do not publish it."""
+"""An outbox record that need not reach a queue has the value false, which its relay does not publish."""
+KEY_IS_OWN = MANDATORY
+"""The value true says that `KEY_HASH` was written for this message, and has not come with a forwarded envelope.
+
+Earlier releases pass on each reserved header that they do not know. So this one needs a name that they know and drop.
+"""
 TARGET = "x-acemq-target"
 """The kind of an outbox record's destination. For relays only. See `acemq.patterns.relay_targets`."""
 

@@ -434,7 +434,9 @@ def _group_by_result(
 def _outgoing(record: OutboxRecord) -> Outgoing:
     headers = h.without_broker_headers(record.headers)  # copied from the message that was being handled
     headers.pop(h.TARGET, None)
-    mandatory = headers.pop(h.MANDATORY, True) is not False
+    mandatory = headers.get(h.MANDATORY) is not False
+    if not mandatory:
+        del headers[h.MANDATORY]
     return Outgoing(
         exchange=record.exchange,
         routing_key=record.routing_key,

@@ -8,6 +8,7 @@ from sqlalchemy.ext.asyncio import create_async_engine
 import acemq
 from acemq import ConfigurationError, FatalError
 from acemq.core.clock import sleep
+from acemq.patterns.ordered.keys import fnv1a, key_hash_in
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile
 
@@ -94,14 +95,35 @@ async def test_a_message_without_its_key_runs_alone_in_its_place(h, ledger, book
     assert (book.beside["a2"], book.beside["c0"], book.beside["a3"]) == ([], [], ["c0"])
 
 
-@pytest.mark.parametrize("header", ["other:7", ["ledger:7"]])
-async def test_a_key_that_was_not_written_for_this_queue_is_ignored(h, ledger, book, header):
-    await ledger.send("a0")
-    await h.mq.send("ledger.0", "a1", envelope=acemq.Envelope.of("entry", carried={"x-acemq-key-hash": header}))
+@pytest.mark.parametrize(
+    "carried",
+    [
+        {"x-acemq-key-hash": "other:7", "x-acemq-mandatory": True},
+        {"x-acemq-key-hash": ["ledger:7"], "x-acemq-mandatory": True},
+        {"x-acemq-key-hash": "ledger:7"},
+        {"x-acemq-key-hash": f"ledger:{fnv1a('b')}"},
+    ],
+    ids=["another queue", "no text", "forwarded from a free key", "forwarded from a busy key"],
+)
+async def test_a_key_that_was_not_written_for_this_message_is_ignored(h, ledger, book, carried):
+    book.seconds["b0"] = 5
+    await ledger.send_many(["b0", "a0"])
+    await h.mq.send("ledger.0", "a1", envelope=acemq.Envelope.of("entry", carried=carried))
     await ledger.send("a2")
     await ledger.consume(book.apply, concurrency=8)
     await h.run_until_idle()
-    book.check(entries("a", 3))
+    book.check(["b0", *entries("a", 3)])
+
+
+@pytest.mark.parametrize("error", [OSError("away"), FatalError("closed")], ids=str)
+@pytest.mark.parametrize("concurrency", [1, 2])
+async def test_more_failing_keys_than_handlers_hold_up_no_other(h, ledger, book, concurrency, error):
+    book.errors = dict.fromkeys(entries("abc", 1), error)
+    await ledger.send_many(entries("abcde", 2))
+    await ledger.consume(book.apply, concurrency=concurrency)
+    await h.advance(20)
+    book.check(entries("de", 2))
+    assert max(map(len, book.beside.values())) + 1 == concurrency
 
 
 async def test_a_given_key_wins_and_one_from_the_payload_is_in_no_header(h, ledger, book):
@@ -199,7 +221,8 @@ async def test_the_key_travels_with_each_way_to_send(tmp_path):
         await ledger.send_many(["a1"])
         async with engine.begin() as transaction:
             await ledger.send_many(["a2"], transaction=transaction)
-            record = await acemq.Outbox(mq, store).bind(transaction).send(ledger, "a3")
+            await acemq.Outbox(mq, store).bind(transaction).send(ledger, "a3")
+        await mq.outbox(store).sweep()
         headers = [each.wire_headers for each in await mq.pull_many("ledger.0", str)]
     await engine.dispose()
-    assert [each["x-acemq-key-hash"] for each in (*headers, record.headers)] == ["ledger:3826002220"] * 4
+    assert [key_hash_in(each, "ledger") for each in headers] == ["ledger:3826002220"] * 4

@@ -1,7 +1,8 @@
-"""A program of the first release that halts a partition and resumes it, or only sends. It prints its tries."""
+"""A program of the first release that halts a partition and resumes it, or only sends or forwards a message."""
 
 import asyncio
 import sys
+from datetime import timedelta
 
 import acemq
 
@@ -15,6 +16,11 @@ async def main(url, name, role):
             raise LookupError("no such account")
 
     async with acemq.connect(url) as mq, mq.ordered(name, int).partitions(1).declare() as ledger:
+        if role == "forward":
+            message = await mq.pull(f"{name}.0", int, wait=timedelta(seconds=30))
+            await ledger.send(message.payload, key="a", envelope=message.envelope)
+            await message.accept()
+            return
         await ledger.send(2, key="a")
         if role == "send":
             return

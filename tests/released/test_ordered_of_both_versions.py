@@ -33,7 +33,8 @@ async def test_a_released_program_halts_and_resumes_as_before(each_release, ledg
         assert await run(version, rabbit_url, name, "consume") == "[1, 1, 1, 1, 2] 1 1\n"
 
 
-async def test_a_message_of_a_released_sender_keeps_its_place_among_many_keys(each_release, ledger, rabbit_url, name):
+@pytest.mark.parametrize("role", ["send", "forward"])
+async def test_a_message_of_a_released_sender_keeps_its_place(each_release, ledger, rabbit_url, name, role):
     steps = []
 
     async def apply(number: int):
@@ -41,8 +42,10 @@ async def test_a_message_of_a_released_sender_keeps_its_place_among_many_keys(ea
         await asyncio.sleep(0.05)
         steps.append(number)
 
+    if role == "forward":
+        await ledger.send(2, key="b")
     await ledger.send(1, key="a")
-    await run(each_release, rabbit_url, name, "send")
+    await run(each_release, rabbit_url, name, role)
     await ledger.send(3, key="a")
     async with ledger.consume(apply, concurrency=8):
         await until(lambda: len(steps) == 6)

@@ -107,12 +107,15 @@ class Workers:
         self._next_warning = -inf
 
     def start(self, processor: Processor) -> None:
-        name = self._subscriber.name
-        self._tasks = [
-            self._runner.create_task(self._run(processor), f"{name} worker {number}") for number in range(self._count)
-        ]
-        for task in self._tasks:
+        self._tasks = []
+        self.fill_up(processor)
+
+    def fill_up(self, processor: Processor, *, waiting: int = 0) -> None:
+        """Start workers until there is the full number, apart from those that are `waiting` with a failed message."""
+        for number in range(len(self._tasks), self._count + waiting):
+            task = self._runner.create_task(self._run(processor), f"{self._subscriber.name} worker {number}")
             task.add_done_callback(self._ended)
+            self._tasks.append(task)
 
     async def _run(self, processor: Processor) -> None:
         task = asyncio.current_task()
@@ -169,7 +172,7 @@ class Workers:
     def _ended(self, worker: asyncio.Task[None]) -> None:
         error = None if worker.cancelled() else worker.exception()
         if error is not None:
-            ended = f"{self.ended} of {self._count} workers have ended"
+            ended = f"{self.ended} of {len(self._tasks)} workers have ended"
             what = f"{type(error).__name__}: {text_of(error)}"
             text = f"{what} ended a worker; {ended}. Its message stays unsettled"
             self._env.report(Diagnostic(WORKER_ENDED, "error", text, self._subscriber.queue, failure=error))

@@ -43,7 +43,7 @@ def key_headers(name: str, key_hash: int, given_key: str | None) -> h.Headers:
     The hash stands beside the name of the ordered queue, because other libraries pass the header on to other queues.
     The key itself is only for operators. One from the payload stays there, as headers are never encrypted.
     """
-    headers = {h.KEY_HASH: f"{name}:{key_hash}"}
+    headers: dict[str, h.HeaderValue] = {h.KEY_HASH: f"{name}:{key_hash}", h.KEY_IS_OWN: True}
     if given_key is not None:
         headers[h.KEY] = given_key[:_MAX_KEY_CHARACTERS]
     return headers
@@ -51,7 +51,7 @@ def key_headers(name: str, key_hash: int, given_key: str | None) -> h.Headers:
 
 def key_hash_in(headers: h.Headers, name: str) -> str | None:
     """Return a text that all messages of one key share. `None`: the sender has written none for this ordered queue."""
-    value = headers.get(h.KEY_HASH)
+    value = headers.get(h.KEY_HASH) if h.KEY_IS_OWN in headers else None
     return value if isinstance(value, str) and value.rpartition(":")[0] == name else None
 
 

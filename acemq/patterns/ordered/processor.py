@@ -209,6 +209,8 @@ class PartitionProcessor(Processor):
                 if not stays:
                     return
                 failed = self._failures.of(delivery)
+                if self._scheduler is not None and self._subscriber.state is ConsumerState.RUNNING:
+                    self._messages.workers.fill_up(self, waiting=len(self._failures.by_key))
         except (KeyboardInterrupt, GeneratorExit):
             raise
         except BaseException as error:

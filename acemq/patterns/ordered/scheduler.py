@@ -1,7 +1,8 @@
 """Chooses the next message of a partition whose keys run at once, as `consume(concurrency=…)` asks.
 
 A worker takes the oldest prefetched message whose key no other worker has. It keeps the key until that message is
-settled, also while it waits for a retry. To run the handler it needs a *permit*, which all partitions share.
+settled, also while it waits for a retry. To run the handler it needs a *permit*, which all partitions share. So
+another worker can be started for each key that fails, and the number of handlers stays the same.
 
 Two kinds of message run *alone*: after all that are before them in the partition, and before all that are behind them.
 
@@ -99,7 +100,7 @@ class KeyScheduler:
         busy = {each.headers[h.KEY_HASH] for each in self._running}
         for position, delivery in enumerate(buffer.ready):
             key = delivery.headers.get(h.KEY_HASH)
-            if not (isinstance(key, str) and key in busy):
+            if not (isinstance(key, str) and key in busy and h.KEY_IS_OWN in delivery.headers):
                 return self._take(position, delivery)
         return None
 

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 log = logging.getLogger("acemq")
 
 CHECK_SECONDS = 1.0
+"""Pause between two looks at the claims, and between two probes of a store that fails."""
 PATIENCE_SECONDS = 10.0
 """Time for which claims must fail or wait, while no message is settled, before the store is probed."""
 PROBE_SECONDS = 5.0
@@ -110,7 +111,7 @@ class StoreWatch:
         if self._served.is_paused:
             return
         for partition, consumer in self._served.consumers.items():
-            if consumer.concurrency > 1 or not consumer.needs_operator:
+            if consumer.head.partition.permits is not None or not consumer.needs_operator:
                 self._served.release(partition)
                 if 0 < consumer.in_flight <= consumer.claim_failures.unanswered:
                     consumer.within(timedelta())
