@@ -27,7 +27,7 @@ class JobQuery(NamedTuple):
     argument: str = ""
     """`NAME=VALUE`, where the name may be nested as in `order.id`, or any text."""
     id_ending: str = ""
-    """A job whose id ends with this is selected whatever its arguments."""
+    """A job whose id ends with this is selected, even if its arguments do not match."""
 
     def selects(self, job: JobRecord) -> bool:
         """`job` is redacted already, so a search sees no more than its list shows."""

@@ -1,4 +1,4 @@
-"""With `concurrency=`, each key stays in order and each effect is there once, whatever ends a process or a node."""
+"""With `concurrency=`, each key stays in order and each effect is there once, even if a process or a node ends."""
 
 import asyncio
 from collections import defaultdict

@@ -72,6 +72,17 @@ async def test_on_failure_and_interop_wait_for_an_operator(h, service, mode):
     assert service.tries == [0, 1, 2]
 
 
+@pytest.mark.parametrize(("payload", "crashes"), [("no number", 0), (2, 15)])
+async def test_an_unreadable_body_and_a_suspected_crash_wait_for_an_operator(h, service, payload, crashes):
+    ledger = await h.mq.ordered("ledger", int).partitions(1).declare()
+    await h.mq.send("ledger.0", payload)
+    for _ in range(crashes):
+        await (await h.mq.pull("ledger.0", int)).release()
+    await ledger.consume(service.apply)
+    await h.advance(70)
+    assert (service.done, [halt.is_retried for halt in ledger.halted_partitions.values()]) == ([], [False])
+
+
 async def test_a_fatal_error_ends_the_tries_and_alerts_again(h, service):
     ledger = await service.start()
     service.error = FatalError("closed")

@@ -88,8 +88,7 @@ class PartitionConsumer(Consumer):
 
 
 class OrderedConsumer(Closable):
-    """Consumes the partitions that this process serves. Made by `OrderedQueue.consume`; the end of its block drains
-    it."""
+    """Consumes the partitions that this process serves, until its block ends. `OrderedQueue.consume` makes it."""
 
     def __init__(
         self,

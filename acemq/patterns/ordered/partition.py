@@ -91,7 +91,7 @@ class PartitionContext(msgspec.Struct, frozen=True):
             return key
         try:
             return self.key_of(message.payload)
-        except Exception:  # the sender of the message got the error
+        except Exception:  # the program's function may raise anything, and the key is only to be shown
             return None
 
 

@@ -45,6 +45,8 @@ class SampledRun(msgspec.Struct):
 
 
 class RunSamples:
+    """Keeps the key and the duration of the first runs of each second."""
+
     def __init__(self, env: Environment, partition: PartitionContext) -> None:
         self.wanted = RUNS_PER_SECOND
         """Number of runs that are still to be sampled in this second."""

@@ -4,7 +4,7 @@ Each process knows its *share*: `at_most`, or an even part by the count of `Memb
 
 1. Below its share, it takes free partitions.
 2. Above its share, it *offers* partitions: it releases them, and takes them back if they stay free.
-3. Whatever its share, it takes a partition that has been free for `take_over_after`. So no partition depends on a
+3. Even above its share, it takes a partition that has been free for `take_over_after`. So no partition depends on a
    process that has crashed, or whose count is wrong.
 """
 
@@ -63,6 +63,7 @@ class AllPartitions:
             self._is_due.clear()
             while served.may_take and (served.missing or served.leaving):
                 await served.each(served.missing, served.take)
+                # A consumer that has failed to open, or is still closing, is tried again after this pause.
                 await asyncio.sleep(CHECK_SECONDS[0])
 
     async def leave(self, within: timedelta) -> None:

@@ -222,6 +222,20 @@ async def test_the_returns_during_a_long_halt_do_not_count_as_crashes(url, mq, n
     assert (handled, await new.depths()) == ([1, 2], {0: 0})
 
 
+@pytest.mark.parametrize("url", ON_SERVERS[1:], indirect=True)
+async def test_a_long_halt_costs_no_delivery_where_a_lease_can_be_renewed(mq, name, monkeypatch):
+    async def apply(message):
+        deliveries.append(message.deliveries)
+        raise OSError("away")
+
+    monkeypatch.setattr("acemq.patterns.ordered.failures.HALT_PAUSE_SECONDS", (0.05, 0.05))
+    ledger, deliveries = await mq.ordered(name, int).partitions(1).keyed_by(str).declare(), []
+    await ledger.send(1)
+    async with ledger.consume(apply, hold=0.01, retry=acemq.RetryPolicy.none()):
+        await until(lambda: len(deliveries) > 16)
+    assert set(deliveries) == {1}
+
+
 @pytest.mark.parametrize("url", ["FULL", "RABBITMQ_4", *ON_SERVERS], indirect=True)
 async def test_restarts_between_two_tries_skip_no_message(mq, name):
     ledger, tried = await ledger_of(mq, name, int, PartitionFailure.SKIP, attempts=2, delay=timedelta(minutes=5)), []
