@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from contextlib import suppress
 from itertools import count
 from math import inf
@@ -51,6 +51,8 @@ class BatchEntry(msgspec.Struct, eq=False):
     tries: int = 0
     open_tries: int = 0
     """Tries that may have taken effect."""
+    sequence: Hashable | None = None
+    """Entries with an equal value must be stored in their order. `None`: it has no order."""
 
     @property
     def outcome(self) -> PublishResult:
@@ -66,7 +68,8 @@ class BatchEntry(msgspec.Struct, eq=False):
 class Batcher:
     """Sends the entries of one `BatchCall`. No timer delays an entry; those that wait for a free call share it.
 
-    An entry is sent again after a passing failure, even if it may have taken effect, as AWS's own clients do.
+    An entry is sent again after a passing failure, even if it may have taken effect, as AWS's own clients do. It
+    fails instead if it would be stored behind a later entry of its sequence.
     """
 
     def __init__(self, server: AwsReconnector, call: BatchCall) -> None:
@@ -116,8 +119,11 @@ class Batcher:
                 continue
             batch = list(self._fitting(entries))
             await self._send(batch)
-            if self._still_wanted(batch):
-                await asyncio.sleep(server.options.reconnect.pause(next(pauses)))
+            _fail_overtaken(batch)
+            if failed := self._still_wanted(batch):
+                # A longer pause would keep this call from the entries that come next.
+                left = max(entry.deadline for entry in failed) - server.time()
+                await asyncio.sleep(min(server.options.reconnect.pause(next(pauses)), left))
 
     def _still_wanted(self, entries: list[BatchEntry]) -> list[BatchEntry]:
         now = self._server.time()
@@ -180,6 +186,18 @@ class Batcher:
             entry.open_tries -= 1
         if not isinstance(error, TimedOut | Blocked | NotConnected) or entry.tries >= self._call.max_tries:
             entry.give_up(error)
+
+
+def _fail_overtaken(batch: list[BatchEntry]) -> None:
+    """Give up each entry that has failed while a later one of its sequence was stored."""
+    stored = set[Hashable]()
+    for entry in reversed(batch):
+        if entry.sequence is None:
+            continue
+        if entry.result is not None and entry.result.outcome is Published.ROUTED:
+            stored.add(entry.sequence)
+        elif entry.error is not None and entry.sequence in stored:
+            entry.give_up(entry.error)
 
 
 class Batchers:

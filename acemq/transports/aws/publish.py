@@ -98,8 +98,10 @@ class AwsPublisher:
                 entries = [self._to_entry(each, target, until, recent) for each in messages]
         if target.is_fifo:
             unsettled = self._unsettled_ids() if any(each.is_first for each in messages) else ()
+            call = object()  # Concurrent publishes have no common order, nor have the keys of one partition.
             for message, entry in zip(messages, entries, strict=True):
                 if entry.result is None:
+                    entry.sequence = call, message.ordering_key, h.text(message.headers.get(h.KEY_HASH))
                     entry.fields["MessageDeduplicationId"] = deduplication_id(message, unsettled)
         return entries
 

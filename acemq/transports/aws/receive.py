@@ -6,15 +6,16 @@ from collections.abc import Callable, Sequence
 from datetime import timedelta
 from functools import partial
 from math import ceil
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
+from acemq.core.envelope import new_id
 from acemq.core.transport import Delivery, NotConnected, QueueMissing, TimedOut
 from acemq.errors import AcemqError, ClosedError
 from acemq.transports.base.leases import LeaseHolder
 
 from .capabilities import max_receives
 from .envelope import SYSTEM_ATTRIBUTES, read_message
-from .limits import DEFAULT_VISIBILITY_SECONDS, MAX_BATCH_ENTRIES
+from .limits import DEDUPLICATION_SECONDS, DEFAULT_VISIBILITY_SECONDS, MAX_BATCH_ENTRIES
 from .reconnector import CALL_SECONDS
 from .redrive import replacement_of
 from .settle import SqsLease
@@ -24,6 +25,15 @@ if TYPE_CHECKING:
 
 SHORTEST_POLL_SECONDS = 1
 """A poll without a wait asks only some servers, and can miss messages (botocore's model of ReceiveMessage)."""
+
+
+class _PollAttempt(NamedTuple):
+    """A FIFO queue gives a poll with the same id the same messages. So a lost answer holds up no group."""
+
+    id: str
+    most: int
+    until: float
+    """It is not repeated after this time, as another consumer may have its messages by then."""
 
 
 class SqsReceiver:
@@ -39,6 +49,7 @@ class SqsReceiver:
     ) -> None:
         self._parts, self._queue, self._holder, self._lease = parts, queue, holder, lease
         self._give_up_successors = give_up_successors
+        self._unanswered: list[_PollAttempt] = []
 
     async def receive(self, most: int, wait_seconds: int) -> dict[SqsLease, Delivery]:
         """Make one long poll. SQS has no call that ends one, so a cancelled poll may hide messages for a lease."""
@@ -47,17 +58,24 @@ class SqsReceiver:
         queue = await directory.find("queue", self._queue, server.time() + CALL_SECONDS)
         length = self._lease or (queue.can.lease and queue.can.lease.default)
         seconds = ceil(length.total_seconds()) if length else DEFAULT_VISIBILITY_SECONDS
+        most = min(most, MAX_BATCH_ENTRIES)
+        attempt = self._next_attempt(most, seconds) if queue.is_fifo else None
         try:
             answer = await server.call(
                 "sqs",
                 "ReceiveMessage",
                 QueueUrl=queue.address,
-                MaxNumberOfMessages=min(most, MAX_BATCH_ENTRIES),
+                MaxNumberOfMessages=most if attempt is None else attempt.most,
                 WaitTimeSeconds=wait_seconds,
                 VisibilityTimeout=seconds,
                 MessageAttributeNames=["All"],
                 MessageSystemAttributeNames=SYSTEM_ATTRIBUTES,
+                **({} if attempt is None else {"ReceiveRequestAttemptId": attempt.id}),
             )
+        except (TimedOut, NotConnected):
+            if attempt is not None:
+                self._unanswered.append(attempt)
+            raise
         except QueueMissing:
             directory.forget(queue)
             raise directory.missing("queue", self._queue) from None
@@ -77,6 +95,15 @@ class SqsReceiver:
             received[lease] = delivery = read_message(message, self._queue, lease, lease.group)
             lease.replacement = replacement_of(delivery, limit, server.options.clock)
         return received
+
+    def _next_attempt(self, most: int, lease_seconds: int) -> _PollAttempt:
+        """Return an unanswered attempt for whose messages there is room, or else a new one."""
+        now = self._parts.server.time()
+        while self._unanswered:
+            attempt = self._unanswered.pop()
+            if now < attempt.until and attempt.most <= most:
+                return attempt
+        return _PollAttempt(new_id(), most, now + min(lease_seconds, DEDUPLICATION_SECONDS))
 
 
 class SqsPull:

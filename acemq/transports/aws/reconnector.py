@@ -35,6 +35,10 @@ Answer = dict[str, Any]
 
 CALL_SECONDS = 10.0
 """Time limit of a call with its repetitions, where the caller gives none."""
+REQUEST_SECONDS = 30.0
+"""Time limit of one request. Those of the client cover neither the upload of a body nor the wait for its pool."""
+MAX_FAILURE_PAUSE_SECONDS = 10.0
+"""Longest pause after AWS has answered with an error of its own, such as 503."""
 POLL_MARGIN_SECONDS = 5
 """Time that a long poll may take beyond its wait."""
 PROBED_QUEUE = "acemq-probe"
@@ -97,6 +101,7 @@ class AwsReconnector(BaseReconnector):
         self._session_credentials: Credentials | None = None
         self._clients: AwsClients | None = None
         self._needs_new_session = True
+        self._has_server_error = False
         self._lost = TimedEvent()
         self._setbacks = FailureLog(log, "%s: %d calls were throttled or have failed so far: %s")
         self._setback_count = 0
@@ -154,9 +159,13 @@ class AwsReconnector(BaseReconnector):
             raise NotConnected("the session has ended")
         client = await self._clients.get(service, for_polls=operation == "ReceiveMessage")
         self.partition = client.meta.partition
+        limit = asyncio.timeout(REQUEST_SECONDS)
         try:
-            answer: Answer = await getattr(client, xform_name(operation))(**parameters)
+            async with limit:
+                answer: Answer = await getattr(client, xform_name(operation))(**parameters)
         except Exception as error:
+            if limit.expired():
+                raise silent(self.name, REQUEST_SECONDS) from None
             raise translate(error, service, operation, self.name) from None
         self.answered_at = self._clock.monotonic()
         return answer
@@ -176,12 +185,17 @@ class AwsReconnector(BaseReconnector):
             await self._probe()
         except (TransportError, SecurityError) as error:
             self._needs_new_session |= isinstance(error, CredentialsRefused | SecurityError)
+            self._has_server_error = isinstance(error, TimedOut) and error.code is not None
             self._attempt_failed(error, deadline)
             return False
         if self.generation:
             log.info("%s: connected again", self.name)
         self._lost.clear()
         return True
+
+    def _pause_after(self, rounds: int) -> float:
+        pause = super()._pause_after(rounds)
+        return min(pause, MAX_FAILURE_PAUSE_SECONDS) if self._has_server_error else pause
 
     async def _wait_for_loss(self) -> None:
         """Probe after a time without answers. It is longer than a poll, so an idle consumer needs no probes."""

@@ -25,6 +25,7 @@ from acemq.transports.base.subscription import LeasedSubscription
 
 from .limits import MAX_BATCH_ENTRIES
 from .receive import SHORTEST_POLL_SECONDS, SqsReceiver
+from .reconnector import MAX_FAILURE_PAUSE_SECONDS
 from .settle import SqsLease
 
 if TYPE_CHECKING:
@@ -33,7 +34,6 @@ if TYPE_CHECKING:
 MAX_POLLS = 4
 MAX_WAIT_FOR_ROOM_SECONDS = 1.0
 """A poll waits for room for a full batch only so long, as slow handlers may keep the rest."""
-MAX_FAILURE_PAUSE_SECONDS = 10.0
 
 log = logging.getLogger("acemq.aws")
 

@@ -54,7 +54,7 @@ class Client:
 
 @asynccontextmanager
 async def client_of(url, **options):
-    opened = transport(url, reconnect=QUICK, **options)
+    opened = transport(url, **{"reconnect": QUICK} | options)
     await opened.open(within=LIMIT)
     try:
         yield Client(opened)

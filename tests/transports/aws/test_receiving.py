@@ -211,3 +211,14 @@ async def test_a_consumer_shows_why_it_cannot_receive_and_continues(stub, client
     await until(lambda: sink.deliveries)
     assert (subscription.state.phase, subscription.state.error) == (SubscriptionPhase.ACTIVE, None)
     assert client.transport.state.generation == 1
+
+
+async def test_only_a_poll_of_a_fifo_queue_whose_answer_is_lost_is_repeated_with_its_id(stub, client):
+    await client.queue("f", ordered=True)
+    await client.send(b"x", to="f")
+    stub.once(RECEIVE, lose_answer)
+    await client.subscribe("f")
+    await client.send(b"y", to="f", ordering_key="other")
+    await until(lambda: len(stub.calls_of(RECEIVE)) >= 3)
+    lost, repeated, later, *_ = (call["ReceiveRequestAttemptId"] for call in stub.calls_of(RECEIVE))
+    assert lost == repeated != later

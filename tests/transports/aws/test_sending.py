@@ -111,6 +111,35 @@ async def test_a_send_to_a_fifo_queue_whose_answer_is_lost_is_stored_once(stub, 
     assert stub.most_open_calls[SEND] == 1
 
 
+@pytest.mark.parametrize(("code", "outcome"), [("InternalError", "failed"), ("RequestThrottled", "refused")])
+async def test_a_failed_entry_is_not_stored_behind_a_later_one_of_its_key(stub, client, code, outcome):
+    await client.queue("f", ordered=True)
+    stub.once(SEND, fail_entries(lambda entry: entry["MessageBody"] in ("a1", "b1", "a3"), code))
+    batch = [outgoing("f", body.encode(), ordering_key=body[0]) for body in ("a1", "b1", "a2", "a3")]
+    assert await client.outcomes(*batch) == [outcome, "routed", "routed", "routed"]
+    assert stored(stub, "f.fifo") == [b"a2", b"b1", b"a3"]
+
+
+async def test_the_pause_of_a_failed_send_ends_with_its_time_limit(stub, client):
+    await client.queue("f", ordered=True)
+    async with client_of(stub.url, reconnect=acemq.Backoff(first=10**6, ceiling=10**6)) as patient:
+        await patient.send(b"first", to="f")
+        stub.always[SEND] = refuse("ServiceUnavailable", 503)
+        await patient.publish(outgoing("f"), within=SECOND / 5)
+        await until(lambda: patient.transport.state.outstanding == 0)
+
+
+@pytest.mark.full
+async def test_a_request_that_the_client_does_not_end_has_a_time_limit(stub, client, monkeypatch, caplog):
+    async def hang(parameters, carry_out):
+        await asyncio.sleep(2)
+
+    stub.once(SEND, hang)
+    monkeypatch.setattr("acemq.transports.aws.reconnector.REQUEST_SECONDS", 1)
+    await client.send(b"x")
+    assert "no answer within 1" in caplog.text
+
+
 async def test_a_refusal_after_a_lost_answer_does_not_say_that_nothing_was_written(stub, client):
     await client.queue("f", ordered=True)
     stub.once(SEND, lose_answer, refuse("AccessDenied", 403))
