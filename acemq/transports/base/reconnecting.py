@@ -21,6 +21,8 @@ FIRST_RECONNECT_SECONDS = 0.1
 """Longest pause before the first attempt after a loss. It is random, so that many clients do not reconnect at once."""
 STABLE_AFTER_SECONDS = 30.0
 """A connection that lasted this long was stable: after its loss the back-off begins anew."""
+SILENT_ROUND_SECONDS = 4.0
+"""A round of attempts that took this long has waited for a silent server. The back-off then begins anew."""
 PERMANENT_FAILURE_PAUSE_SECONDS = (5.0, 30.0)
 """Shortest and longest pause while the server refuses for a reason that waiting does not solve."""
 _LOG_INTERVAL_SECONDS = 30.0
@@ -145,11 +147,14 @@ class BaseReconnector(ABC):
             while True:
                 await sleep(clock, self._pause_after(rounds))
                 rounds += 1
+                began = clock.monotonic()
                 is_connected = await self._try_connect(None)
                 if self._is_stopping:  # a driver has dropped the cancellation
                     return
                 if is_connected:
                     break
+                if clock.monotonic() - began >= SILENT_ROUND_SECONDS:
+                    rounds = 1
                 failed += 1
                 self._failures.log(self.name, failed, self.last_error, clock.monotonic())
             self._connected()

@@ -415,9 +415,18 @@ async def close_channel(channel: aiormq.Channel, within: float = 2.0) -> None:
     """Close a channel that is still open. Errors are left to the connection, which will show them."""
     if not channel.is_closed:
         # The close is never cancelled: aiormq would send a second one, for which the broker closes the connection.
-        closing = asyncio.ensure_future(call_aiormq(channel.close()))
+        closing = asyncio.ensure_future(call_aiormq(_close_without_limit(channel)))
         closing.add_done_callback(mark_as_read)
         await asyncio.wait({closing}, timeout=within)
+
+
+async def _close_without_limit(channel: aiormq.Channel) -> None:
+    """aiormq's own close times out after one heartbeat, and then also sends a second one."""
+    try:
+        if channel.connection.is_opened:
+            await channel.rpc(aiormq.spec.Channel.Close(reply_code=200, class_id=0, method_id=0))
+    finally:
+        await channel.close()
 
 
 # Log of aiormq

@@ -51,7 +51,7 @@ _RENEW_AFTER_SECONDS = 1.0
 """Time from a refusal to the renewal of its channel. A quorum queue has mostly elected a leader by then."""
 
 
-class _OtherMessageRefused(TransportError):
+class _OtherMessageRefused(NotConnected):
     """The broker closed the channel because of another message."""
 
     is_culprit_unknown = False
@@ -287,8 +287,9 @@ class AmqpPublisher:
             await self._channel.unconfirmed.wait_until_idle()
 
     async def wait_for_late_confirms(self) -> None:
-        if self._channel is not None:
-            await self._channel.unconfirmed.wait_for_expired()
+        for channel in (self._channel, self._separate_channel):
+            if channel is not None:
+                await channel.unconfirmed.wait_for_expired()
 
     def close(self) -> None:
         """Refuse messages that wait for a connection."""

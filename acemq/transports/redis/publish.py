@@ -222,6 +222,8 @@ class RedisPublisher:
         try:
             with suppress(QueueMissing):
                 await self._topology.repair(queue.name)
+        except ReplyLost as error:
+            return refused(TimedOut(str(error)))
         except TransportError as error:
             return refused(error)
         return _OUTDATED
