@@ -101,7 +101,7 @@ class Producer:
         """Confirmed sends of the application, by queue."""
         self._lookups = Lookups(transport, self.encoder, self.lanes, self.sent, ensure_delay_queues)
         self._preparer = Preparer(self.encoder, self._lookups, telemetry)
-        self._writer = Writer(transport, self.gate, self.permits)
+        self._writer = Writer(transport, self.gate, self.permits, clock)
         self._loop: OwnLoop | None = None
         self.is_closed = True
         """Whether the connection is not open yet, or closed. The application cannot use it then."""

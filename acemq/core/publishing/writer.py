@@ -7,9 +7,13 @@ from collections.abc import Iterable, Sequence
 from datetime import timedelta
 
 import msgspec
+from msgspec.structs import replace
 
 from acemq._util.aio import waiting_for
+from acemq.core import headers as h
 from acemq.core import transport as port
+from acemq.core.clock import Clock
+from acemq.core.envelope import to_millis
 from acemq.core.publishing.gate import Gate
 from acemq.core.publishing.options import time_left
 from acemq.core.publishing.pending import PendingPublish
@@ -20,6 +24,8 @@ from acemq.core.transport import Outgoing, Published, PublishResult, Transport
 from acemq.errors import AcemqError, ClosedError
 
 _ROUTED = Published.ROUTED
+_MILLISECOND = timedelta(milliseconds=1)
+_NOTICEABLE_WAIT_MS = 500
 
 
 class Reservation(msgspec.Struct):
@@ -40,7 +46,8 @@ class Reservation(msgspec.Struct):
 class Writer:
     """Writes the messages of one connection, and gives each the result that the broker's answer means."""
 
-    def __init__(self, transport: Transport, gate: Gate, permits: Permits) -> None:
+    def __init__(self, transport: Transport, gate: Gate, permits: Permits, clock: Clock) -> None:
+        self._clock = clock
         self._transport = transport
         self._gate = gate
         self._permits = permits
@@ -91,6 +98,8 @@ class Writer:
         if transaction is not None or self._gate.is_shut or not self._permits.try_take(destination):
             await self.write((message,), Reservation(destination, within, transaction, internal))
             return
+        if outgoing.expires_in is not None:
+            outgoing = self._with_fixed_expiry(outgoing)
         publish = self._publish_when_unblocked if self._gate.waits else self._transport.publish
         began = time.perf_counter()
         try:
@@ -118,7 +127,11 @@ class Writer:
             return len(messages)
 
         written = messages[: reservation.permits] if reservation.permits else messages
-        batch = [message.outgoing for message in written if message.outgoing is not None]
+        batch = [
+            outgoing if outgoing.expires_in is None else self._with_fixed_expiry(outgoing)
+            for message in written
+            if (outgoing := message.outgoing) is not None
+        ]
         began = time.perf_counter()
         try:
             if reservation.transaction is not None:
@@ -136,6 +149,20 @@ class Writer:
         _set_results(written, answers, began)
         return len(written)
 
+    def _with_fixed_expiry(self, outgoing: Outgoing) -> Outgoing:
+        """Write the time of its expiry into a message that has waited, or is about to wait for a connection.
+
+        A broker counts from the arrival. Other messages rely on that, because it needs no agreement of the clocks.
+        """
+        if outgoing.expires_in is None:
+            return outgoing
+        headers = outgoing.headers
+        sent_at = h.integer(headers.get(h.PUBLISHED_AT)) or h.count(headers, h.FIRST_SEEN)
+        has_waited = to_millis(self._clock.now()) - sent_at > _NOTICEABLE_WAIT_MS
+        if not has_waited and self._transport.state.phase is port.Phase.CONNECTED:
+            return outgoing
+        return replace(outgoing, headers={**headers, h.EXPIRES_AT: sent_at + outgoing.expires_in // _MILLISECOND})
+
     async def _publish_when_unblocked(self, batch: Sequence[Outgoing], *, within: timedelta) -> Sequence[PublishResult]:
         """Publish for `WhenBlocked.WAIT`: repeat what the broker refuses before the gate knows that it is blocked."""
         began = time.perf_counter()
@@ -144,7 +171,8 @@ class Writer:
             seconds_left = within.total_seconds() - (time.perf_counter() - began)
             if not await self._gate.may_retry(self._transport.state, seconds_left):
                 break
-            again = await self._transport.publish([batch[at] for at in blocked], within=time_left(within, began))
+            repeated = [self._with_fixed_expiry(batch[at]) for at in blocked]
+            again = await self._transport.publish(repeated, within=time_left(within, began))
             for at, answer in zip(blocked, again, strict=True):
                 answers[at] = answer
         return answers

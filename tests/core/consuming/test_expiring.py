@@ -370,3 +370,26 @@ async def test_on_a_rung_the_expiry_is_first_seen_and_the_time_that_was_given(wi
     lives = h.integer(waiting.wire_headers[h.EXPIRES_AT]) or 0
     assert to_millis(waiting.envelope.first_seen) <= lives - 3_600_000 <= sent_by + 1, "from the publish"
     assert waiting.delivery.expires_in is None, "a copy on its way through a rung carries no expiration"
+
+
+@pytest.mark.virtual_time
+@pytest.mark.parametrize("is_blocked", [False, True])
+async def test_the_wait_of_a_publish_counts_towards_its_expiry(name, is_blocked):
+    broker, handled = MemoryBroker.named(f"{name}-away"), []
+
+    async def handle(payload: int) -> None:
+        handled.append(payload)
+
+    async with acemq.connect(f"memory://{name}-away", when_blocked=acemq.WhenBlocked.WAIT, publish_timeout=60) as mq:
+        await mq.declare(Topology().queue("q"))
+        async with mq.consume("q", int, handle) as consumer:
+            broker.refuse_dials()
+            (broker.block if is_blocked else broker.disconnect)("away")
+            await asyncio.sleep(0.1)
+            sending = asyncio.gather(*(mq.send("q", seconds, expires_in=seconds) for seconds in (2, 60)))
+            await asyncio.sleep(5)
+            broker.refuse_dials(False)
+            broker.unblock()
+            await sending
+            await until(lambda: 60 in handled)
+    assert (handled, consumer.counters.expired) == ([60], 1)
