@@ -8,12 +8,16 @@ The simulation plays them in virtual time, and the soak with real servers. Each 
     await bookings()          the key, the number and the `time.time()` of each effect, in their order
     gateway_away()            a block in which the handlers fail
     cut_off(process)          a block in which the process does not reach its database
+    broker_frozen()           a block in which the broker answers nothing, and closes no connection
+    await outbox()            returns a store that retires a record at its first failure
+    transaction()             an `async` block whose value is a transaction for that store
 """
 
 import asyncio
 import itertools
 import time
 from collections import defaultdict
+from contextlib import asynccontextmanager
 
 import msgspec
 
@@ -48,9 +52,11 @@ class BadDay:
         self._stage, self._rate = stage, rate
         self._processes, self._figures, self._sent = [], [], {}
         self._is_over = False
+        self._outbox, self._sending = None, asyncio.Lock()
 
     async def run(self, mq, *events):
         """Play the events under steady load, and return the figures."""
+        self._mq = mq
         await self._scale_to(2)
         await self._until_even()
         async with asyncio.TaskGroup() as tasks:
@@ -89,6 +95,17 @@ class BadDay:
         self._note(f"{name}: standstill, s", await self._longest_standstill(began), 30)
         self._note(f"{name}: uneven shares afterwards, s", await self._until_even(), EVEN_SECONDS)
 
+    async def broker_frozen(self, seconds):
+        name, store = f"the broker freezes for {seconds:g} s", await self._stage.outbox()
+        async with self._sending_through(store) as relay:
+            await asyncio.sleep(2)
+            with self._stage.broker_frozen():
+                await asyncio.sleep(seconds)
+                health = await self._mq.health()
+            self._note(f"{name}: standstill afterwards, s", await self._longest_standstill(time.time()), 20)
+        self._note(f"{name}: attempts that outbox records have used", relay.counters.failed, 0)
+        self._note(f"{name}: health checks that say up", int(health.status == "up"), 0)
+
     async def other_number(self):
         wrong = [await self._stage.start(count) for count in (2 * PARTITIONS, PARTITIONS // 2)]
         rollback = await self._stage.start(PARTITIONS)
@@ -106,9 +123,23 @@ class BadDay:
             if self._is_over:
                 return
             entry = f"account-{count % KEYS}", count // KEYS
-            await ledger.send(entry)
+            async with self._sending:
+                if self._outbox is None:
+                    await ledger.send(entry)
+                else:
+                    async with self._stage.transaction() as transaction:
+                        await self._outbox.bind(transaction).send(ledger, entry)
             self._sent[entry] = time.time()
             await asyncio.sleep(1 / self._rate)
+
+    @asynccontextmanager
+    async def _sending_through(self, store):
+        self._outbox = self._mq.outbox(store)
+        async with self._outbox.relay() as relay:
+            yield relay
+            async with self._sending:  # A direct send must not pass the last records.
+                await self._longest_standstill(time.time())
+                self._outbox = None
 
     async def _scale_to(self, count):
         while len(self._processes) < count:

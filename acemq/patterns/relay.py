@@ -20,7 +20,7 @@ from acemq._util.aio.deadline import Deadline
 from acemq._util.inspection import implements
 from acemq.core.clock import Duration, optional_duration, sleep, waits_for_clock
 from acemq.core.connection import Connection, HealthPart, runtime_of
-from acemq.core.consuming import DrainResult, ShutdownOnce
+from acemq.core.consuming import Consumer, DrainResult, ShutdownOnce
 from acemq.core.telemetry import OUTBOX_FAILED, Diagnostic
 from acemq.core.telemetry.gauges import OutboxReading
 from acemq.core.transport import Phase
@@ -224,6 +224,19 @@ class OutboxRelay(Closable):
         task = asyncio.create_task(self._publisher.publish_and_mark(batch, lease_until))
         self._passes.add(task)
         task.add_done_callback(partial(self._pass_ended, batch.records))
+        if self._may_follow_crash(batch):
+            for consumer in self._runtime.consumers:
+                if isinstance(consumer, Consumer):
+                    consumer.hold_handlers_until(task)
+
+    def _may_follow_crash(self, batch: OutboxBatch) -> bool:
+        """Whether an earlier relay may have died before it marked these records.
+
+        The handler of one of them may have crashed that process. It would do so again before each mark, without end.
+        """
+        if batch.fetches == 1 or self.counters.given_back:
+            return False
+        return all(record.attempts + 1 < batch.fetches for record in batch.records)
 
     def _pass_ended(self, records: Sequence[OutboxRecord], task: asyncio.Task[RelaySweep]) -> None:
         self._passes.discard(task)
@@ -317,10 +330,11 @@ class OutboxRelay(Closable):
             return HealthPart("", "down", f"the outbox store fails: {self.last_error}")
         if implements(self._store, OutboxKeeper):
             status = await self._store.status()
-            if status.retired:
+            is_late = status.oldest is not None and status.oldest > OLD_RECORD_AGE
+            if status.retired and not (is_late and self._publisher.outages.cause):
                 command = f"acemq outbox retired --max-attempts {self._store.max_attempts}"
                 return HealthPart("", "degraded", f"{status.retired} records are retired; see `{command}`")
-            if status.oldest is not None and status.oldest > OLD_RECORD_AGE:
+            if status.oldest is not None and is_late:
                 detail = f"the oldest record waits for {status.oldest.total_seconds():.0f} s"
                 if (cause := self._publisher.outages.cause) is not None:
                     detail += f"; {cause}"

@@ -5,16 +5,18 @@ published the record and those behind it, that first copy would arrive after new
 lease until its transport has the answer or has ended the connection.
 
 A destination that does not answer is tried by one pass at a time. Its other records are postponed meanwhile, because
-they are the oldest, and would fill each batch ahead of those for healthy destinations.
+they are the oldest, and would fill each batch ahead of those for healthy destinations. When it answers,
+they are given back at once. Otherwise their keys would wait in a partition behind the whole backlog of the others.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections import Counter
-from collections.abc import Awaitable, Callable, Collection, Generator
+from collections import Counter, deque
+from collections.abc import Awaitable, Callable, Collection, Generator, Sequence
 from contextlib import contextmanager
 from datetime import timedelta
+from typing import NamedTuple
 
 from acemq._util.inspection import implements
 from acemq.core import transport as port
@@ -43,6 +45,12 @@ def destination_of(record: OutboxRecord) -> str:
     return record.exchange or record.routing_key
 
 
+class PostponedRecords(NamedTuple):
+    ids: Sequence[str]
+    token: int
+    until: float
+
+
 class RelayOutages:
     """The destinations that do not answer one relay, although it is connected."""
 
@@ -50,6 +58,7 @@ class RelayOutages:
         self._runtime = runtime
         self._causes: dict[str, str] = {}
         self._trials: Counter[str] = Counter()
+        self._postponed: dict[str, deque[PostponedRecords]] = {}
 
     @property
     def cause(self) -> str | None:
@@ -85,8 +94,17 @@ class RelayOutages:
             text = f"{cause}. They are tried again, and use no attempt"
             self._runtime.report(Diagnostic(OUTBOX_RETRYING, "warning", text, destination=destination, failure=error))
 
-    def end(self, destination: str) -> None:
+    def note_postponed(self, destination: str, ids: Sequence[str], token: int) -> None:
+        now = self._runtime.clock.monotonic()
+        postponed = self._postponed.setdefault(destination, deque())
+        while postponed and postponed[0].until <= now:
+            postponed.popleft()
+        postponed.append(PostponedRecords(ids, token, now + OUTAGE_PAUSE.total_seconds()))
+
+    def end(self, destination: str) -> Sequence[PostponedRecords]:
+        """Note that a destination has answered. Return the records that were last postponed for its outage."""
         self._causes.pop(destination, None)
+        return self._postponed.pop(destination, ())
 
     def clear(self) -> None:
         """Forget all outages, as the connection is lost or blocked. It may have been their cause."""

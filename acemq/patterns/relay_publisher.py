@@ -4,7 +4,7 @@ A fetch (`OutboxStore.claim`) leases the records. The result of its publish then
 
 - The broker has confirmed it: the record is published.
 - The broker is away or blocked, or has not answered in time: the record is given back, and uses no attempt.
-  `relay_outages.py` says when it can be fetched again.
+  `relay_outages.py` says when it can be fetched again, and `relay_suspects.py` when a timeout is its own failure.
 - The broker can never accept its content (`MessageRefused`): the record is retired at once, if the store can do that.
 - It has failed otherwise, such as by a missing queue or a negative confirm: the record uses one attempt. The store
   offers it again, after a backoff if it has one. When the attempts reach the store's `max_attempts`, it is retired.
@@ -39,6 +39,7 @@ from acemq.core.telemetry import OUTBOX_RETIRED, OUTBOX_RETRYING, Diagnostic
 from acemq.core.transport import MessageRefused, Outgoing, Published, PublishResult
 from acemq.errors import AcemqError, PublishRefusedError
 from acemq.patterns.relay_outages import OUTAGE_PAUSE, RelayOutages, destination_of, is_outage
+from acemq.patterns.relay_suspects import RelaySuspects
 from acemq.patterns.relay_targets import RelayTargets
 from acemq.stores import (
     OutboxBatch,
@@ -127,8 +128,9 @@ class OutboxPublisher:
         self.counters = RelayCounters()
         self._postponing = store if implements(store, OutboxPostponing) else None
         self.outages = RelayOutages(runtime)
+        self._suspects = RelaySuspects()
         self.holds = TaskSet()
-        """Tasks that keep the leases of records whose publish may still be under way. They keep no bodies."""
+        """Tasks that keep the leases of records whose publish may still be under way. Only a suspect keeps its body."""
 
     async def sweep(self, most: int) -> RelaySweep:
         """Make passes until one publishes nothing, since each has one record of a key. No record is tried twice."""
@@ -181,16 +183,21 @@ class OutboxPublisher:
         """Publish a batch and mark it. If the store fails to mark, that is tried again while the lease runs."""
         marking = _Marking(batch.token, batch.lease, lease_until, errors=[])
         tried: list[OutboxRecord] = []
-        waiting: list[str] = []
+        waiting: dict[str, list[str]] = {}
         for record in batch.records:
             if self._postponing is not None and self.outages.is_on_trial(destination_of(record)):
-                waiting.append(record.id)
+                waiting.setdefault(destination_of(record), []).append(record.id)
             else:
                 tried.append(record)
+        if suspects := self._suspects.among(tried):
+            tried = [record for record in tried if record not in suspects]
         with self.outages.trying({destination_of(record) for record in tried}):
-            await self._give_back(waiting, marking, pauses=True)
+            for destination, ids in waiting.items():
+                await self._postpone(destination, ids, marking)
             done = await self._try(replace(batch, records=tried), marking)
-        return done + RelaySweep(given_back=len(waiting))
+        for suspect in suspects:
+            done += await self._try(replace(batch, records=[suspect], unreadable=()), replace(marking, errors=[]))
+        return done + RelaySweep(given_back=sum(map(len, waiting.values())))
 
     async def _try(self, batch: OutboxBatch, marking: _Marking) -> RelaySweep:
         ready, refused = await self._targets.check(batch.records, self._limit)
@@ -241,10 +248,19 @@ class OutboxPublisher:
 
     async def _mark(self, batch: OutboxBatch, results: Sequence[PublishResult], marking: _Marking) -> RelaySweep:
         """Write the result of each record to the store. The records beyond the last result were not tried."""
+        is_alone = len(batch.records) == len(results) == 1
+        is_at_fault = is_alone and self._suspects.is_at_fault(batch.records[0], results[0])
+        self._suspects.note(batch.records, results)
+        if is_at_fault:
+            self.holds.start(self._hold_and_fail(batch.records[0], results[0], marking))
+            return RelaySweep(failed=1)
+
         published, failed, unanswered = _group_by_result(batch.records, results)
         untried = [record.id for record in batch.records[len(results) :]]
         for destination in {destination_of(record) for record in batch.records[: len(results)]} - unanswered.keys():
-            self.outages.end(destination)
+            with suppress(Exception):  # If the store fails, their pause ends by itself.
+                for postponed in self.outages.end(destination):
+                    await call_store(self._store.give_back(postponed.ids, postponed.token))
 
         await self._mark_published(published, marking)
         await self._retire_or_retry(await self._explain(failed), marking)
@@ -311,34 +327,47 @@ class OutboxPublisher:
     async def _mark_unanswered(self, destination: str, results: dict[str, PublishResult], marking: _Marking) -> None:
         """Give back the records of one destination. Its first outage needs no pause, as it may be over already."""
         ids = list(results)
-        pauses = self.outages.has(destination)
+        release = partial(self._postpone, destination) if self.outages.has(destination) else self._give_back
         self.outages.begin(destination, results[ids[0]].error)
-        if any(result.outcome is Published.FAILED for result in results.values()):
-            self.holds.start(self._hold(destination, ids, marking, pauses=pauses))
-        else:
-            await self._give_back(ids, marking, pauses=pauses)
 
-    async def _hold(self, destination: str, ids: Sequence[str], marking: _Marking, *, pauses: bool) -> None:
-        """Give back records only when their first copies have arrived or are stopped."""
+        async def hold() -> None:
+            with self.outages.trying({destination}):
+                await self._wait_for_copies(ids, marking)
+            await release(ids, marking)
+
+        if any(result.outcome is Published.FAILED for result in results.values()):
+            self.holds.start(hold())
+        else:
+            await release(ids, marking)
+
+    async def _hold_and_fail(self, suspect: OutboxRecord, result: PublishResult, marking: _Marking) -> None:
+        await self._wait_for_copies([suspect.id], marking)
+        await self._retire_or_retry(await self._explain([(suspect, result)]), marking)
+
+    async def _wait_for_copies(self, ids: Sequence[str], marking: _Marking) -> None:
+        """Keep the leases of these records until their first copies have arrived or are stopped."""
 
         async def renew() -> None:
             if self._postponing is not None:
                 with suppress(Exception):  # The relay's loop reports a store that fails.
                     await call_store(self._postponing.postpone(ids, marking.token, by=marking.lease))
 
-        with self.outages.trying({destination}):
-            await self.outages.wait_for_late_publishes(renew, every=marking.lease / 3)
-        await self._give_back(ids, marking, pauses=pauses)
+        await self.outages.wait_for_late_publishes(renew, every=marking.lease / 3)
 
-    async def _give_back(self, ids: Sequence[str], marking: _Marking, *, pauses: bool = False) -> None:
-        """End the lease of these records without counting an attempt. `pauses`: after `OUTAGE_PAUSE`, not at once."""
-        if not ids:
+    async def _give_back(self, ids: Sequence[str], marking: _Marking) -> None:
+        """End the lease of these records without counting an attempt."""
+        if ids:
+            changed = await self._write(partial(self._store.give_back, ids), len(ids), marking)
+            self.counters.given_back += changed
+
+    async def _postpone(self, destination: str, ids: Sequence[str], marking: _Marking) -> None:
+        """Give back records after `OUTAGE_PAUSE`, or when their destination answers."""
+        if self._postponing is None:
+            await self._give_back(ids, marking)
             return
-        mark = partial(self._store.give_back, ids)
-        if pauses and self._postponing is not None:
-            mark = partial(self._postponing.postpone, ids, by=OUTAGE_PAUSE)
-        changed = await self._write(mark, len(ids), marking)
+        changed = await self._write(partial(self._postponing.postpone, ids, by=OUTAGE_PAUSE), len(ids), marking)
         self.counters.given_back += changed
+        self.outages.note_postponed(destination, ids, marking.token)
 
     async def _write(self, mark: Callable[[int], Awaitable[int]], count: int, marking: _Marking) -> int:
         """Call `mark` with the fencing token, and return how many of its `count` records the store has changed.

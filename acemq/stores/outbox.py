@@ -153,6 +153,8 @@ class OutboxBatch(msgspec.Struct, frozen=True):
     unreadable: Sequence[OutboxRecord] = ()
     """Records that another program wrote and no relay can read. The store has retired them; `last_error` has the
     reason."""
+    fetches: int = 1
+    """No record was fetched more often than this, including now. A store that does not count leaves it at 1."""
 
 
 @runtime_checkable

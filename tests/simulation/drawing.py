@@ -262,16 +262,10 @@ def _through_the_outbox(scenario, random):
             via=None,
             expires_in=None,
             is_rolled_back=random.random() < 0.2,
-            work_seconds=_work_behind_a_relay(send),
         )
         for send in scenario.sends
     )
     return replace(scenario, flows=flows, sends=tuple(sends))
-
-
-def _work_behind_a_relay(send):
-    """A relay never marks a message that crashes its process at once: see the limits of the outbox."""
-    return send.work_seconds or (0.3 if (send.trouble, send.times) == ("crash", ALWAYS) else 0)
 
 
 def draw_for_aws(seed):
@@ -360,7 +354,7 @@ def _sends(random, flow, processes, troubles):
         work_seconds = random.choice((2, 6) if is_backlog else (0, 0, 0.3, 2, 6))
         key = random.choice("kkmnp")
         send = Send(flow.name, number, at, random.randrange(processes), key, work_seconds=work_seconds, **options)
-        yield replace(send, work_seconds=_work_behind_a_relay(send)) if flow.has_outbox else send
+        yield send
 
 
 def _trouble(random, flow, trouble):

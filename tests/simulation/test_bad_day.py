@@ -3,12 +3,13 @@
 import asyncio
 import itertools
 import time
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from random import Random
 
 import pytest
 
-from acemq import IdempotencyClaim, PartitionCountError
+from acemq import IdempotencyClaim, MemoryOutboxStore, PartitionCountError
+from acemq.transports.memory.faults import VERBS
 from tests.bad_day import BadDay, ledger_of
 from tests.simulation.history import History
 from tests.simulation.memory.connection import connect
@@ -24,6 +25,7 @@ class Books:
 
     def __init__(self, is_silent):
         self.bookings, self.cut_off = [], set()
+        self.confirmed, self.expects_duplicates = set(), False
         self._is_silent = is_silent
 
     async def reach(self, *_, **__):
@@ -37,9 +39,10 @@ class Books:
 
     async def claim(self, key, /, **_):
         await self.reach()
-        return IdempotencyClaim("claimed", 1)
+        return IdempotencyClaim("duplicate" if self.expects_duplicates and key in self.confirmed else "claimed", 1)
 
-    async def confirm(self, *_, **__):
+    async def confirm(self, key, *_, **__):
+        self.confirmed.add(key)
         return True
 
 
@@ -86,10 +89,25 @@ class Stage:
         yield
         self._books.cut_off.remove(process.name)
 
+    @contextmanager
+    def broker_frozen(self):
+        self._books.expects_duplicates = True  # Acknowledgements are lost.
+        for verb in VERBS:
+            self._world.broker.stall(verb)
+        yield
+        for verb in VERBS:
+            self._world.broker.release(verb)
 
-def broken_bounds(event, broker, seed=0, *, is_silent=False, **options):
+    async def outbox(self):
+        with pytest.warns(UserWarning, match="is no outbox"):
+            return MemoryOutboxStore(max_attempts=1, clock=self._world.clock)
+
+    transaction = nullcontext
+
+
+def broken_bounds(event, broker, seed=0, *, rate=4, is_silent=False, **options):
     async def play():
-        day = BadDay(Stage(world, options, is_silent), rate=4)
+        day = BadDay(Stage(world, options, is_silent), rate=rate)
         async with connect(world, "sender") as mq:
             return await day.run(mq, lambda: event(day))
 
@@ -128,3 +146,9 @@ def test_an_event_keeps_its_bounds_on_each_broker(event, broker, options):
 @pytest.mark.parametrize("options", [{}, {"concurrency": 16}], ids=str)
 def test_a_database_that_goes_silent_is_left_in_time(options):
     assert broken_bounds(BadDay.database_cut, "leased", is_silent=True, **options) == []
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("broker", ["leased", "rabbitmq3", "rabbitmq4"])
+def test_a_frozen_broker_costs_no_attempt_and_each_key_moves_soon_after_it(broker):
+    assert broken_bounds(lambda day: day.broker_frozen(600), broker, rate=1) == []

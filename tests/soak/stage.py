@@ -1,7 +1,10 @@
 """Plays the events of `tests/bad_day.py` with real servers and processes. No kill disturbs them."""
 
-from contextlib import AsyncExitStack, contextmanager
+import os
+import signal
+from contextlib import AsyncExitStack, ExitStack, contextmanager, suppress
 from functools import partial
+from pathlib import Path
 
 from sqlalchemy import text
 
@@ -28,6 +31,7 @@ async def play_bad_day(servers, folder, *, outage_seconds):
             await connection.execute(text(TABLE))
         day = BadDay(Stage(servers, folder, engine, stack), rate=RATE)
         outages = [partial(day.gateway_away, seconds) for seconds in (3, outage_seconds)]
+        outages.append(partial(day.broker_frozen, outage_seconds))
         async with acemq.connect(servers.broker.url) as mq:
             return await day.run(mq, *outages, day.scaling, day.database_cut, day.other_number)
 
@@ -76,3 +80,34 @@ class Stage:
         proxy.cut()
         yield
         proxy.refuse(False)
+
+    @contextmanager
+    def broker_frozen(self):
+        with ExitStack() as thaw:
+            for node in self._servers.nodes("broker"):
+                _freeze(node.pid, thaw)
+            yield
+
+    async def outbox(self):
+        store = acemq.DbOutboxStore(self._engine, table="accounts_outbox", max_attempts=1)
+        await store.create()
+        return store
+
+    def transaction(self):
+        return self._engine.begin()
+
+
+def _freeze(pid, thaw):
+    """Stop a server and its children. PostgreSQL has one for each connection."""
+    _signal(pid, signal.SIGSTOP)
+    thaw.callback(_signal, pid, signal.SIGCONT)
+    for status in Path("/proc").glob("[0-9]*/status"):
+        with suppress(FileNotFoundError, ProcessLookupError):
+            if f"\nPPid:\t{pid}\n" in status.read_text():
+                _freeze(int(status.parent.name), thaw)
+
+
+def _signal(pid, number):
+    assert pid > 0, "only a server that runs as a local process can be frozen"
+    with suppress(ProcessLookupError):
+        os.kill(pid, number)

@@ -62,6 +62,43 @@ async def test_the_backlog_of_a_silent_queue_holds_up_no_other(mq, name):
         assert await payloads_in(mq) == [1]
 
 
+@pytest.mark.virtual_time
+async def test_a_record_that_times_out_while_others_pass_is_retired_and_takes_no_other_with_it(mq, name):
+    await mq.declare(Topology().queue("q"))
+    never = delay(timedelta(days=1))
+    MemoryBroker.named(name).faults.next("publish", never, times=10**6, match=lambda each: each.message_id == "huge")
+    store = await store_with(record("huge"), record("beside"))
+    async with mq.outbox(store).relay():
+        for number in range(40):
+            await store.add(record(f"m-{number}"))
+            await asyncio.sleep(3)
+        assert [each.id for each in await store.retired()] == ["huge"]
+        assert await store.discard("huge", "too large")
+        assert await store.pending_count() == 0
+
+
+@pytest.mark.virtual_time
+@pytest.mark.parametrize("has_crashed", [False, True])
+async def test_only_after_a_crash_is_a_record_marked_before_its_handler_can_crash_the_relay(mq, has_crashed):
+    await mq.declare(Topology().queue("q"))
+    store, unmarked = await store_with(record("m"), lease=1), []
+    mark = store.published
+
+    async def mark_slowly(ids, token):
+        await asyncio.sleep(0.1)
+        return await mark(ids, token)
+
+    async def handle(payload: int) -> None:
+        unmarked.append(await store.pending_count())
+
+    store.published = mark_slowly
+    if has_crashed:
+        await store.claim(1)
+    async with mq.consume("q", int, handle), mq.outbox(store).relay():
+        await until(lambda: unmarked)
+    assert unmarked == [0 if has_crashed else 1]
+
+
 async def test_a_record_keeps_its_lease_while_its_first_copy_is_under_way(mq, name):
     await mq.declare(Topology().queue("q"))
     store, has_ended = await store_with(*of_one_key()), asyncio.Event()

@@ -231,6 +231,11 @@ class Consumer(AnyConsumer):
         handlers = (task for task in asyncio.all_tasks() if task.get_name() == self.handler_task_name)
         return (*self._workers.running, *handlers)
 
+    def hold_handlers_until(self, work: asyncio.Task[Any]) -> None:
+        """Start no handler during work that a crash must not interrupt, for 5 s at most."""
+        if self.state not in (ConsumerState.DRAINING, ConsumerState.CLOSED):
+            self._subscriber.count_resets.hold_handlers_until(work)
+
     def _unfinished(self) -> Iterable[Delivery]:
         return (*self._workers.deliveries(), *self._settlements.deliveries)
 

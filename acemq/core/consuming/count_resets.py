@@ -154,7 +154,7 @@ class CountResets:
             await self._settler.settle([Settlement(each, Verb.REQUEUE) for each in failed])
 
     def hold_handlers_until(self, move: asyncio.Task[Any]) -> None:
-        """Start no handler before this message has been dead-lettered. Its neighbour may crash the process, too."""
+        """Start no handler before a message has been dead-lettered or relayed. The next one may crash the process."""
         self._start(self._wait_for(move), f"waits for a settlement of {self._queue}")
 
     def hold_suspects_until(self, settlement: asyncio.Task[bool]) -> None:

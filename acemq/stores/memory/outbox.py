@@ -87,7 +87,7 @@ class MemoryOutboxStore:
         for row in taken:
             row.token = token
             row.leased_until = now + self._lease
-        return OutboxBatch([row.record for row in taken], token, self._lease)
+        return OutboxBatch([row.record for row in taken], token, self._lease, fetches=token)
 
     async def release_due(self, now: datetime, most: int, /) -> int:
         delayed = [(row.record.due_at, row) for row in self._pending() if row.record.due_at is not None]

@@ -257,7 +257,7 @@ class DbOutboxStore:
             elif row.seq not in seqs:
                 records.append(record)
         records.sort(key=lambda each: (each.created_at, each.id))
-        return OutboxBatch(records, token, self._lease, unreadable)
+        return OutboxBatch(records, token, self._lease, unreadable, fetches=token)
 
     async def release_due(self, now: datetime, most: int, /) -> int | None:
         sql = self._statements

@@ -1,0 +1,60 @@
+"""Finds an outbox record that causes its own timeouts, such as one that is too large for a slow link.
+
+One timeout says nothing about a record. It becomes a *suspect* when it has timed out twice, and the broker has
+confirmed others on the same route after each time. The relay sends a suspect alone, so that no other fails with it.
+
+The timeout of a suspect uses an attempt, but only if others were confirmed since its last one. In an outage, none are.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+
+from acemq._util.dicts import drop_oldest
+from acemq.core.transport import Published, PublishResult
+from acemq.patterns.relay_outages import is_outage
+from acemq.stores import OutboxRecord
+
+TIMES_PASSED_UNTIL_SUSPECT = 2
+MAX_REMEMBERED_RECORDS = 1_000
+
+
+class RelaySuspects:
+    """The records that one relay has sent without getting an answer."""
+
+    def __init__(self) -> None:
+        self._unanswered: dict[str, tuple[str, str]] = {}
+        """The exchange and routing key of each record that no other has passed since its last try."""
+        self._times_passed = Counter[str]()
+
+    def among(self, records: Sequence[OutboxRecord]) -> list[OutboxRecord]:
+        if not self._times_passed:
+            return []
+        return [record for record in records if self._times_passed[record.id] >= TIMES_PASSED_UNTIL_SUSPECT]
+
+    def is_at_fault(self, record: OutboxRecord, result: PublishResult) -> bool:
+        """Whether a publish without an answer counts against its record. Ask before `note` gets that result."""
+        return _is_unanswered(result) and bool(self.among([record])) and record.id not in self._unanswered
+
+    def note(self, records: Sequence[OutboxRecord], results: Sequence[PublishResult]) -> None:
+        tried = list(zip(records, results, strict=False))
+        if self._unanswered or self._times_passed:
+            self._note_confirmed([record for record, result in tried if result.outcome is Published.ROUTED])
+        for record, result in tried:
+            if result.error is not None and _is_unanswered(result):
+                self._unanswered[record.id] = record.exchange, record.routing_key
+        drop_oldest(self._unanswered, keep=MAX_REMEMBERED_RECORDS)
+        drop_oldest(self._times_passed, keep=MAX_REMEMBERED_RECORDS)
+
+    def _note_confirmed(self, records: Sequence[OutboxRecord]) -> None:
+        routes = {(record.exchange, record.routing_key) for record in records}
+        for id in [id for id, route in self._unanswered.items() if route in routes]:
+            del self._unanswered[id]
+            self._times_passed[id] += 1
+        for record in records:
+            self._times_passed.pop(record.id, None)
+
+
+def _is_unanswered(result: PublishResult) -> bool:
+    return result.outcome is Published.FAILED and is_outage(result)
