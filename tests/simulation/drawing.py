@@ -353,8 +353,7 @@ def _sends(random, flow, processes, troubles):
             options["via"] = tuple(random.choices(known, k=random.randint(1, 3)))
         work_seconds = random.choice((2, 6) if is_backlog else (0, 0, 0.3, 2, 6))
         key = random.choice("kkmnp")
-        send = Send(flow.name, number, at, random.randrange(processes), key, work_seconds=work_seconds, **options)
-        yield send
+        yield Send(flow.name, number, at, random.randrange(processes), key, work_seconds=work_seconds, **options)
 
 
 def _trouble(random, flow, trouble):

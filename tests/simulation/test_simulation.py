@@ -52,6 +52,13 @@ def test_the_guarantees_hold_on_aws(seed):
         pytest.fail(failure, pytrace=False)
 
 
+@pytest.mark.full
+def test_a_handler_that_always_crashes_the_relay_beside_it_comes_to_an_end():
+    sends = (Send("flow0", 0, at=1, trouble="crash", times=ALWAYS),)
+    scenario = Scenario(0, "rabbitmq4", 1, (Queue("flow0", has_outbox=True),), sends, ())
+    assert checker.check(scenario, run(scenario)) == []
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("is_noticed", [False, True])
 def test_each_key_of_an_outbox_moves_within_20_s_after_the_broker_was_frozen_for_10_minutes(is_noticed):

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Callable, Generator
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from contextvars import ContextVar
 from typing import TypeVar
 
@@ -13,23 +14,40 @@ T = TypeVar("T")
 class WaitReasons:
     """The current waits of the tasks that have this object in `CURRENT_WAITS`."""
 
-    def __init__(self) -> None:
-        self._reasons: dict[object, str] = {}
+    def __init__(self, current_work: Callable[[], object]) -> None:
+        """`current_work`: returns what the caller works on, such as a message."""
+        self._current_work = current_work
+        self._waits: dict[object, tuple[str, object]] = {}
 
     def of(self, task: asyncio.Task[object]) -> str | None:
         """Return what a task waits for. `None`: it has noted no wait."""
-        return self._reasons.get(task)
+        wait = self._waits.get(task)
+        return None if wait is None else wait[0]
+
+    def of_work(self, work: object) -> str | None:
+        """Return the oldest wait of the tasks and threads that do this work."""
+        return next((reason for reason, each in tuple(self._waits.values()) if each is work), None)
 
     async def note(self, reason: str, awaited: Awaitable[T]) -> T:
         """Await something, and keep the reason for that time. Of two nested waits, the outer one counts."""
         task = asyncio.current_task()
-        if task in self._reasons:
+        if task in self._waits:
             return await awaited
-        self._reasons[task] = reason
+        self._waits[task] = reason, self._current_work()
         try:
             return await awaited
         finally:
-            del self._reasons[task]
+            del self._waits[task]
+
+    @contextmanager
+    def during(self, reason: str) -> Generator[None]:
+        """Keep a reason for the current work, and not for one task. It needs no event loop."""
+        block = object()
+        self._waits[block] = reason, self._current_work()
+        try:
+            yield
+        finally:
+            del self._waits[block]
 
 
 CURRENT_WAITS: ContextVar[WaitReasons | None] = ContextVar("acemq_waits", default=None)
@@ -42,3 +60,9 @@ def waiting_for(reason: str, awaited: Awaitable[T], source: str = "") -> Awaitab
     if waits is None:
         return awaited
     return waits.note(f"{reason} from {source!r}" if source else reason, awaited)
+
+
+def waiting_in_block(reason: str) -> AbstractContextManager[None]:
+    """Give a reason to a wait that spans several calls, or that happens in a thread."""
+    waits = CURRENT_WAITS.get()
+    return nullcontext() if waits is None else waits.during(reason)

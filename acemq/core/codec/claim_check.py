@@ -191,6 +191,12 @@ class ClaimCheckCodec:
     async def _fetched(self, key: str) -> bytes:
         try:
             return await self._reached(lambda: self._store.get(key), f"payload {key!r} could not be read from")
+        except PayloadStoreError as error:
+            if isinstance(error.__cause__, TimeoutError | ConnectionError):
+                raise
+            # A guess would park good messages: a folder that is not mounted also says "not found".
+            advice = "If this means that the payload is gone, `get` must raise KeyError, which parks the message"
+            raise PayloadStoreError(f"{error}. {advice}") from error.__cause__
         except KeyError:
             missing = f"payload {key!r} is not in the payload store; it was deleted, or this is another store"
         raise DecodeError(missing, content_type=self.content_type)

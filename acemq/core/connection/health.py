@@ -20,7 +20,7 @@ from acemq.core.consuming.consumer import Consumer
 from acemq.core.consuming.stalls import StallDetector
 from acemq.core.consuming.subscriber import ConsumerState
 from acemq.core.telemetry import text_of
-from acemq.core.transport import Phase, SubscriptionPhase, Transport, TransportError
+from acemq.core.transport import Phase, SubscriptionPhase, TimedOut, Transport, TransportError
 from acemq.errors import AcemqError, ConfigurationError
 
 Status: TypeAlias = Literal["up", "degraded", "down"]
@@ -122,20 +122,24 @@ class Checks:
                 return _status("down", f"{state.endpoint} refuses the connection{reason}")
             return _status("down" if away >= AWAY_LIMIT else "degraded", f"no connection for {_seconds(away)}{reason}")
         if state.blocked is not None:
-            return _status("up", f"blocked, no publishes now: {state.blocked}")
+            return _status("degraded", f"blocked, no publishes now: {state.blocked}")
         found = await self._probe(min(within, PROBE_LIMIT))
         if found.status == "up" and state.partly_blocked is not None:
-            return _status("up", f"blocked, no publishes to some queues: {state.partly_blocked}")
+            return _status("degraded", f"blocked, no publishes to some queues: {state.partly_blocked}")
         return found
 
     async def _probe(self, within: timedelta) -> HealthPart:
+        began = self._clock.now()
         try:
             async with asyncio.timeout(within.total_seconds()):
                 await self._transport.exists(_NOWHERE)
         except TimeoutError:
+            state = self._transport.state
+            if state.last_error_at is not None and state.last_error_at > began:  # The call was repeated, as after 503.
+                return _status("down", f"the broker could not be asked: {state.last_error}")
             return _status("down", f"the broker has not answered within {_seconds(within)}")
         except TransportError as error:
-            if error.code is None:
+            if error.code is None or isinstance(error, TimedOut):
                 return _status("down", f"the broker could not be asked: {error}")
             # An error from the broker is an answer, too.
         blocked = self._blocked_loop.recent

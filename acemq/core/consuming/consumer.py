@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Collection, Coroutine, Iterable
+from collections.abc import Callable, Collection, Coroutine, Iterable, Mapping
 from contextvars import Context
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, Self, TypedDict, Unpack
@@ -29,6 +29,7 @@ from acemq.core.consuming.shutdown import DrainResult, ShutdownOnce
 from acemq.core.consuming.subscriber import ConsumerState, Subscribe, Subscriber
 from acemq.core.consuming.workers import Processor, Workers
 from acemq.core.idempotency import Idempotency
+from acemq.core.message import Message
 from acemq.core.transport import Delivery, LostBy
 from acemq.errors import ClosedError
 
@@ -225,6 +226,15 @@ class Consumer(AnyConsumer):
     def blocked_by(self) -> str | None:
         """Why all messages wait behind one that keeps its place. `None`: they do not."""
         return None
+
+    @property
+    def holders(self) -> Mapping[Message[Any], asyncio.Task[Any]]:
+        """The messages in work that hold up a partition or a key, each with its worker."""
+        return {}
+
+    def held_by(self, message: Message[Any]) -> str:
+        """Return what one of the `holders` holds up, for an operator."""
+        return f"queue {self.queue!r}"
 
     def running_tasks(self) -> Iterable[asyncio.Task[Any]]:
         """Return the tasks that handle messages: the busy workers, and the tasks of their handlers."""

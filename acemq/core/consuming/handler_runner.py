@@ -59,7 +59,7 @@ class HandlerRunner:
         self.task_name = task_name
         self.stuck: set[object] = set()
         """Messages whose handlers still run at twice their time limit."""
-        self.waits = WaitReasons()
+        self.waits = WaitReasons(CURRENT.get)
         self.interceptors = interceptors
         self.claim_failures = ClaimFailures(env)
         self._call = call

@@ -1,16 +1,19 @@
 """Detects stalled consumers, where messages wait and none is settled, and reports what they wait for.
 
 It compares counts once a second. Where a handler or its worker waits for the library, that code notes the reason with
-`waiting_for`. A handler without such a note does its own work, and may need the time.
+`waiting_for`. A handler without such a note does its own work, and may need the time. In an ordered queue or a
+stream it is reported all the same, because no other process can take the messages behind it.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable
+from typing import Any
 
 from acemq.core.consuming.consumer import Consumer
 from acemq.core.consuming.subscriber import ConsumerState
+from acemq.core.message import Message
 from acemq.core.telemetry import CONSUMER_STALLED, Diagnostic, Reporter
 from acemq.core.transport import Transport
 
@@ -24,17 +27,19 @@ class StallDetector:
     def __init__(self, consumers: Iterable[object], transport: Transport, report: Reporter) -> None:
         self._consumers, self._transport, self._report = consumers, transport, report
         self._stalls: dict[Consumer, _Stall] = {}
+        self._holds: dict[Consumer, dict[Message[Any], int]] = {}
+        """The number of checks that have seen each of a consumer's `holders`, the oldest first."""
 
     def check(self) -> None:
         """Check all consumers, once a second. Calls are counted instead of time, as a machine may be suspended."""
+        consumers = [each for each in self._consumers if isinstance(each, Consumer)]
+        self._check_holds(consumers)
         if self._transport.state.blocked is not None:
             self._stalls.clear()  # the broker accepts no messages, which the connection reports
             return
         before = self._stalls
         self._stalls = {}
-        for consumer in self._consumers:
-            if not isinstance(consumer, Consumer) or not _has_work(consumer):
-                continue
+        for consumer in filter(_has_work, consumers):
             still = before.get(consumer)
             if still is None or still.settled != consumer.settled:
                 still = _Stall(consumer)
@@ -43,13 +48,34 @@ class StallDetector:
             if still.checks % CHECKS_UNTIL_STALLED == 0:
                 was = still.reason
                 still.reason = _reason(consumer)
-                if still.reason is not None and was is None:
+                if still.reason is not None and was is None and self._long_hold(consumer) is None:
                     text = f"no message was settled for {still.checks} s: {still.reason}"
                     self._report(Diagnostic(CONSUMER_STALLED, "error", text, consumer.queue))
 
+    def _check_holds(self, consumers: Iterable[Consumer]) -> None:
+        before = self._holds
+        self._holds = {}
+        for consumer in consumers:
+            seen = before.get(consumer, {})
+            holds = self._holds[consumer] = {message: seen.get(message, 0) + 1 for message in consumer.holders}
+            if max(holds.values(), default=0) == CHECKS_UNTIL_STALLED and (text := self._long_hold(consumer)):
+                self._report(Diagnostic(CONSUMER_STALLED, "error", text, consumer.queue))
+
+    def _long_hold(self, consumer: Consumer) -> str | None:
+        """Describe the message that has been in work for the longest time, if that is too long."""
+        for message, checks in self._holds.get(consumer, {}).items():
+            if checks >= CHECKS_UNTIL_STALLED and message in consumer.holders:
+                held = f"message {message.id} has held up {consumer.held_by(message)} for {checks} s"
+                return f"{held}, waiting for {_wait_of(message, consumer)}"
+        return None
+
     def stalled(self, consumer: object) -> str | None:
         """Return why a consumer is stalled. `None`: it is not, or its handlers may need the time."""
-        still = self._stalls.get(consumer) if isinstance(consumer, Consumer) else None
+        if not isinstance(consumer, Consumer):
+            return None
+        if (hold := self._long_hold(consumer)) is not None:
+            return hold
+        still = self._stalls.get(consumer)
         if still is None or still.reason is None or still.settled != still.consumer.settled:
             return None
         return f"no message was settled for {still.checks} s: {still.reason}"
@@ -71,6 +97,12 @@ def _has_work(consumer: Consumer) -> bool:
     return is_running and bool(has_messages)
 
 
+def _wait_of(message: Message[Any], consumer: Consumer) -> str:
+    if noted := consumer.waits.of_work(message) or consumer.waits.of(consumer.holders[message]):
+        return noted
+    return "the broker to take its acknowledgement" if message.is_over else f"its handler {consumer.handler!r}"
+
+
 def _reason(consumer: Consumer) -> str | None:
     """Return what most messages wait for. `None`: a handler runs that does not wait for the library."""
     if consumer.blocked_by is not None:
@@ -86,7 +118,9 @@ def _reason(consumer: Consumer) -> str | None:
     for task in tasks:
         wait = consumer.waits.of(task)
         if wait is None and task.get_name() == consumer.handler_task_name:
-            return None
+            if not (consumer.settler.in_place and consumer.waiting):
+                return None
+            wait = f"the handler {consumer.handler!r}"
         if wait is not None:
             waits[wait] += 1
     if consumer.settler.acknowledging:

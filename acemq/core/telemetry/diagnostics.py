@@ -109,7 +109,8 @@ class Reporter:
 
     def named(self, error: BaseException) -> str:
         """Class of an exception of the program, with its text if `error_text` is set."""
-        return f"{type(error).__name__}: {text_of(error)}" if self.error_text else type(error).__name__
+        text = text_of(error) if self.error_text else ""
+        return f"{type(error).__name__}: {text}" if text else type(error).__name__
 
     def shown(self, error: BaseException) -> BaseException:
         """The exception, without its text unless `error_text` is set."""

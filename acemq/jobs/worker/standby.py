@@ -56,6 +56,7 @@ class Standby:
         if is_first:
             log.warning(
                 "the heartbeats of worker %s wait for the event loop or for a connection, so it renews its leases on "
-                "an extra one. Look for calls that block, and for a pool that is too small",
+                "an extra one. Unless the store has just failed over, look for calls that block, and for a pool that "
+                "is too small",
                 worker.id,
             )

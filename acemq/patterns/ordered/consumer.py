@@ -12,6 +12,7 @@ from acemq._util.aio.deadline import Deadline
 from acemq.core.clock import Duration, optional_duration
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.consuming import Consumer, DrainResult, MessageProcessor, ShutdownOnce
+from acemq.core.message import Message
 from acemq.core.transport import Sink, Subscription
 from acemq.errors import CapabilityError
 from acemq.patterns.ordered.head_queue import PartitionSubscription
@@ -73,6 +74,16 @@ class PartitionConsumer(Consumer):
     @property
     def blocked_by(self) -> str | None:
         return self.head.blocked_by
+
+    @property
+    def holders(self) -> Mapping[Message[Any], asyncio.Task[Any]]:
+        return self.head.in_work
+
+    def held_by(self, message: Message[Any]) -> str:
+        partition = self.head.partition
+        key = partition.key_in(message)
+        where = f"partition {partition.number} of {partition.name!r}"
+        return where if key is None else f"key {key!r} in {where}"
 
     @property
     def in_flight(self) -> int:

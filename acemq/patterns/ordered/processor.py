@@ -82,6 +82,8 @@ class PartitionProcessor(Processor):
         self.excuse = messages.poison.excuse
         """Notes that no crash has caused the high count of a delivery."""
         self.samples = RunSamples(messages.env, partition)
+        self.in_work: dict[Message[Any], asyncio.Task[Any]] = {}
+        """The messages that are being claimed, handled or acknowledged, each with its worker."""
         self._messages = messages
         self._admission = messages.admission
         self._runner = messages.runner
@@ -280,9 +282,11 @@ class PartitionProcessor(Processor):
 
         span, began = self._messages.start_observing(message)
         sampled = self.samples.begin(message) if self.samples.wanted else None
+        self.in_work[message] = worker
         try:
             decision = await self._run_handler(message, span, began, worker)
         finally:
+            del self.in_work[message]
             if sampled is not None:
                 self.samples.end(sampled)
         if decision is None:

@@ -9,6 +9,7 @@ from datetime import timedelta
 from functools import partial
 from typing import Any
 
+from acemq._util.aio.waits import waiting_in_block
 from acemq.core.ack import DUPLICATE, UNCLAIMED, Ack
 from acemq.core.consuming import CURRENT_CLAIM_FAILURES, MAX_STORE_CALL_SECONDS, ClaimFailures, in_time, is_accepted
 from acemq.core.dependencies import DependencyPlan, Succeeded
@@ -42,14 +43,16 @@ class OnceRun:
         self._is_waiting = False
         self._may_commit = False
         self._until_claim = ExitStack()
+        self._end = AsyncExitStack()
 
     async def run(self) -> Ack | None:
-        async with AsyncExitStack() as end:
+        async with self._end as end:
             self._work = self._database.new_work(self._function, self._stages, end)
             self._note(self._begin_wait)
             end.callback(self._note, self._end_wait)
             # The dependency of the session may already wait for the pool, which must cost the message no attempt.
             end.enter_context(self._until_claim).enter_context(self._place.outside_time_limit())
+            self._until_claim.enter_context(waiting_in_block("a connection to the database, or its claim there"))
             try:
                 await self._purge_before_session()
             except Exception as error:
@@ -124,6 +127,7 @@ class OnceRun:
             work.check_open()
             if succeeded(self._message, answer):
                 work.others.check()
+                self._end.enter_context(waiting_in_block("the database to commit"))
                 await work.prepare_commit()
                 self._may_commit = True
                 return answer

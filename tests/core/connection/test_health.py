@@ -269,13 +269,21 @@ async def test_on_a_really_blocked_broker_the_answer_comes_at_once(alarm: Rabbit
             first = asyncio.create_task(mq.send(name, 1, timeout=timedelta(seconds=40)))
             await until(lambda: mq.state.blocked is not None)
             health = await at_once(mq.health)
-            assert health.status == "up"
+            assert health.status == "degraded"
             assert part(health, "connection").detail == "blocked, no publishes now: low on memory"
             await asyncio.to_thread(alarm.set_memory_alarm, False)
             await first
             await until(lambda: consumer.counters.acked == 1)
         for each in (name, f"{name}.dlq", f"{name}.parked"):
             await mq.delete(each)
+
+
+async def test_a_blocked_publisher_degrades_the_health(name: str) -> None:
+    async with acemq.connect(f"memory://{name}") as mq:
+        MemoryBroker.named(name).block("low on memory")
+        await until(lambda: mq.state.blocked)
+        health = await mq.health()
+    assert health.parts == (HealthPart("connection", "degraded", "blocked, no publishes now: low on memory"),)
 
 
 # On a clock that is moved

@@ -15,6 +15,7 @@ from acemq.core.transport import AccessDenied, Blocked, MessageTooLarge
 from acemq.testing.conformance.workbench import outgoing
 from tests.transports.aws.client import SECOND, client_of, numbered
 from tests.transports.aws.stub import edit_answer, fail_entries, lose_answer, refuse, size_of
+from tests.transports.aws.stub.faults import AnswerLost
 from tests.waiting import until
 
 SEND = "SendMessageBatch"
@@ -284,3 +285,21 @@ async def test_a_due_message_that_is_refused_for_good_is_parked_and_can_be_repla
             await mq.replay("acemq.schedule.due.parked").run()
             await until(lambda: queue.messages)
         assert (await mq.pull("f", str, wait=30)).payload == "x" * 2_000
+
+
+@pytest.mark.full
+async def test_errors_503_are_named_in_the_health_and_cause_no_long_pause(stub, monkeypatch):
+    async def drop_connection(parameters, carry_out):
+        raise AnswerLost
+
+    monkeypatch.setattr("acemq.transports.aws.reconnector.MAX_FAILURE_PAUSE_SECONDS", 0.1)
+    async with acemq.connect(stub.url, reconnect=acemq.Backoff(first=10**6, ceiling=10**6)) as mq:
+        stub.always["GetQueueUrl"] = refuse("ServiceUnavailable", 503)
+        (part,) = (await mq.health()).parts
+        assert part.status == "down"
+        assert "ServiceUnavailable" in part.detail
+        stub.once("GetQueueUrl", drop_connection)
+        await mq.health()
+        await until(lambda: mq.state.dials >= 2)
+        del stub.always["GetQueueUrl"]
+        await until(lambda: mq.state.phase == "connected")

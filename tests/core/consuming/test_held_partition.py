@@ -1,0 +1,112 @@
+"""A message that holds up its partition is reported with its key, and with what it waits for."""
+
+import asyncio
+from datetime import timedelta
+from typing import Annotated
+
+import pytest
+from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_async_engine
+
+import acemq
+from acemq.core.connection import blocked_loop
+from acemq.testing import MessageHarness
+from acemq.transports.memory import MemoryBroker, Profile
+from tests.waiting import until
+
+pytestmark = pytest.mark.real_time  # A thread makes the checks, by the real clock.
+
+
+@pytest.fixture(autouse=True)
+def looks_often(monkeypatch):
+    monkeypatch.setattr(blocked_loop, "CHECK_SECONDS", 0.005)
+    monkeypatch.setattr(blocked_loop, "CHECKS_UNTIL_BLOCKED", 10**6)
+
+
+@pytest.fixture
+def url(name):
+    return f"memory://{name}"
+
+
+async def problems(mq):
+    return " ".join(part.detail for part in (await mq.health()).parts if part.status != "up")
+
+
+@pytest.mark.parametrize("options", [{}, {"concurrency": 4}], ids=str)
+async def test_a_handler_that_hangs_is_reported_once_even_while_other_keys_move(mq, diagnostics, options):
+    may_end = asyncio.Event()
+
+    async def book(key: str) -> None:
+        if key == "a":
+            await may_end.wait()
+
+    def told():
+        return [each.message for each in diagnostics if each.name == "acemq.consumer.stalled"]
+
+    ledger = await mq.ordered("ledger", str).partitions(1).keyed_by(str).declare()
+    await ledger.send("a", message_id="e-1")
+    async with ledger.consume(book, **options):
+        while not told():
+            await ledger.send("b")
+            await asyncio.sleep(0.01)
+        health = await problems(mq)
+        may_end.set()
+        await until(lambda: ledger.counters.handled == ledger.counters.sent)
+        assert await problems(mq) == ""
+    (line,) = told()
+    for text in (line, health):
+        assert "message e-1 has held up key 'a' in partition 0 of 'ledger'" in text
+        assert "waiting for its handler" in text
+
+
+async def test_a_wait_for_the_broker_is_not_blamed_on_the_handler(mq, name, queue, caplog):
+    async def book(key: str) -> None:
+        MemoryBroker.named(name).stall("publish")
+        await asyncio.gather(mq.send(queue, 1, timeout=timedelta(hours=1)))
+
+    ledger = await mq.ordered("ledger", str).partitions(1).keyed_by(str).declare()
+    await ledger.send("a")
+    async with ledger.consume(book):
+        await until(lambda: "has held up" in caplog.text)
+        MemoryBroker.named(name).release("publish")
+    assert f"waiting for a confirm from {queue!r}" in caplog.text
+
+
+@pytest.mark.full
+async def test_a_commit_that_hangs_is_not_blamed_on_the_handler(mq, tmp_path, caplog):
+    engine = acemq.with_savepoints(create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/books.db"))
+    inbox, sessions = acemq.DbIdempotencyStore(engine), async_sessionmaker(engine)
+    is_committing, may_end = asyncio.Event(), asyncio.Event()
+    await inbox.create()
+
+    async def get_session():
+        async with sessions.begin() as session:
+            yield session
+            is_committing.set()
+            await may_end.wait()
+
+    async def book(key: str, session: Annotated[AsyncSession, acemq.Depends(get_session)]) -> None:
+        pass
+
+    ledger = await mq.ordered("ledger", str).partitions(1).keyed_by(str).declare()
+    await ledger.send("a")
+    async with ledger.consume(mq.once(book, session=sessions, inbox=inbox)):
+        await until(lambda: is_committing.is_set() and "has held up" in caplog.text)
+        health = await problems(mq)
+        may_end.set()
+    await engine.dispose()
+    assert "waiting for the database to commit" in health
+
+
+async def test_a_handler_that_holds_up_a_stream_is_reported(caplog):
+    may_end = asyncio.Event()
+
+    async def audit(entry: int) -> None:
+        await may_end.wait()
+
+    async with MessageHarness(profile=Profile.RABBITMQ) as harness:
+        await harness.mq.declare(acemq.Topology().stream("audit"))
+        stream = harness.mq.stream("audit", int)
+        await stream.publish_many(range(2))
+        async with stream.read(audit, start=acemq.From.first()):
+            await until(lambda: "1 in work, waiting for the handler" in caplog.text)
+            may_end.set()
