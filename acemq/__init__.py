@@ -135,7 +135,7 @@ from acemq.patterns.outbox import BoundOutbox, BoundSyncOutbox, Outbox
 from acemq.patterns.pipeline import Pipeline, PipelineCounters, RunningPipeline, SlipForm, StepOptions
 from acemq.patterns.relay import OutboxRelay, RelayState
 from acemq.patterns.relay_publisher import RelayCounters, RelaySweep
-from acemq.patterns.replay import Replay, ReplayResult, ReplayStopReason
+from acemq.patterns.replay import MessageFault, Replay, ReplayResult, ReplayStopReason
 from acemq.patterns.request_reply import RequestCounters, RequestHandler, RequestOptions, Responder
 from acemq.patterns.saga import Saga, SagaResult, SagaStep
 from acemq.patterns.scheduler import Scheduled, ScheduleOptions, Scheduler, SchedulerCounters
@@ -411,6 +411,7 @@ __all__ = [
     "MemoryPayloadStore",
     "MemorySchemaRegistry",
     "Message",
+    "MessageFault",
     "MessageStream",
     "MessageTooLargeError",
     "Middleware",

@@ -44,7 +44,7 @@ from acemq.patterns.bus.bus import Bus, BusConsumers
 from acemq.patterns.bus.class_routes import Routes
 from acemq.patterns.bus.handlers import Deliveries
 from acemq.patterns.outbox import Outbox
-from acemq.patterns.replay import MAX_HELD_MESSAGES, MessageFilter, Replay, ReplayResult
+from acemq.patterns.replay import MAX_HELD_MESSAGES, MessageFault, MessageFilter, Replay, ReplayResult
 from acemq.patterns.request_reply import TIMEOUT, RequestOptions
 from acemq.stores import OutboxStore
 
@@ -489,6 +489,9 @@ class BlockingReplay:
     def pending(self) -> int:
         return self._call(self._replay.pending)
 
+    def faults(self) -> list[MessageFault]:
+        return self._call(self._replay.faults)
+
     def run(
         self,
         limit: int | None = None,
@@ -496,8 +499,9 @@ class BlockingReplay:
         where: MessageFilter | None = None,
         into: str | None = None,
         hold: int | None = None,
+        fault: str | None = None,
     ) -> ReplayResult:
-        return self._call(lambda: self._replay.run(limit, where=where, into=into, hold=hold))
+        return self._call(lambda: self._replay.run(limit, where=where, into=into, hold=hold, fault=fault))
 
     def dry_run(
         self,
@@ -506,8 +510,9 @@ class BlockingReplay:
         where: MessageFilter | None = None,
         into: str | None = None,
         hold: int | None = None,
+        fault: str | None = None,
     ) -> ReplayResult:
-        return self._call(lambda: self._replay.dry_run(limit, where=where, into=into, hold=hold))
+        return self._call(lambda: self._replay.dry_run(limit, where=where, into=into, hold=hold, fault=fault))
 
     def _call(self, work: Callable[[], Awaitable[T]]) -> T:
         return self._mq.run(lambda _: work())

@@ -53,6 +53,10 @@ class Part(ABC):
     def inputs(self) -> Sequence[Input]:
         return ()
 
+    def pipelines(self) -> dict[str, tuple[str, ...]]:
+        """Return the queues of its steps in their order, by the name of the pipeline."""
+        return {}
+
     def topology(self) -> Topology:
         """Return the queues, exchanges and bindings that it declares itself. Needs no connection."""
         return Topology()

@@ -229,6 +229,10 @@ class _PipelinePart(PatternPart[Pipeline[In, Any], RunningPipeline[In, Any]]):
             if step.call is not None
         ]
 
+    def pipelines(self) -> dict[str, tuple[str, ...]]:
+        it = self.described
+        return {it.name: tuple(it.queue_for(step.name) for step in it.steps)}
+
     def topology(self) -> Topology:
         return self.described.topology()
 

@@ -19,7 +19,7 @@ from acemq.ops.bulk import MAX_ITEMS, BulkResult, Pace, Preview
 DryRun = Annotated[bool, typer.Option("--dry-run", help="Show the number and ten examples, and change nothing.")]
 
 MIN_ITEMS_FOR_BAR = 100
-_MORE = f"More may match: one command reads at most {MAX_ITEMS:,}."
+_MORE = f"More may match: one command changes at most {MAX_ITEMS:,}."
 
 
 def agree(

@@ -12,9 +12,8 @@ import typer
 from msgspec.structs import replace
 
 from acemq import __version__
-from acemq._util.checks import check_range
 from acemq._util.urls import without_secrets
-from acemq.cli import asyncapi, deck, erasure, overview, purging, sending
+from acemq.cli import asyncapi, dead_letters, deck, erasure, overview, purging, sending
 from acemq.cli.access import BrokerAccess
 from acemq.cli.command import NO_AUDIT, command
 from acemq.cli.control import consumers, ordered
@@ -22,7 +21,7 @@ from acemq.cli.exit_codes import ExitCode, PartlyDone, confirm
 from acemq.cli.finder import operator
 from acemq.cli.jobs import jobs
 from acemq.cli.logs import printable
-from acemq.cli.options import SOURCE_HELP, By, Names, OldLimit, Where, Yes, duration
+from acemq.cli.options import SOURCE_HELP, By, Names, Where, Yes, duration
 from acemq.cli.outbox import outbox
 from acemq.cli.output import Output, counted, progress_bar
 from acemq.cli.run.command import EPILOG, run_app
@@ -31,17 +30,14 @@ from acemq.cli.streams import streams
 from acemq.cli.tables import tables
 from acemq.core.topology import Declaration, Plan, Topology
 from acemq.core.transport import SchemaMissing
-from acemq.errors import AcemqError, ConfigurationError, ConnectionFailedError, ReplayError
+from acemq.errors import AcemqError, ConnectionFailedError, ReplayError
 from acemq.mq import AceMQ
-from acemq.ops import dead_letters, filters, looks, queues, replays
 from acemq.ops import doctor as doctors
+from acemq.ops import looks, queues, replays
 from acemq.ops.apply_outcome import outcome_between
-from acemq.ops.bulk import MAX_ITEMS
 from acemq.ops.capabilities import TABLE_LABELS
-from acemq.ops.facts import format_body, message_facts
 from acemq.ops.replays import ReplayRequest
 from acemq.patterns.replay import ReplayResult, ReplayStopReason, name_counts, name_targets
-from acemq.patterns.replay.definition import DEAD_LETTER_SUFFIXES
 
 if TYPE_CHECKING:
     from acemq.jobs import Jobs
@@ -134,84 +130,7 @@ def list_dead_letters(broker: BrokerAccess, names: Names = None) -> None:
         output.line("None of these queues has a .dlq or a .parked.")
 
 
-@command(
-    dlq,
-    "show",
-    example="acemq dlq show orders.dlq",
-    codes="0, 2, 4",
-    note="It fetches the messages and requeues them to their places; "
-    "the broker marks them as redelivered, and may count the delivery.",
-    without=["topology", *NO_AUDIT],
-)
-def show_dead_letters(
-    broker: BrokerAccess,
-    source: Annotated[str, typer.Argument(help=SOURCE_HELP)],
-    id: Annotated[str | None, typer.Argument(help="Id of one message, or the beginning of it.")] = None,
-    where: Where = None,
-    limit: Annotated[int, typer.Option(help="Number of messages, from the head of the queue: 1 to 10,000.")] = 20,
-    most: OldLimit = None,
-) -> None:
-    """Show messages with their reasons. With an id: one message, with its headers and body."""
-    output = broker.output
-    limit = limit if most is None else most
-    wanted = [*map(filters.parse, where or ())]
-    check_range("limit", limit, 1, MAX_ITEMS)
-    if id is not None:
-        if where:
-            raise ConfigurationError("an id names one message; leave out --where")
-        found = broker.run(lambda mq: dead_letters.find(mq, source, id))
-        output.json_items("dlq.message", [found])
-        _show_dead_letter(found, output)
-        return
-    scan = broker.run(lambda mq: dead_letters.search(mq, source, wanted, limit))
-    messages = scan.messages
-    read = scan.extent
-    extent = f"Looked at all messages ({read.total:,})."
-    if read.hidden:
-        extent = f"Looked at {read.read:,} of {read.total:,} messages. As for the others, {looks.HIDDEN}."
-    elif read.unread:
-        extent = f"Looked at the first {read.read:,} of {read.total:,} messages."
-    output.json_items("dlq.messages", messages, looked_at=read.read, waiting=read.total)
-    if not messages:
-        advice = "" if source.endswith(DEAD_LETTER_SUFFIXES) else f" `acemq dlq ls {source}` counts its dead letters."
-        output.hint(f"No message matches. {extent}" if read.total else f"{source} is empty.{advice}")
-        return
-    output.table(
-        ("#", "ID", "TYPE", "ATTEMPT", "REPLAYS", "FAILED AT", "HOW", "ERROR"),
-        [
-            (
-                message.place,
-                output.listed_id(message.id),
-                message.type,
-                message.attempt,
-                message.replays,
-                message.failed_at,
-                message.how,
-                message.error if output.wide else _short_error(message),
-            )
-            for message in messages
-        ],
-        right=("#", "ATTEMPT", "REPLAYS"),
-        one_line_each=True,
-    )
-    if where or read.unread:
-        output.line(extent)
-
-
-def _short_error(message: dead_letters.DeadLetter) -> str:
-    """Return the error without its first words, which repeat the column HOW."""
-    whole, _, reason = message.error.partition(": ")
-    return reason if reason and message.how is not None else whole
-
-
-def _show_dead_letter(message: dead_letters.DeadLetter, output: Output) -> None:
-    output.table(("MESSAGE", f"{message.place} in the queue"), message_facts(message))
-    output.line()
-    output.table(("HEADER", "VALUE"), [(name, str(value)) for name, value in sorted(message.headers.items())])
-    output.line()
-    output.line(format_body(message.body))
-
-
+dlq.registered_commands += dead_letters.commands.registered_commands
 dlq.registered_commands += purging.commands.registered_commands
 
 

@@ -83,7 +83,8 @@ Where = Annotated[
         "--where",
         metavar="FILTER",
         help="FIELD=VALUE, FIELD!=VALUE or FIELD~TEXT; several must all hold. "
-        "Fields: id, type, correlation, attempt, replays, error, how, error-type, queue, by, body, header.NAME.",
+        "Fields: id, type, correlation, attempt, replays, fault, error, how, error-type, "
+        "queue, by, body, header.NAME.",
     ),
 ]
 Timeout = Annotated[

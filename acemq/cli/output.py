@@ -14,14 +14,16 @@ import msgspec
 from rich.cells import cell_len
 from rich.console import Console
 from rich.markup import escape
-from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeRemainingColumn
+from rich.progress import BarColumn, MofNCompleteColumn, Progress, TaskID, TextColumn, TimeRemainingColumn
 from rich.text import Text
 
 from acemq.cli.logs import printable
 from acemq.core.headers import as_json
 from acemq.core.telemetry import one_line
+from acemq.ops import looks
 from acemq.ops.wording import counted as counted
 
+MIN_MESSAGES_FOR_BAR = 1_000
 MAX_TABLE_WIDTH = 100
 """Largest width of a table in characters, also on a wider terminal."""
 LISTED_ID_CHARACTERS = 12
@@ -236,3 +238,27 @@ def progress_bar(
             )
 
         yield update
+
+
+@contextmanager
+def search_progress(output: Output) -> Generator[None]:
+    """At a terminal, show a bar for each long queue that is read within the block. The bars go at its end."""
+    columns = (TextColumn("{task.description}"), BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
+    console = Console(stderr=True)
+    progress = Progress(*columns, console=console, transient=True)
+    bars = dict[str, TaskID]()
+
+    def update(source: str, extent: looks.Extent) -> None:
+        if extent.total < MIN_MESSAGES_FOR_BAR or output.as_json or not console.is_terminal:
+            return
+        if source not in bars:
+            bars[source] = progress.add_task(escape(printable(f"reading {source}")), total=extent.total)
+            progress.start()
+        progress.update(bars[source], completed=extent.read)
+
+    try:
+        with looks.reporting_to(update):
+            yield
+    finally:
+        if bars:
+            progress.stop()

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from acemq.cli.command import command
 from acemq.cli.exit_codes import ExitCode
-from acemq.cli.output import to_json
+from acemq.cli.output import search_progress, to_json
 from acemq.cli.sources import SourcesAccess
 from acemq.errors import ConfigurationError
 from acemq.ops.attention.entries import Entry
@@ -79,25 +79,40 @@ def check_any_source(has_source: bool) -> None:
     note="It fetches dead-lettered and parked messages and requeues them, as `dlq show` does.",
 )
 def explain_id(
-    access: SourcesAccess, id: Annotated[str, typer.Argument(metavar="ID", help="The whole id of a job or a message.")]
+    access: SourcesAccess,
+    id: Annotated[
+        str, typer.Argument(metavar="ID", help="The whole id of a job or a message, a correlation id, or a key.")
+    ],
 ) -> None:
     """Show the recorded history of a job or a message."""
     output = access.output
-    found = access.run(lambda sources: explain(sources, id, within=access.timeout))
+    with search_progress(output):
+        found = access.run(lambda sources: explain(sources, id, within=access.timeout))
     check_any_source(any(each.state != "absent" for each in found.sources))
     looked = [place for trace in found.traces for place in trace.looked]
     steps = [access.command_line(step) for trace in found.traces for step in trace.next_steps]
-    gaps = list(found.gaps)
+    gaps = [*found.unsearched, *found.gaps]
     for source in found.sources:
         if source.state == "no answer" and source.detail:
             gaps = [gap.replace(source.detail, access.steps.complete(source.detail, source.name)) for gap in gaps]
-    gaps += [*access.notes, *access.unread]
-    output.json_items("explain", found.events, id=id, looked=looked, gaps=gaps, next_steps=steps, sources=found.sources)
+    gaps = list(dict.fromkeys((*gaps, *access.notes, *access.unread)))
+    output.json_items(
+        "explain",
+        found.events,
+        id=id,
+        looked=looked,
+        gaps=gaps,
+        next_steps=steps,
+        sources=found.sources,
+        heading=found.heading,
+    )
+    output.line(f"{found.heading.text}.")
     if found.events:
-        rows = [(each.at, each.kind, each.where, each.attempt, each.by, each.detail) for each in found.events]
+        output.line()
+        rows = [(each.at, each.kind, each.where, each.attempt, each.by, each.detail_for(id)) for each in found.events]
         output.table(("TIME", "EVENT", "WHERE", "ATTEMPT", "BY", "DETAIL"), rows, right=("ATTEMPT",))
     else:
-        output.line(f"No record of {id!r} was found. Only a whole id is found, which --wide shows in lists.")
+        output.line(f"{id!r} must be a whole id, correlation id or key. --wide shows whole ids in lists.")
     output.line()
     output.line(f"Looked in: {', '.join(looked) or 'nothing'}.")
     for gap in gaps:

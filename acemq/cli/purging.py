@@ -13,6 +13,7 @@ from acemq.cli.bulk import DryRun
 from acemq.cli.command import command
 from acemq.cli.finder import operator
 from acemq.cli.options import SOURCE_HELP, By, Where, Yes, duration
+from acemq.cli.output import search_progress
 from acemq.ops import bulk_messages, looks
 from acemq.ops.bulk import BulkResult, Pace
 
@@ -44,7 +45,8 @@ def purge_messages(
     selection = bulk_messages.MessageSelection(source, tuple(where or ()), older_than=older_than)
     actor = operator(by)
     # This connection is closed before the question, so that none stays open while the operator decides.
-    preview = broker.run(lambda mq: bulk_messages.preview(mq, "purge", selection))
+    with search_progress(output):
+        preview = broker.run(lambda mq: bulk_messages.preview(mq, "purge", selection))
     rows = [(output.listed_id(each.id), each.type, each.error) for each in preview.examples]
     if preview.hidden:
         output.line(f"{preview.hidden:,} not read: {looks.HIDDEN}.")

@@ -75,7 +75,12 @@ FAILED_AT = "x-acemq-failed-at"
 FAILED_AS = "x-acemq-failed-as"
 FAILED_WITH = "x-acemq-failed-with"
 FAILED_BY = "x-acemq-failed-by"
-FORENSICS = (FAILED_QUEUE, FAILED_AT, FAILED_AS, FAILED_WITH, FAILED_BY)
+FAILED_TRACE = "x-acemq-failed-trace"
+"""Its lines are the value of `FAILED_AT`, the place of the error in the code, and the traceback.
+
+A program that does not know this header keeps it through a replay. The time tells it from that of a later failure.
+"""
+FORENSICS = (FAILED_QUEUE, FAILED_AT, FAILED_AS, FAILED_WITH, FAILED_BY, FAILED_TRACE)
 
 DELIVERY_COUNT = "x-delivery-count"
 ACQUIRED_COUNT = "x-acquired-count"

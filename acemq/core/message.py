@@ -22,6 +22,7 @@ from acemq.core.envelope import (
     message_id_in,
     type_in,
 )
+from acemq.core.faults import fault_id
 from acemq.core.headers import Headers
 from acemq.core.transport import Delivery
 
@@ -45,6 +46,26 @@ class FailureInfo(msgspec.Struct, frozen=True):
     `expired`."""
     error_type: str | None = None
     by: str | None = None
+    raised_in: str | None = None
+    """The place of the error in your code, as `module:function`."""
+    traceback: str | None = None
+    """It has at most 4,000 bytes."""
+
+    @property
+    def reason(self) -> str:
+        """The text without its first words, which repeat `how`."""
+        if self.how is None:
+            return self.text
+        return self.text.partition(": ")[2] or self.text
+
+    @property
+    def fault(self) -> str:
+        """An id that all failures with the same cause share. See `Replay.faults`."""
+        return fault_id(self.how or "", self.error_type or "", self.raised_in or "", text=self.reason)
+
+
+NO_FAILURE = FailureInfo("")
+"""Stands in for the failure of a dead letter whose headers record none."""
 
 
 class SettlementResult(msgspec.Struct, frozen=True):
@@ -298,6 +319,7 @@ def failure_of(headers: Headers) -> FailureInfo | None:
     if text is None and how is None:
         return None
     at = h.integer(headers.get(h.FAILED_AT))
+    raised_in, _, traceback = _trace_of(headers, at).partition("\n")
     return FailureInfo(
         text=text or "",
         queue=h.text(headers.get(h.FAILED_QUEUE)),
@@ -305,7 +327,15 @@ def failure_of(headers: Headers) -> FailureInfo | None:
         how=how,
         error_type=h.text(headers.get(h.FAILED_WITH)),
         by=h.text(headers.get(h.FAILED_BY)),
+        raised_in=raised_in or None,
+        traceback=traceback or None,
     )
+
+
+def _trace_of(headers: Headers, failed_at: int | None) -> str:
+    """Return the place and the traceback, unless they are left from an earlier failure."""
+    written_at, _, trace = (h.text(headers.get(h.FAILED_TRACE)) or "").partition("\n")
+    return trace if written_at == str(failed_at) else ""
 
 
 def callable_name(call: Any) -> str:

@@ -228,6 +228,14 @@ class Delivery(msgspec.Struct, frozen=True, kw_only=True, eq=False, weakref=True
     """Data of the transport. It is never pickled or compared."""
 
 
+class SettlesWithoutContents(Protocol):
+    """Optional part of the `receipt` of a pulled delivery. With it, a search holds a long queue in little memory."""
+
+    def keep_instead(self, emptied: Delivery, /) -> None:
+        """Forget the delivery, and keep this copy without body and headers. The copy is renewed and settled."""
+        ...
+
+
 class LostBy(StrEnum):
     LEASE = "lease"
     CONNECTION = "connection"

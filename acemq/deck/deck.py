@@ -23,10 +23,11 @@ from acemq.core.topology import Topology
 from acemq.deck.access import Authorize, check_role, operator_of, read_form, read_query
 from acemq.deck.addresses import path_of
 from acemq.deck.fields import FormFields
+from acemq.deck.long_requests import LongRequests
 from acemq.deck.problems import trouble_of
 from acemq.deck.readings import SharedReadings
 from acemq.deck.responses import STATIC_FILES, render, static_file
-from acemq.deck.routes import route_of
+from acemq.deck.routes import REQUEST_SECONDS, DeckRoute, route_of
 from acemq.deck.visit import Visit
 from acemq.errors import ConfigurationError
 from acemq.jobs import Jobs
@@ -73,6 +74,7 @@ class Deck:
         self._authorize = authorize
         self._title = title
         self._readings = SharedReadings()
+        self._long_requests = LongRequests()
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         if scope["type"] == "http":
@@ -93,23 +95,38 @@ class Deck:
             return render(request, "closed.html", refusal.status_code, title=self._title, reason=refusal.detail)
         visit = Visit(request, operator, FormFields(()), Sources(), self._readings, self._title)
         began = time.monotonic()
-        names = list[str]()
         try:
             visit = replace(visit, sources=self._sources())
             route, names = route_of(request.method, path)
             check_role(operator, route.role)
             await visit.renew_counts()
-            async with asyncio.timeout(route.seconds):
+            async with asyncio.timeout(REQUEST_SECONDS):
                 form = await read_form(request) if route.method == "POST" else []
-                visit = replace(visit, fields=FormFields([*read_query(request), *form]))
-                return await route.respond(visit, *names)
+            visit = replace(visit, fields=FormFields([*read_query(request), *form]))
+            if route.seconds is None:
+                return await self._long_requests.respond(visit, partial(_answer, route, visit, names))
+            return await _answer(route, visit, names)
         except ClientDisconnect:
             return Response(status_code=400)
         except Exception as error:
-            trouble = trouble_of(error, round(time.monotonic() - began))
-            if names and isinstance(error, ConfigurationError):  # the path names a job or a message that is not there
-                trouble = replace(trouble, status=404)
-            return visit.page("trouble.html", trouble.status, trouble=trouble)
+            return _trouble_page(visit, error, began, is_missing=False)
+
+
+async def _answer(route: DeckRoute, visit: Visit, names: list[str]) -> Response:
+    began = time.monotonic()
+    try:
+        async with asyncio.timeout(route.seconds):
+            return await route.respond(visit, *names)
+    except Exception as error:  # Each failure becomes a page that names it.
+        return _trouble_page(visit, error, began, is_missing=bool(names) and isinstance(error, ConfigurationError))
+
+
+def _trouble_page(visit: Visit, error: Exception, began: float, *, is_missing: bool) -> Response:
+    """`is_missing`: the path names a job or a message that is not there."""
+    trouble = trouble_of(error, round(time.monotonic() - began))
+    if is_missing:
+        trouble = replace(trouble, status=404)
+    return visit.page("trouble.html", trouble.status, trouble=trouble)
 
 
 def sources_of(source: object, topology: object, jobs: object, outbox: object) -> Callable[[], Sources]:

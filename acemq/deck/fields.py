@@ -54,6 +54,12 @@ class FormFields:
         """Return the ids of the ticked rows."""
         return tuple(unquote(value) for name, value in self.pairs if name == "id")
 
+    def where(self) -> tuple[str, ...]:
+        """Return the filters of messages. Older links have the fields `how` and `error-type` instead."""
+        named = (f"{name}={self.given[name]}" for name in ("how", "error-type") if name in self.given)
+        typed = (value.strip() for name, value in self.pairs if name == "where")
+        return tuple(dict.fromkeys(filter(None, (*named, *typed))))
+
     def number(self, name: str, least: int = 0, most: int = 1_000_000) -> int | None:
         if (text := self.text(name)) is None:
             return None

@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Iterator
 from datetime import datetime, timedelta
 from weakref import WeakKeyDictionary
 
 from acemq.core.topology import dead_letter_queue_of, parked_queue_of
 from acemq.deck.readings import SharedReadings, Snapshot
-from acemq.deck.visit import Visit
-from acemq.ops import dead_letters, looks
-from acemq.ops.bulk import MAX_ITEMS
+from acemq.deck.visit import PAGE_ROWS, Visit
+from acemq.ops import dead_letters, filters, looks
 from acemq.ops.bulk_messages import MessageSelection
 from acemq.ops.dead_letters import QueueScan
+from acemq.patterns.replay import MAX_SEARCHED_MESSAGES
 
 KEPT_SECONDS = 30.0
 PREVIEWS_KEPT = 20
@@ -20,8 +21,8 @@ PREVIEWS_KEPT = 20
 
 class KeptLooks:
     def __init__(self) -> None:
-        self.scans: dict[str, tuple[float, timedelta, QueueScan]] = {}
-        """The last scan of each source: when it was read, how long that could take, and the result."""
+        self.scans: dict[MessageSelection, tuple[float, QueueScan]] = {}
+        """The last scan of each source, and the last one with filters, each with the time at which it was read."""
         self.previews: dict[tuple[MessageSelection, datetime], frozenset[int] | None] = {}
         """The messages that each has covered. They are too many for the address of the act."""
 
@@ -32,31 +33,49 @@ _kept: WeakKeyDictionary[SharedReadings, KeptLooks] = WeakKeyDictionary()
 def kept_looks(visit: Visit) -> KeptLooks:
     kept = _kept.setdefault(visit.readings, KeptLooks())
     since = time.monotonic() - KEPT_SECONDS
-    kept.scans = {source: each for source, each in kept.scans.items() if each[0] > since}
+    kept.scans = {selection: each for selection, each in kept.scans.items() if each[0] > since}
     kept.previews = dict([*kept.previews.items()][-PREVIEWS_KEPT:])
     return kept
 
 
-async def scan(visit: Visit, source: str, within: timedelta) -> QueueScan:
+async def scan(visit: Visit, selection: MessageSelection, within: timedelta | None = None) -> QueueScan:
     """Return the last scan if the depth is unchanged and a new one would reach no further. Otherwise scan again."""
     mq = await visit.mq()
+    source = selection.source
     depth = await looks.count(mq, source)
-    if kept := kept_looks(visit).scans.get(source):
-        _, had, found = kept
-        if found.extent.total == depth and (had >= within or found.extent.read >= min(depth, MAX_ITEMS)):
+    for found in _kept_scans(kept_looks(visit), selection):
+        is_far_enough = within is not None or found.extent.read >= min(depth, MAX_SEARCHED_MESSAGES)
+        if found.extent.total == depth and is_far_enough:
             return found
-    found = await dead_letters.scan(mq, source, within=within, known=known_depth(visit, source))
+    where = [filters.parse(text) for text in selection.where]
+    found = await dead_letters.scan(mq, source, where=where, within=within, known=known_depth(visit, source))
     if found.extent.total == depth and not found.extent.hidden:
-        kept_looks(visit).scans[source] = time.monotonic(), within, found
+        kept = kept_looks(visit)
+        kept.scans = {other: each for other, each in kept.scans.items() if not other.where}
+        kept.scans[selection] = time.monotonic(), found
     return found
+
+
+def _kept_scans(kept: KeptLooks, selection: MessageSelection) -> Iterator[QueueScan]:
+    """Yield the scans that answer a selection. That of the whole queue answers for a fault whose rows it has."""
+    if selection in kept.scans:
+        yield kept.scans[selection][1]
+    if (of_queue := kept.scans.get(MessageSelection(selection.source))) is None:
+        return
+    whole = of_queue[1]
+    for fault in whole.faults:
+        if selection.where == (f"fault={fault.fault}",):
+            rows = tuple(each for each in whole.messages if each.fault == fault.fault)
+            if len(rows) >= min(fault.count, PAGE_ROWS):
+                yield QueueScan(whole.source, rows, (fault,), whole.extent)
 
 
 def known_depth(visit: Visit, source: str) -> int:
     """Return the largest depth that this Deck has seen lately."""
-    kept = kept_looks(visit).scans.get(source)
+    kept = kept_looks(visit).scans.get(MessageSelection(source))
     last = visit.readings.recent(KEPT_SECONDS)
     counted = 0 if last is None else depths_in(last).get(source, 0)
-    return max(counted, 0 if kept is None else kept[2].extent.total)
+    return max(counted, 0 if kept is None else kept[1].extent.total)
 
 
 def depths_in(reading: Snapshot) -> dict[str, int]:

@@ -8,6 +8,7 @@ from datetime import timedelta
 from typing import Literal
 
 import msgspec
+from msgspec.structs import replace
 
 from acemq.core.topology import lane_queues_of
 from acemq.deck.readings import Snapshot
@@ -24,7 +25,7 @@ class ListedQueue(msgspec.Struct, frozen=True, kw_only=True):
     """A job queue with its `report`, or a queue of the broker with its `numbers`. `None` stands for unknown."""
 
     name: str
-    kind: Literal["jobs", "broker", "ordered"]
+    kind: Literal["jobs", "broker", "ordered", "pipeline"]
     entries: Sequence[Entry]
     lag: timedelta | None
     running: int | None
@@ -32,13 +33,19 @@ class ListedQueue(msgspec.Struct, frozen=True, kw_only=True):
     report: QueueReport | None = None
     numbers: BrokerQueue | None = None
     parts: Sequence[str] = ()
-    """The queues of its partitions or priority lanes."""
+    """The queues of its partitions, priority lanes or steps."""
     is_counted: bool = True
     """False: `numbers` lack a queue, or a part of it."""
+    pipeline: str | None = None
+    step: int = 0
+    """Its position in `pipeline`, from 1."""
 
 
 def queue_rows(found: Snapshot) -> list[ListedQueue]:
-    """Return all queues by name. The partitions of an ordered queue are one row, and so are priority lanes."""
+    """Return all queues by name. The partitions of an ordered queue are one row, and so are priority lanes.
+
+    A pipeline has a row, which those of its steps follow in their order.
+    """
     about = defaultdict[tuple[str, str], list[Entry]](list)
     for entry in found.overview.entries:
         if entry.what in _ABOUT_A_QUEUE:
@@ -69,7 +76,39 @@ def queue_rows(found: Snapshot) -> list[ListedQueue]:
                 is_counted=unread.isdisjoint(names),
             )
         )
-    return sorted(rows, key=lambda row: (row.name, row.kind))
+    for name, queues in found.pipelines.items():
+        rows = _with_pipeline(rows, name, queues)
+    return sorted(rows, key=_position)
+
+
+def _position(row: ListedQueue) -> tuple[str, str, int]:
+    return (row.name, row.kind, 0) if row.pipeline is None else (row.pipeline, "pipeline", row.step)
+
+
+def _with_pipeline(rows: list[ListedQueue], name: str, queues: Sequence[str]) -> list[ListedQueue]:
+    """Mark the rows of the steps, and add a row with their sums."""
+    steps = list[ListedQueue]()
+    others = list[ListedQueue]()
+    for row in rows:
+        if row.kind == "broker" and row.name in queues:
+            steps.append(replace(row, pipeline=name, step=queues.index(row.name) + 1))
+        else:
+            others.append(row)
+    if not steps:
+        return rows
+    running = [each.running for each in steps if each.running is not None]
+    whole = ListedQueue(
+        name=name,
+        kind="pipeline",
+        entries=[entry for each in steps for entry in each.entries],
+        lag=max((each.lag for each in steps if each.lag is not None), default=None),
+        running=sum(running) if running else None,
+        trend=None,
+        numbers=_sum(name, [each.numbers for each in steps if each.numbers is not None], sum),
+        parts=queues,
+        is_counted=len(steps) == len(queues) and all(each.is_counted for each in steps),
+    )
+    return [*others, whole, *steps]
 
 
 def _job_row(report: QueueReport, entries: Sequence[Entry]) -> ListedQueue:

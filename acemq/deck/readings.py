@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from functools import partial
 
@@ -38,6 +38,8 @@ class Snapshot(msgspec.Struct, frozen=True):
     """Time of the snapshot on the monotonic clock."""
     asked_at: datetime
     """The time at which the sources were asked. Their trends end with this minute."""
+    pipelines: Mapping[str, tuple[str, ...]] = {}
+    """The queues of the steps of each pipeline that the `App` has, or that a process reports."""
 
     @property
     def age(self) -> float:
@@ -123,6 +125,7 @@ class SharedReadings:
             read_overview(sources, check_schedules=self._check_schedules, waits_in_full=True), job_queues()
         )
         found = Snapshot(overview, queues, time.monotonic(), asked_at)
+        found = replace(found, pipelines=_pipelines_of(sources, found.processes))
         if found.silence_of("job store"):
             return found
         return replace(found, overview=replace(overview, notes=(*overview.notes, *notes)))
@@ -141,3 +144,12 @@ class SharedReadings:
         self.absent = frozenset(each.name for each in found.overview.sources if each.state == "absent")
         if found.overview.broker is not None:
             self._answers = len(found.processes.answers)
+
+
+def _pipelines_of(sources: Sources, processes: Processes) -> dict[str, tuple[str, ...]]:
+    found = dict[str, tuple[str, ...]]()
+    for answer in processes.answers:
+        found.update(answer.pipelines)
+    for part in () if sources.program is None else sources.program.parts:
+        found.update(part.pipelines())
+    return found

@@ -26,8 +26,11 @@ class DeckRoute(NamedTuple):
     """Each group becomes an argument of `respond`, after the `Visit`."""
     role: Role
     respond: Callable[..., Awaitable[Response]]
-    seconds: float = REQUEST_SECONDS
-    """A view of several sources limits each by itself, and shows the others."""
+    seconds: float | None = REQUEST_SECONDS
+    """A view of several sources limits each by itself, and shows the others.
+
+    `None`: it reads whole queues, so it runs as one of the `long_requests`.
+    """
 
 
 def _routes_of_acts() -> Iterator[DeckRoute]:
@@ -36,8 +39,9 @@ def _routes_of_acts() -> Iterator[DeckRoute]:
         if act.form is not None:
             yield DeckRoute("GET", f"/acts/{name}", act.role, partial(single.ask, act))
     for name, many in BULK_ACTS.items():
-        yield DeckRoute("GET", f"/acts/{name}", many.role, partial(bulk.show_preview, name, many))
-        yield DeckRoute("POST", f"/acts/{name}", many.role, partial(bulk.carry_out, name, many))
+        seconds = None if many.reads_queue else REQUEST_SECONDS
+        yield DeckRoute("GET", f"/acts/{name}", many.role, partial(bulk.show_preview, name, many), seconds)
+        yield DeckRoute("POST", f"/acts/{name}", many.role, partial(bulk.carry_out, name, many), seconds)
         yield DeckRoute("GET", f"/acts/{name}/result", many.role, partial(bulk.show_result, name, many))
 
 
@@ -45,8 +49,9 @@ ROUTES = (
     DeckRoute("GET", "/?", "view", overview.show),
     DeckRoute("GET", "/queues/jobs/(.+)", "view", job_queue.show, ONE_SOURCE_SECONDS),
     DeckRoute("GET", "/queues/(?:broker|ordered)/(.+)", "view", queues.show_broker_queue),
-    DeckRoute("GET", "/dead", "view", dead.show),
-    DeckRoute("GET", "/dead/([^/]+)/(.+)", "view", dead.show_message),
+    DeckRoute("GET", "/queues/pipeline/(.+)", "view", queues.show_pipeline),
+    DeckRoute("GET", "/dead", "view", dead.show, None),
+    DeckRoute("GET", "/dead/([^/]+)/(.+)", "view", dead.show_message, None),
     DeckRoute("GET", "/jobs", "view", jobs.show_list, ONE_SOURCE_SECONDS),
     DeckRoute("GET", "/jobs/(.+)", "view", jobs.show_job, ONE_SOURCE_SECONDS),
     DeckRoute("GET", "/schedules", "view", schedules.show_list, ONE_SOURCE_SECONDS),
@@ -56,7 +61,7 @@ ROUTES = (
     DeckRoute("GET", "/workers", "view", workers.show_workers),
     DeckRoute("GET", "/audit", "view", audit.show_audit, ONE_SOURCE_SECONDS),
     DeckRoute("GET", "/explain", "view", explain.find),
-    DeckRoute("GET", "/explain/(.+)", "view", explain.show_explanation),
+    DeckRoute("GET", "/explain/(.+)", "view", explain.show_explanation, None),
     DeckRoute("POST", "/theme", "view", theme.keep),
     *_routes_of_acts(),
 )

@@ -30,6 +30,8 @@ T = TypeVar("T")
 PAGE_ROWS = 50
 REFRESH_HEADER = "acemq-refresh"
 MAX_RESULT_CHARACTERS = 600
+TICKET_FIELDS = ("ticket", "ticket_until")
+"""These fields name a request of `long_requests`."""
 
 _SECTIONS: tuple[tuple[str, str, tuple[SourceName, ...]], ...] = (
     ("", "Overview", ("broker", "job store", "outbox")),
@@ -115,7 +117,7 @@ class Visit(msgspec.Struct, frozen=True):
         """Return the address of this page, with other values of some fields."""
         if self.request.method == "POST":
             return ""
-        kept = urlencode([pair for pair in self.fields.pairs if pair[0] not in (*changes, "said")])
+        kept = urlencode([pair for pair in self.fields.pairs if pair[0] not in (*changes, *TICKET_FIELDS, "said")])
         path = quote(path_of(self.request).lstrip("/"), errors="replace")
         return with_query(f"{path}?{kept}" if kept else path, changes)
 

@@ -13,7 +13,7 @@
     wording.py       parts of sentences                       sending.py       one message from a shell
     depths.py        counts of many queues at the same time
 
-`attention/` has the attention list, and `explain.py` the events of one id. Both read the `Sources` of `sources.py`.
+`attention/` has the attention list, and `explain/` the events of one id. Both read the `Sources` of `sources.py`.
 
 Nothing is cached here: each number comes from the broker or the store at the time of the call.
 """

@@ -19,16 +19,24 @@ from acemq.jobs.values import Acted, Actor
 from acemq.mq import AceMQ
 from acemq.ops import filters, looks
 from acemq.ops.audit import audit_act
-from acemq.ops.bulk import MAX_EXAMPLES, UNLIMITED, BulkResult, BulkScope, Pace, Preview, Tally
+from acemq.ops.bulk import MAX_EXAMPLES, MAX_ITEMS, UNLIMITED, BulkResult, BulkScope, Pace, Preview, Tally
 from acemq.ops.dead_letters import DeadLetter, dead_letter_of
 from acemq.ops.looks import run_without_copies
-from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, Replay, ReplayResult, ReplayStopReason, target_of
+from acemq.patterns.replay import (
+    DEAD_LETTER_SUFFIXES,
+    MAX_SEARCHED_MESSAGES,
+    Replay,
+    ReplayResult,
+    ReplayStopReason,
+    target_of,
+)
+from acemq.patterns.replay.run import ReplayRun
 
 if TYPE_CHECKING:
     from acemq.jobs import Jobs
 
 MESSAGES_PER_CALL = 100
-SKIP_REASONS = {"not_reached": f"{looks.HIDDEN}, or 10,000 others lie before them; look again"}
+SKIP_REASONS = {"not_reached": f"{looks.HIDDEN}, or {MAX_SEARCHED_MESSAGES:,} others lie before them; look again"}
 
 
 class MessageSelection(msgspec.Struct, frozen=True):
@@ -77,17 +85,18 @@ def hash_of(message: Message[bytes]) -> int:
 async def preview(
     mq: AceMQ, verb: Literal["purge", "replay"], selection: MessageSelection, *, known: int = 0
 ) -> Preview[DeadLetter]:
-    """Count the matches among the messages that `look` reads. The scope binds the act to them."""
+    """Count the first 10,000 matches. The scope binds the act to them."""
     scope = BulkScope(most=0, before=runtime_of(mq).clock.now())
     accepts = selection.accepts(scope)
     examples = list[DeadLetter]()
     covered = list[int]()
 
-    def see(place: int, message: Message[bytes]) -> None:
+    def see(place: int, message: Message[bytes]) -> bool:
         if accepts(message):
             covered.append(hash_of(message))
             if len(examples) < MAX_EXAMPLES:
                 examples.append(dead_letter_of(place, message))
+        return len(covered) == MAX_ITEMS
 
     extent = await looks.look(mq, selection.source, see, known=known)
     scope = msgspec.structs.replace(scope, most=len(covered), covered=frozenset(covered))
@@ -106,8 +115,9 @@ async def purge(
 ) -> BulkResult:
     """Acknowledge the messages, which deletes them. The others keep their places. `jobs` keep the audit record."""
     tally = Tally(scope.most, pace)
+    delete = partial(run_without_copies, most=scope.most, dry=False, slice=pace.within)
     try:
-        await _change(selection.reader(mq, scope), tally, pace, partial(run_without_copies, most=scope.most, dry=False))
+        await _change(selection.reader(mq, scope), tally, delete)
     finally:
         age = () if selection.older_than is None else (f"older than {selection.older_than}",)
         detail = " and ".join((*map(filters.for_audit, selection.where), *age))
@@ -130,28 +140,32 @@ async def replay(
     tally = Tally(scope.most, pace)
     reader = selection.reader(mq, scope)
     reader = reader if rate is None else reader.at_rate(rate)
+    target = target_of(selection.source)
     try:
-        await _change(reader, tally, pace, lambda each: each.run(scope.most))
+        await _change(
+            reader, tally, lambda each: ReplayRun(each, target, scope.most, dry=False, slice=pace.within).go()
+        )
     finally:
         detail = "; ".join((f"into {target_of(selection.source)}", *map(filters.for_audit, selection.where)))
         await audit_act(by, "replay", selection.source, tally.result.acted, detail=detail, jobs=jobs)
     return tally.result
 
 
-async def _change(reader: Replay, tally: Tally, pace: Pace, run: Callable[[Replay], Awaitable[ReplayResult]]) -> None:
+async def _change(reader: Replay, tally: Tally, run: Callable[[Replay], Awaitable[ReplayResult]]) -> None:
     chosen = list[str]()
+    total = await looks.count(reader.connection, reader.queue)
 
     def note(message: Message[bytes]) -> bool:
         chosen.append(message.id)
         return True
 
     def report(so_far: ReplayResult) -> None:
+        looks.report_progress(so_far, total)
         done = tally.result.affected
         sure = so_far.replayed - so_far.in_doubt  # falls if the broker may not have read acknowledgements
         tally.add(Acted(affected=sure - done, sample=tuple(chosen[done:sure])), in_doubt=so_far.in_doubt)
 
-    reader = reader.where(note).reporting(report, every=1)
-    reader = reader if pace.within is None else reader.until(pace.within)
+    reader = reader.where(note, hold=MAX_SEARCHED_MESSAGES).reporting(report, every=1)
     try:
         ended, missed = await looks.run_and_count_missed(
             reader.connection, reader.queue, partial(run, reader), known=tally.result.asked

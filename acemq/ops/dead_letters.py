@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 
 import msgspec
@@ -10,13 +10,15 @@ from msgspec.structs import replace
 
 from acemq._util.checks import check_range
 from acemq.core.connection import Connection, runtime_of
-from acemq.core.headers import HeaderValue
-from acemq.core.message import Message
+from acemq.core.headers import FAILED_TRACE, HeaderValue
+from acemq.core.message import NO_FAILURE, Message
 from acemq.core.transport import Settlement, Verb
 from acemq.errors import ConfigurationError, TopologyError
+from acemq.ops.bulk import MAX_ITEMS
 from acemq.ops.filters import MessageFilter
 from acemq.ops.looks import HIDDEN, Extent, look, queues_to_read
-from acemq.patterns.replay import replay_count
+from acemq.patterns.replay import MAX_SEARCHED_MESSAGES, replay_count
+from acemq.patterns.replay.faults import FaultCounter, MessageFault
 
 MAX_MESSAGES = 1_000
 """Largest number of messages or records that one call reads or changes."""
@@ -36,6 +38,9 @@ class DeadLetter(msgspec.Struct, frozen=True):
     error: str
     how: str | None
     error_type: str | None
+    fault: str
+    raised_in: str | None
+    traceback: str | None
     failed_queue: str | None
     failed_at: datetime | None
     failed_by: str | None
@@ -47,34 +52,24 @@ class DeadLetter(msgspec.Struct, frozen=True):
     """All headers of the message, as the broker has them."""
     body: bytes
 
-
-class MessageFault(msgspec.Struct, frozen=True):
-    """Messages of one queue that have failed in the same way."""
-
-    source: str
-    how: str
-    error_type: str
-    messages: tuple[DeadLetter, ...]
-
     @property
-    def times(self) -> list[datetime]:
-        """When they failed, as far as that is recorded. The first comes first."""
-        return sorted(each.failed_at for each in self.messages if each.failed_at is not None)
+    def listed_headers(self) -> dict[str, HeaderValue]:
+        """The headers without that of the traceback, which is shown by itself."""
+        return {name: value for name, value in self.headers.items() if name != FAILED_TRACE}
 
 
 class QueueScan(msgspec.Struct, frozen=True):
-    """Messages of a queue, and how far it was read for them."""
+    """The messages of a queue that pass some filters, and how far it was read for them."""
 
     source: str
     messages: tuple[DeadLetter, ...]
+    """Only the first matches are kept. The faults count all of them."""
+    faults: tuple[MessageFault, ...]
     extent: Extent
 
-
-def faults_of(source: str, messages: Iterable[DeadLetter]) -> list[MessageFault]:
-    groups: dict[tuple[str, str], list[DeadLetter]] = {}
-    for each in messages:
-        groups.setdefault((each.how or "", each.error_type or ""), []).append(each)
-    return [MessageFault(source, *cause, tuple(group)) for cause, group in sorted(groups.items())]
+    @property
+    def matches(self) -> int:
+        return sum(each.count for each in self.faults)
 
 
 def check_limit(limit: int) -> int:
@@ -111,51 +106,64 @@ async def _peek(mq: Connection, queue: str, limit: int, first_place: int) -> lis
         await runtime_of(mq).pulling.settler.settle([Settlement(each.delivery, Verb.REQUEUE) for each in fetched])
 
 
-async def scan(mq: Connection, source: str, *, within: timedelta | None = None, known: int = 0) -> QueueScan:
-    """Return the messages that `look` reads, without their headers and bodies."""
+async def scan(
+    mq: Connection,
+    source: str,
+    where: Sequence[MessageFilter] = (),
+    *,
+    rows: int = MAX_ITEMS,
+    limit: int | None = None,
+    with_contents: bool = False,
+    within: timedelta | None = None,
+    known: int = 0,
+) -> QueueScan:
+    """Group the messages that pass all filters, and keep the first `rows` of them. It ends after `limit` matches.
+
+    The rows have their headers, body and traceback only `with_contents`.
+    """
+    counter = FaultCounter(source)
     found = list[DeadLetter]()
-
-    def see(place: int, message: Message[bytes]) -> None:
-        found.append(replace(dead_letter_of(place, message), headers={}, body=b""))
-
-    extent = await look(mq, source, see, within=within, known=known)
-    return QueueScan(source, tuple(found), extent)
-
-
-async def search(mq: Connection, source: str, where: Sequence[MessageFilter], limit: int) -> QueueScan:
-    """Return the first `limit` messages that pass all filters, among the first 10,000."""
-    found = list[DeadLetter]()
+    matches = 0
 
     def see(place: int, message: Message[bytes]) -> bool:
-        if all(accepts(message) for accepts in where):
-            found.append(dead_letter_of(place, message))
-        return len(found) == limit
+        nonlocal matches
+        if not all(accepts(message) for accepts in where):
+            return False
+        matches += 1
+        counter.add(message)
+        if matches <= rows:
+            row = dead_letter_of(place, message)
+            found.append(row if with_contents else replace(row, headers={}, body=b"", traceback=None))
+        return matches == limit
 
-    extent = await (look(mq, source, see) if where else look(mq, source, see, most=limit))
-    return QueueScan(source, tuple(found), extent)
+    most = MAX_SEARCHED_MESSAGES if where or limit is None else limit
+    extent = await look(mq, source, see, most=most, within=within, known=known)
+    return QueueScan(source, tuple(found), tuple(counter.faults()), extent)
 
 
-async def find(mq: Connection, source: str, id: str, *, within: timedelta | None = None, known: int = 0) -> DeadLetter:
-    """Return the first message with this id among the first 10,000. A unique beginning of an id is enough."""
-    found = list[DeadLetter]()
+async def find(mq: Connection, source: str, id: str, *, known: int = 0) -> DeadLetter:
+    """Return the first message with this id. A unique beginning of an id is enough."""
+    last = list[DeadLetter]()
+    matches = 0
 
     def see(place: int, message: Message[bytes]) -> bool:
+        nonlocal matches
         if message.id.startswith(id):
-            found.append(dead_letter_of(place, message))
+            matches += 1
+            last[:] = [dead_letter_of(place, message)]
         return message.id == id
 
-    extent = await look(mq, source, see, within=within, known=known)
-    found = [each for each in found if each.id == id] or found
-    if len(found) == 1:
-        return found[0]
-    if found:
-        raise ConfigurationError(f"{len(found)} messages of {source} begin with {id!r}; give more of the id")
+    extent = await look(mq, source, see, known=known)
+    if last and (matches <= 1 or last[0].id == id):
+        return last[0]
+    if matches:
+        raise ConfigurationError(f"{matches:,} messages of {source} begin with {id!r}; give more of the id")
     rest = f"; {extent.unread:,} were not read: {HIDDEN}" if extent.hidden else ""
     raise ConfigurationError(f"no message {id!r} is among the first {extent.read:,} of {source}{rest}")
 
 
 def dead_letter_of(place: int, message: Message[bytes]) -> DeadLetter:
-    failure = message.failure
+    failure = message.failure or NO_FAILURE
     envelope = message.envelope
     wire = message.wire_headers
     return DeadLetter(
@@ -164,12 +172,15 @@ def dead_letter_of(place: int, message: Message[bytes]) -> DeadLetter:
         type=envelope.type,
         attempt=envelope.attempt,
         replays=replay_count(wire),
-        error=failure.text if failure is not None else "",
-        how=failure.how if failure is not None else None,
-        error_type=failure.error_type if failure is not None else None,
-        failed_queue=failure.queue if failure is not None else None,
-        failed_at=failure.at if failure is not None else None,
-        failed_by=failure.by if failure is not None else None,
+        error=failure.text,
+        how=failure.how,
+        error_type=failure.error_type,
+        fault=failure.fault,
+        raised_in=failure.raised_in,
+        traceback=failure.traceback,
+        failed_queue=failure.queue,
+        failed_at=failure.at,
+        failed_by=failure.by,
         first_seen=envelope.first_seen if message.age is not None else None,
         correlation_id=envelope.correlation_id,
         content_type=message.content_type,

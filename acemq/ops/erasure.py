@@ -175,19 +175,20 @@ class Erasure:
                     await self._search_queue(mq, source)
 
     async def _search_queue(self, mq: AceMQ, source: str) -> None:
-        messages = list[Message[bytes]]()
-        extent = await looks.look(mq, source, lambda _, message: messages.append(message))
-        if extent.unread:
-            self.gaps.append(f"Only {extent.read:,} of the {extent.total:,} messages of {source} were searched.")
         covered = set[int]()
         delete = partial(_delete_messages, source, covered)
         payloads = PayloadReader(runtime_of(mq).codecs)
-        for message in messages:
+
+        async def see(place: int, message: Message[bytes]) -> None:
             body = await payloads.read(message.body, message.delivery.content_type)
             fields: dict[str, object] = {"body": body, "headers": message.wire_headers, "id": message.id}
             if self._examine(source, delete, message.id, fields):
                 covered.add(bulk_messages.hash_of(message))
                 self._note_stored_payload(message.body)
+
+        extent = await looks.look(mq, source, see)
+        if extent.unread:
+            self.gaps.append(f"Only {extent.read:,} of the {extent.total:,} messages of {source} were searched.")
         self._note_searched(source, payloads)
 
     # Jobs

@@ -35,6 +35,8 @@ def message_facts(message: DeadLetter) -> Facts:
         ("how", message.how),
         ("error", message.error),
         ("error type", message.error_type),
+        ("raised in", message.raised_in),
+        ("fault", message.fault),
         ("failed in", message.failed_queue),
         ("failed by", message.failed_by),
         ("content type", message.content_type),

@@ -6,15 +6,15 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 
+from acemq.core.faults import check_fault_id
 from acemq.core.headers import Headers
-from acemq.core.message import FailureInfo, Message
+from acemq.core.message import NO_FAILURE, Message
 from acemq.errors import ConfigurationError
 from acemq.patterns.replay import replay_count
 from acemq.patterns.replay.copies import has_moved_since
+from acemq.patterns.replay.faults import fault_of
 
 MessageFilter = Callable[[Message[bytes]], bool]
-
-_NO_FAILURE = FailureInfo("")
 
 FIELDS: dict[str, Callable[[Message[bytes]], object]] = {
     "id": lambda message: message.id,
@@ -22,11 +22,12 @@ FIELDS: dict[str, Callable[[Message[bytes]], object]] = {
     "correlation": lambda message: message.correlation_id,
     "attempt": lambda message: message.attempt,
     "replays": lambda message: replay_count(message.wire_headers),
-    "error": lambda message: (message.failure or _NO_FAILURE).text,
-    "how": lambda message: (message.failure or _NO_FAILURE).how,
-    "error-type": lambda message: (message.failure or _NO_FAILURE).error_type,
-    "queue": lambda message: (message.failure or _NO_FAILURE).queue,
-    "by": lambda message: (message.failure or _NO_FAILURE).by,
+    "fault": fault_of,
+    "error": lambda message: (message.failure or NO_FAILURE).text,
+    "how": lambda message: (message.failure or NO_FAILURE).how,
+    "error-type": lambda message: (message.failure or NO_FAILURE).error_type,
+    "queue": lambda message: (message.failure or NO_FAILURE).queue,
+    "by": lambda message: (message.failure or NO_FAILURE).by,
     "body": lambda message: message.body.decode(errors="replace"),
 }
 HEADER = "header."
@@ -45,17 +46,23 @@ def parse(text: str) -> MessageFilter:
         raise ConfigurationError(
             f"invalid filter {text!r}; write FIELD=VALUE, FIELD!=VALUE or FIELD~TEXT, where FIELD is {_field_names()}"
         )
-    read = _reader(form["field"].strip())
-    operator = form["operator"]
+    field = form["field"].strip()
+    read = _reader(field)
     value = form["value"]
-    match operator:
-        case "=":
-            return lambda message: read(message) == value
-        case "!=":
-            return lambda message: read(message) != value
-        case _:
-            wanted = value.casefold()
-            return lambda message: wanted in read(message).casefold()
+    if form["operator"] == "~":
+        wanted = value.casefold()
+        return lambda message: wanted in read(message).casefold()
+    must_equal = form["operator"] == "="
+    if field == "fault":
+        check_fault_id(value)  # With a mistyped id, `!=` would select the very fault that it is to spare.
+    if field == "error-type":  # A class may be named with or without its module.
+        return lambda message: f".{read(message)}".endswith(f".{value}") is must_equal
+    return lambda message: (read(message) == value) is must_equal
+
+
+def reads_contents(text: str) -> bool:
+    """Whether a filter tests the body or a header."""
+    return text.startswith(("body", HEADER))
 
 
 def for_audit(text: str) -> str:

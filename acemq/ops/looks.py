@@ -5,8 +5,10 @@ A look holds what it has fetched until it ends. So a queue that seems drained ma
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
-from contextlib import suppress
+import inspect
+from collections.abc import Awaitable, Callable, Generator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from datetime import timedelta
 
 import msgspec
@@ -14,10 +16,9 @@ import msgspec
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.message import Message
 from acemq.errors import AcemqError, ConnectionFailedError, ReplayError, TopologyError
-from acemq.ops.bulk import MAX_ITEMS
 from acemq.ops.filters import failed_before
 from acemq.ops.queues import queues_named
-from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, Replay, ReplayResult, ReplayStopReason
+from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, MAX_SEARCHED_MESSAGES, Replay, ReplayResult, ReplayStopReason
 from acemq.patterns.replay.run import ReplayRun
 from acemq.patterns.replay.sources import source_depths
 
@@ -37,6 +38,24 @@ class Extent(msgspec.Struct, frozen=True):
         return self.read + self.unread
 
 
+_listener: ContextVar[Callable[[str, Extent], None] | None] = ContextVar("acemq listener to looks", default=None)
+
+
+@contextmanager
+def reporting_to(listener: Callable[[str, Extent], None]) -> Generator[None]:
+    """Tell the listener how far each queue is read, by the looks and acts that begin within the block."""
+    token = _listener.set(listener)
+    try:
+        yield
+    finally:
+        _listener.reset(token)
+
+
+def report_progress(so_far: ReplayResult, total: int) -> None:
+    if (listener := _listener.get()) is not None:
+        listener(so_far.source, Extent(so_far.looked_at, max(total - so_far.looked_at, 0)))
+
+
 class _Enough(Exception):
     """Ends a run from its filter."""
 
@@ -44,33 +63,42 @@ class _Enough(Exception):
 async def look(
     mq: Connection,
     source: str,
-    see: Callable[[int, Message[bytes]], bool | None],
+    see: Callable[[int, Message[bytes]], Awaitable[None] | bool | None],
     *,
-    most: int = MAX_ITEMS,
+    most: int = MAX_SEARCHED_MESSAGES,
     within: timedelta | None = None,
     known: int = 0,
 ) -> Extent:
     """Pass each message and its place to `see`, until that returns true. They are fetched, then requeued.
 
-    It reads 10,000 at most. `known`: see `count`. Raises `TopologyError` if the queue does not exist.
+    It reads 250,000 at most. `known`: see `count`. Raises `TopologyError` if the queue does not exist.
     """
     read = 0
 
-    def refuse(message: Message[bytes]) -> bool:
+    def refuse(message: Message[bytes]) -> Awaitable[bool] | bool:
         nonlocal read
         read += 1
-        if see(read, message):
+        answer = see(read, message)
+        if inspect.isawaitable(answer):
+            return _refuse_after(answer)
+        if answer:
             raise _Enough
         return False
 
     total = await count(mq, source, known)
     is_drained = False
     with suppress(_Enough):
-        reader = Replay(mq, source, filters=(refuse,), hold=min(most, MAX_ITEMS), deadline=within)
+        reader = Replay(mq, source, filters=(refuse,), hold=min(most, MAX_SEARCHED_MESSAGES), deadline=within)
+        reader = reader.reporting(lambda so_far: report_progress(so_far, total))
         is_drained = (await run_without_copies(reader, None, dry=True)).stopped is ReplayStopReason.DRAINED
     if is_drained:
         total = await _count_again(mq, source, total, removed=0)
     return Extent(read, max(total - read, 0), hidden=is_drained and total > read)
+
+
+async def _refuse_after(seeing: Awaitable[None]) -> bool:
+    await seeing
+    return False
 
 
 async def run_and_count_missed(
@@ -127,9 +155,11 @@ async def queues_to_read(mq: Connection, source: str) -> list[str]:
     return queues
 
 
-async def run_without_copies(reader: Replay, most: int | None, *, dry: bool) -> ReplayResult:
+async def run_without_copies(
+    reader: Replay, most: int | None, *, dry: bool, slice: timedelta | None = None
+) -> ReplayResult:
     """Read as a replay does. Unless the run is `dry`, the messages that pass its filters are deleted."""
     try:
-        return await ReplayRun(reader, reader.queue, most, dry, copies=False).go()
+        return await ReplayRun(reader, reader.queue, most, dry, copies=False, slice=slice).go()
     except ReplayError as error:  # The text of this error speaks of copies, which a look does not make.
         raise ConnectionFailedError(error.result.last_error) from error

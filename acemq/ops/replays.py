@@ -8,6 +8,7 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
 import msgspec
+from msgspec.structs import replace
 
 from acemq._util.checks import check_range, check_switch
 from acemq.errors import ConfigurationError, TopologyError
@@ -15,7 +16,14 @@ from acemq.jobs.values import Acted, Actor
 from acemq.mq import AceMQ
 from acemq.ops import dead_letters, filters
 from acemq.ops.audit import audit_act
-from acemq.patterns.replay import MAX_BATCH_SIZE, Replay, ReplayResult, note_on_hidden_partitions, target_of
+from acemq.patterns.replay import (
+    MAX_BATCH_SIZE,
+    MAX_SEARCHED_MESSAGES,
+    Replay,
+    ReplayResult,
+    note_on_hidden_partitions,
+    target_of,
+)
 
 if TYPE_CHECKING:
     from acemq.jobs import Jobs
@@ -61,13 +69,13 @@ class ReplayRequest(msgspec.Struct, frozen=True, kw_only=True):
         return any(text.partition("=")[0].strip() == "id" for text in self.where)
 
     def replay(self, mq: AceMQ) -> Replay:
-        replay = mq.replay(self.source).in_batches(self.batch)
+        replay = replace(mq.replay(self.source), hold=MAX_SEARCHED_MESSAGES).in_batches(self.batch)
         if self.into is not None:
             replay = replay.into(self.into)
         for text in self.where:
-            replay = replay.where(filters.parse(text))
+            replay = replay.where(filters.parse(text), hold=MAX_SEARCHED_MESSAGES)
         if self.before is not None:
-            replay = replay.where(filters.failed_before(self.before))
+            replay = replay.where(filters.failed_before(self.before), hold=MAX_SEARCHED_MESSAGES)
         if self.rate is not None:
             replay = replay.at_rate(self.rate)
         if self.within is not None:

@@ -29,3 +29,9 @@ def without_code(error: str) -> str:
 def counted(count: int, thing: str) -> str:
     """`1 message`, `2,000 messages`."""
     return f"{count:,} {thing}{'' if count == 1 else 's'}"
+
+
+def class_and_text(error_type: str | None, text: str) -> str:
+    """Return the error of a dead letter as `KeyError: 'postcode'`, without the module of its class."""
+    name = (error_type or "").rpartition(".")[2]
+    return text if text.startswith(name) else f"{name}: {text}"

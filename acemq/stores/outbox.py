@@ -342,6 +342,15 @@ class OutboxCountingKeys(Protocol):
 
 
 @runtime_checkable
+class OutboxSearching(Protocol):
+    """A store that shows an operator the records of one order or account."""
+
+    async def find_related(self, text: str, most: int, /) -> list[tuple[OutboxRecord, datetime | None]]:
+        """Return records with this key or correlation id, as `find` does: failed, then pending, then the newest."""
+        ...
+
+
+@runtime_checkable
 class OutboxListening(Protocol):
     """A store that notifies relays of new records."""
 

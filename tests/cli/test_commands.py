@@ -68,6 +68,8 @@ async def test_dlq_show_says_what_lies_there_and_why_and_leaves_it_there(run: Ru
     for number in (1, 2, 3):
         line = rf"^ *{number} +o-{number} +order.placed +1 +0 +\d{{4}}.* +rejected +the handler rejected it: no street"
         assert re.search(line, shown.out, re.MULTILINE), shown.out
+    (fault,) = await mq.replay(dead).faults()
+    assert re.search(rf"^{fault.fault} +3 +rejected +no street", shown.out, re.MULTILINE), shown.out
     told = (await run("dlq", "show", dead, "--limit", "2", "--json")).json
     assert [each["id"] for each in told["items"]] == ["o-1", "o-2"]
     assert re.fullmatch(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ", told["items"][0]["failed_at"])
@@ -388,7 +390,7 @@ async def test_what_the_output_cannot_write_is_escaped(tmp_path: Path, encoding:
             encoding
         )
 
-    head, line = show().splitlines()
+    *_, head, line = show().splitlines()
     assert line.index("\\U0001f355") == head.index("TYPE")
     assert line.index("-", 10) == head.index("FAILED AT")
     assert "\\U0001f355" in show("o-1")

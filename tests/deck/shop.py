@@ -1,5 +1,6 @@
 """A program with one trouble of each kind, and a visitor of its Deck."""
 
+import asyncio
 import warnings
 from contextlib import asynccontextmanager
 from datetime import UTC, datetime, timedelta
@@ -175,10 +176,17 @@ class Visitor:
         )
 
     async def open(self, address="", **query):
-        return Page(await self.client.get(address, params=query or None))
+        return await self._awaited(await self.client.get(address, params=query or None))
 
     async def post(self, address, **form):
-        return Page(await self.client.post(address, data=form))
+        return await self._awaited(await self.client.post(address, data=form))
+
+    async def _awaited(self, response):
+        """Follow the pages of progress, as a browser does."""
+        while response.status_code == 202:
+            await asyncio.sleep(1)
+            response = await self.client.get(Page(response).control("Check now")["url"])
+        return Page(response)
 
     async def press(self, page, label, **form):
         control = page.control(label)

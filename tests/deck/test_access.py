@@ -106,12 +106,17 @@ async def test_an_act_needs_its_role_and_the_decks_own_page_and_is_audited(shop,
 @pytest.mark.parametrize("role", ROLES)
 async def test_each_view_needs_an_operator_and_offers_only_the_acts_of_the_role(shop, role):
     visitor, offered = Visitor(shop.deck(), role), set()
+
+    async def pack(order: int) -> None: ...
+
+    await shop.app.mq.pipeline("fulfil", int).step("pack", pack).start()
+    views = [*views_of(shop), "queues/pipeline/fulfil"]
     for route in ROUTES:
-        paths = (f"/{each.partition('?')[0]}" for each in views_of(shop))
+        paths = (f"/{each.partition('?')[0]}" for each in views)
         assert (
             route.role != "view" or route.method == "POST" or any(re.fullmatch(route.pattern, each) for each in paths)
         )
-    for address in views_of(shop):
+    for address in views:
         page = await visitor.open(address)
         assert page.status == (200 if role else 403), address
         assert page.response.headers["cache-control"] == "no-store"

@@ -51,20 +51,20 @@ async def test_a_new_fault_behind_old_ones_is_listed_and_its_messages_are_reache
     faults = await amy.open("dead")
     assert "221 dead, 3 causes" in faults.text
     fault = await amy.press(faults, "CarrierDown")
-    assert "This covers this fault in the queue" in fault.text
+    assert "This covers the matches of the filter in the queue" in fault.text
     assert "Replay 15 messages" in (await amy.press(fault, "Replay 15")).text
     assert "220 in orders.dlq" in (await amy.press(fault, "m-219")).text
     assert "among the first 220 of" in (await amy.open("dead/orders.dlq/x")).text
 
 
 async def test_the_unread_rest_has_a_row_and_acts_say_what_they_cover(amy, monkeypatch):
-    monkeypatch.setattr(looks, "MAX_ITEMS", 200)
+    monkeypatch.setattr(looks, "MAX_SEARCHED_MESSAGES", 200)
     faults = await amy.open("dead")
     assert "221 dead, at least 2 causes, 20 not read" in faults.text
     queue = await amy.press(faults, "orders.dlq")
     assert "At least 1 cause 200 messages read, 20 not read" in queue.text
     assert all("20 not read They can have other faults" in each.text for each in (faults, queue))
-    assert "This covers every fault among the first" in queue.text
+    assert "This covers every fault among the messages that a preview reads" in queue.text
     preview = (await amy.press(queue, "Purge them")).text
     assert ("regardless of their fault" in preview, "Those behind them stay" in preview) == (True, True)
     unseen = await amy.open("dead", source="orders.dlq", **{"error-type": f"{__name__}.CarrierDown"})

@@ -224,6 +224,11 @@ async def test_replays_return_the_selected_messages_and_then_the_rest(load):
         assert await module.replay_acme(h.mq) == 1
         assert await module.replay_orders(h.mq) == 1
         assert [each.payload for each in await h.mq.pull_many("orders", str)] == ["acme", "other"]
+        for reason in ("closed", "try again later"):
+            await h.mq.send("orders", reason)
+            await (await h.mq.pull("orders", str)).reject(reason)
+        await module.replay_outages(h.mq)
+        assert [each.payload for each in await h.mq.pull_many("orders", str)] == ["try again later"]
 
 
 @pytest.mark.parametrize("profile", [Profile.FULL, Profile.RABBITMQ_4])

@@ -73,6 +73,7 @@ async def test_a_dead_letter_keeps_body_and_headers_and_says_why(mq: AceMQ, fore
     assert (letter.exchange, letter.routing_key) == ("", f"{queue}.dlq")
     failed_at = letter.headers.pop("x-acemq-failed-at")
     assert abs(failed_at - time.time() * 1000) < 10_000
+    assert letter.headers.pop("x-acemq-failed-trace").endswith("LookupError: no such sku")
     assert letter.headers == FROM_ELSEWHERE | {
         "x-acemq-error": "exhausted 2 attempts: no such sku",
         "x-acemq-failed-queue": queue,

@@ -253,6 +253,17 @@ async def test_a_fault_is_one_cause_in_one_task(jobs):
     assert sorted(fault.count for fault in await jobs.dead.faults()) == [1, 1, 2]
 
 
+async def test_texts_tell_faults_apart_but_their_numbers_do_not(jobs):
+    @jobs.task("ship", retry=ONCE)
+    async def ship(text: str) -> None:
+        raise OSError(text)
+
+    await jobs.enqueue_many([ship.call(text) for text in ("label 7 exists", "label 81 exists", "try later")])
+    await jobs.run("default", until_idle=True)
+
+    assert [fault.count for fault in await jobs.dead.faults()] == [2, 1]
+
+
 async def test_a_group_is_described_by_its_errors(jobs):
     async def part(is_down):
         raise ConnectionError("the warehouse is down") if is_down else KeyError("price")

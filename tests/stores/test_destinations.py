@@ -244,3 +244,13 @@ async def test_a_relay_that_outlives_a_change_of_partitions_notices_it(place):
         await commit(place, outbox, (old, entry))
         await publisher.sweep(1)
         assert len(await taken(mq, new.queues[new.partition_of(entry.account)])) == 1
+
+
+async def test_records_are_found_by_their_exact_key_or_correlation_id(place):
+    store, text = await place.outbox(), 'é "1\\%_}'
+    async with acemq.connect("memory://") as mq:
+        (by_key,) = await commit(place, mq.outbox(store), ("q", 1), key=text)
+        (by_correlation,) = await commit(place, mq.outbox(store), ("q", 2), correlation_id=text)
+        await commit(place, mq.outbox(store), ("q", 3), correlation_id=f"{text}0", key=text.upper())
+    assert [record.id for record, _ in await store.find_related(text, 5)] == [by_correlation.id, by_key.id]
+    assert await store.find_related("%", 5) == []

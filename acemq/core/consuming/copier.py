@@ -8,6 +8,7 @@ from acemq._util.dicts import drop_oldest
 from acemq.core import headers as h
 from acemq.core import transport as port
 from acemq.core.consuming.environment import Environment
+from acemq.core.consuming.failure_trace import trace_header
 from acemq.core.consuming.outcomes import Decision
 from acemq.core.consuming.poison import message_key
 from acemq.core.consuming.recorder import OutcomeRecorder
@@ -138,6 +139,8 @@ def _failure_headers(delivery: Delivery, decision: Decision, origin: str, now_ms
         kinds = {type(each) for each in flatten_errors(decision.error)}
         kind = kinds.pop() if len(kinds) == 1 else type(decision.error)
         found[h.FAILED_WITH] = f"{kind.__module__}.{kind.__qualname__}"
+        if (trace := trace_header(decision.error, now_ms)) is not None:
+            found[h.FAILED_TRACE] = trace
     return found
 
 

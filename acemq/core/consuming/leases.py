@@ -31,6 +31,8 @@ OnLost = Callable[[Sequence[Delivery], LostBy], None]
 
 MAX_CALL_SECONDS = 30.0
 """Time limit of one call. The rest of the lease limits it, too."""
+_MAX_RENEWALS_PER_CALL = 10_000
+"""A search of dead letters can hold more leases than a statement has parameters."""
 _MAX_RETRY_SECONDS = 1.0
 """Longest time between a failed renewal and the next."""
 _OVERDUE_SHARE = 0.4
@@ -137,7 +139,8 @@ class LeaseKeeper:
                 tracked.renew_at = float("inf")  # it is not due again before the answer
                 due[tracked.duration].append(tracked)
         for duration, group in due.items():
-            self._renewing.start(self._renew(duration, group))
+            for start in range(0, len(group), _MAX_RENEWALS_PER_CALL):
+                self._renewing.start(self._renew(duration, group[start : start + _MAX_RENEWALS_PER_CALL]))
         self._schedule(min((tracked.renew_at for tracked in self._tracked.values()), default=float("inf")))
 
     async def _renew(self, duration: int, group: list[_TrackedLease]) -> None:

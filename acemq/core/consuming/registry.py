@@ -45,6 +45,8 @@ class ConsumerRegistry:
         """Stage that is being drained. Consumers of this or an earlier stage can no longer start."""
         self.ordered_queues: dict[str, Pausable] = {}
         """Ordered queues that are consumed, by name. A connection can consume each of them only once."""
+        self.pipelines: dict[str, tuple[str, ...]] = {}
+        """The queues of the steps of each started pipeline, in their order."""
         self.on_add: Callable[[AnyConsumer], None] | None = None
         """Called with each new consumer, in the context of the task that opens it."""
 

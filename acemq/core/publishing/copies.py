@@ -20,9 +20,15 @@ async def publish_smaller_copy(
 ) -> PublishResult:
     """Publish a copy whose headers were too large again, with as many headers as fit.
 
-    It first leaves out those that were added to the received ones, then the largest. `keep_all`: keep all received
-    headers, attempt and expiry, as the message will be handled again. The result may then still be `is_too_large`.
+    It leaves out the traceback, then all headers that were added to the received ones, then the largest. `keep_all`:
+    keep all received headers, attempt and expiry, as the message will be handled again. The result may then still be
+    `is_too_large`.
     """
+    if h.FAILED_TRACE in copy.headers:
+        without_trace = {name: value for name, value in copy.headers.items() if name != h.FAILED_TRACE}
+        result = await producer.publish_copy(replace(copy, headers=without_trace))
+        if not is_too_large(result):
+            return result
     needed = _RETRY_HEADERS if keep_all else frozenset[str]()
     headers = {
         name: value

@@ -84,6 +84,26 @@ def is_foreign(trace: TracebackType) -> bool:
     return str(trace.tb_frame.f_globals.get("__name__")).partition(".")[0] in _FOREIGN
 
 
+def place_of(error: BaseException, package: str | None = None) -> str:
+    """Return the deepest function of the package that the error has passed, as `module:function`.
+
+    A client raises all its errors at one place, so other packages count only if the error has not passed this one.
+    Default `package`: that of the program's first frame. The result is empty if there is no such frame.
+    """
+    deepest = ""
+    deepest_own = ""
+    trace = error.__traceback__
+    while trace is not None:
+        if not is_foreign(trace):
+            module = str(trace.tb_frame.f_globals.get("__name__"))  # The path of a file may change with each deploy.
+            deepest = f"{module}:{trace.tb_frame.f_code.co_qualname}"
+            package = package or module.partition(".")[0]
+            if module.partition(".")[0] == package:
+                deepest_own = deepest
+        trace = trace.tb_next
+    return deepest_own or deepest
+
+
 def traceback_text(error: BaseException, trace: TracebackType) -> str:
     """The traceback, indented, so that no line looks like a log record."""
     parts = [_cut(part) for part in traceback.format_exception(type(error), error, trace)]

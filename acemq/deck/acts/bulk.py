@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from datetime import timedelta
 from typing import Any
+from urllib.parse import parse_qsl, urlsplit
 
 import msgspec
+from msgspec.structs import replace
 from starlette.responses import Response
 
 from acemq.deck.access import Role, is_from_own_page
@@ -26,6 +28,8 @@ from acemq.ops.wording import counted
 SLICE = timedelta(seconds=10)
 PER_CALL = timedelta(seconds=5)
 """Time limit of one call. With the slice and the audit record, a request ends within 20 s."""
+MAX_REDIRECT_BYTES = 2_000
+"""By default, nginx answers 502 if the headers of a response have more than 4 KiB."""
 
 REASONS = {
     **SKIP_REASONS,
@@ -48,13 +52,16 @@ class BulkAct(msgspec.Struct, frozen=True, kw_only=True):
     inputs: Sequence[FormInput] = ()
     more: str = "More match: repeat the action for them"
     """Shown if the preview has stopped at its limit."""
+    reads_queue: bool = False
+    """Whether it takes the filters `where`, and may pass many other messages before it reaches its own."""
     preview: Callable[[Visit], Awaitable[Preview[Any]]]
     run: Callable[[Visit, BulkScope, Pace], Awaitable[BulkResult]]
     back: Callable[[FormFields], str]
 
     def selection(self, fields: FormFields) -> dict[str, object]:
         given = {name: fields.given[name] for name in self.selected_by if name in fields.given}
-        return {**given, "id": [packed(each) for each in fields.ids()]}
+        where = list(fields.where()) if self.reads_queue else []
+        return {**given, "where": where, "id": [packed(each) for each in fields.ids()]}
 
 
 class SoFar(msgspec.Struct, frozen=True):
@@ -117,7 +124,7 @@ async def carry_out(name: str, act: BulkAct, visit: Visit) -> Response:
     try:
         check_words(visit, f"{act.verb} {so_far.asked}")
         if so_far.scope.most:
-            async with asyncio.timeout((SLICE + PER_CALL).total_seconds()):
+            async with asyncio.timeout(None if act.reads_queue else (SLICE + PER_CALL).total_seconds()):
                 result = await act.run(visit, so_far.scope, Pace(per_call=PER_CALL, within=SLICE, progress=progress))
     except Exception as error:
         trouble = trouble_of(error, PER_CALL.total_seconds())
@@ -130,7 +137,21 @@ async def carry_out(name: str, act: BulkAct, visit: Visit) -> Response:
         "error": trouble and trouble.reason,
         "goes_on": 1 if trouble is None and 0 < result.left < result.asked else None,
     }
-    return redirect(visit.request, _address(act, visit.fields, so_far.after(result), name, "result", **ended))
+    return await _lead_to_result(name, act, visit, so_far.after(result), ended)
+
+
+async def _lead_to_result(
+    name: str, act: BulkAct, visit: Visit, so_far: SoFar, ended: Mapping[str, object]
+) -> Response:
+    """Redirect to the result, so that a reload repeats nothing. If its address is too long for that, show it here."""
+    fields = visit.fields
+    if not (so_far.scope.most or fields.text("more")):  # Only a further slice needs the ticked rows.
+        fields = FormFields(pair for pair in fields.pairs if pair[0] != "id")
+    to = _address(act, fields, so_far, name, "result", **ended)
+    if len(to) <= MAX_REDIRECT_BYTES:
+        return redirect(visit.request, to)
+    query = parse_qsl(urlsplit(to).query, keep_blank_values=True)
+    return await show_result(name, act, replace(visit, fields=FormFields(query)))
 
 
 async def show_result(name: str, act: BulkAct, visit: Visit) -> Response:

@@ -13,7 +13,7 @@ from acemq.deck.acts.single import FormInput
 from acemq.deck.addresses import address
 from acemq.deck.fields import FormFields
 from acemq.deck.kept_looks import kept_looks, known_depth
-from acemq.deck.views.dead import CAUSE_FIELDS, cause_of
+from acemq.deck.views.dead import check_answer
 from acemq.deck.visit import Visit
 from acemq.ops import bulk_messages
 from acemq.ops.bulk import BulkResult, BulkScope, Pace, Preview
@@ -21,12 +21,12 @@ from acemq.ops.bulk_messages import MessageSelection
 from acemq.ops.dead_letters import DeadLetter
 
 _UNREAD = (
-    "A preview reads the first 10,000 messages that no other process is reading. Those behind them stay, and may match"
+    "A preview counts up to 10,000 messages that no other process is reading. Those behind them stay, and may match"
 )
 
 
 def _selection(fields: FormFields) -> MessageSelection:
-    where = tuple(f"{name}={value}" for name, value in cause_of(fields.given).items())
+    where = fields.where()
     ids = fields.ids()
     if not (where or ids or fields.text("all")):
         raise HTTPException(400, "No message is selected. Go back, and tick at least one row.")
@@ -35,6 +35,7 @@ def _selection(fields: FormFields) -> MessageSelection:
 
 async def _preview(verb: Literal["purge", "replay"], visit: Visit) -> Preview[DeadLetter]:
     selection = _selection(visit.fields)
+    await check_answer(visit, selection.source)
     async with visit.readings.turn("fetch"):
         known = known_depth(visit, selection.source)
         preview = await bulk_messages.preview(await visit.mq(), verb, selection, known=known)
@@ -53,6 +54,7 @@ async def _act(verb: Literal["purge", "replay"], visit: Visit, scope: BulkScope,
             "Confirm a new preview, or use `acemq dlq purge`.",
         )
     run = bulk_messages.purge if verb == "purge" else partial(bulk_messages.replay, rate=rate)
+    await check_answer(visit, selection.source)
     async with visit.readings.turn("fetch"):  # messages that a view has fetched would not be reached
         # Clear the scans of all sources, as `ledger.dlq` stands for the dead-letter queues of its partitions.
         kept_looks(visit).scans.clear()
@@ -69,7 +71,8 @@ BULK_ACTS = {
         done="replayed",
         thing="message",
         lead="Each returns to the queue that it failed in, and starts at attempt 1. One that fails again comes back.",
-        selected_by=("source", *CAUSE_FIELDS, "all"),
+        selected_by=("source", "all"),
+        reads_queue=True,
         inputs=[FormInput("rate", "Messages per second", "number", hint="Empty: as fast as possible.")],
         more=_UNREAD,
         preview=partial(_preview, "replay"),
@@ -82,7 +85,8 @@ BULK_ACTS = {
         thing="message",
         lead="They are deleted for good. The other messages keep their places.",
         role="purge",
-        selected_by=("source", *CAUSE_FIELDS, "all"),
+        selected_by=("source", "all"),
+        reads_queue=True,
         more=_UNREAD,
         preview=partial(_preview, "purge"),
         run=partial(_act, "purge"),

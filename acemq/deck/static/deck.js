@@ -126,8 +126,9 @@ function continueAct() {
 // ---- Start ----
 
 const address = new URL(location.href);
-if (address.searchParams.has("said")) {  // a result is no part of a link for a colleague
-  address.searchParams.delete("said");
+const passing = ["said", "ticket", "ticket_until"].filter((name) => address.searchParams.has(name));
+if (passing.length && !document.querySelector("meta[http-equiv=refresh]")) {  // a result is no part of a link for a colleague
+  passing.forEach((name) => address.searchParams.delete(name));
   history.replaceState(null, "", address);
 }
 enhance(document);

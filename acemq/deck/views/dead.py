@@ -6,7 +6,7 @@ Views take turns: a message that one has fetched is hidden from the other. That 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable
 from contextlib import nullcontext
 from datetime import timedelta
 
@@ -14,27 +14,24 @@ from starlette.exceptions import HTTPException
 from starlette.responses import Response
 
 from acemq.deck import kept_looks
+from acemq.deck.access import check_role
 from acemq.deck.fields import FILTER_FIELDS
 from acemq.deck.visit import PAGE_ROWS, Visit
-from acemq.errors import AcemqError
+from acemq.errors import AcemqError, ConfigurationError
 from acemq.jobs.values import Fault, Place
-from acemq.ops import dead_letters
+from acemq.ops import dead_letters, filters
 from acemq.ops.bulk_messages import MessageSelection
-from acemq.ops.dead_letters import DeadLetter, QueueScan, faults_of
+from acemq.ops.dead_letters import QueueScan
 from acemq.ops.facts import format_body, message_facts
 from acemq.ops.looks import Extent
 from acemq.ops.sources import SOURCE_LIMIT, SourceName, extra_seconds_of, read_each, reason_of
 
-# Each view reads a queue for longer than the view that links to it, so that it reaches as far.
 LIST_TIME = timedelta(seconds=4)
-QUEUE_TIME = timedelta(seconds=8)
-MESSAGE_TIME = timedelta(seconds=11)
+"""The list of all faults reads each queue for so long. The view of one queue reads all of it."""
 FETCH_LIMIT = timedelta(seconds=16)
 """Time limit for reading messages and requeueing them."""
 JOBS_GROUPED = 5_000
 FAULTS_SHOWN = 20
-CAUSE_FIELDS = ("how", "error-type")
-"""The fields of `ops.filters` that group messages into a fault. An empty one matches a message that lacks it."""
 
 
 async def show(visit: Visit) -> Response:
@@ -61,7 +58,7 @@ async def _show_faults(visit: Visit) -> Response:
 
     async def scan(source: str) -> None:
         try:
-            scans[source] = await kept_looks.scan(visit, source, LIST_TIME)
+            scans[source] = await kept_looks.scan(visit, MessageSelection(source), LIST_TIME)
         except AcemqError as error:  # the other queues are still shown
             silent.append(f"broker, for {source}: {reason_of(error)}")
 
@@ -88,11 +85,11 @@ async def _show_faults(visit: Visit) -> Response:
 
     _refuse_refresh(visit)
     await asyncio.gather(read("broker", read_messages, FETCH_LIMIT), read("job store", read_jobs, SOURCE_LIMIT))
-    parts = [scans.get(source) or QueueScan(source, (), Extent(0, depth)) for source, depth in depths.items()]
+    parts = [scans.get(source) or QueueScan(source, (), (), Extent(0, depth)) for source, depth in depths.items()]
     dead_jobs = sum(each.count for each in of_jobs)
     return visit.page(
         "dead.html",
-        faults=visit.window([*(fault for each in parts for fault in faults_of(each.source, each.messages)), *of_jobs]),
+        faults=visit.window([*(fault for each in parts for fault in each.faults), *of_jobs]),
         dead_jobs=dead_jobs,
         depths={each.source: each.extent.total for each in parts if each.extent.total},
         unread={each.source: each.extent for each in parts if each.extent.unread},
@@ -113,44 +110,44 @@ async def _show_job_fault(visit: Visit) -> Response:
 
 async def _show_source(visit: Visit, source: str) -> Response:
     _check_fetch(visit, source)
-    async with visit.readings.turn("fetch"), asyncio.timeout(await _fetch_seconds(visit, source)):
-        found = await kept_looks.scan(visit, source, QUEUE_TIME)
-    cause = cause_of(visit.fields.given)
-    matching = [each for each in found.messages if _has_cause(cause, each)]
+    where = visit.fields.where()
+    form = {"source": source, "where": where, "filter_fields": filters.FIELDS}
+    try:
+        selection = MessageSelection(source, where)
+    except ConfigurationError as error:
+        return visit.page("message_fault.html", 400, **form, refusal=reason_of(error))
+    if any(map(filters.reads_contents, where)):
+        check_role(visit.operator, "operate")  # The number of matches would give the contents away.
+    await check_answer(visit, source)
+    async with visit.readings.turn("fetch"):
+        found = await kept_looks.scan(visit, selection)
     return visit.page(
         "message_fault.html",
-        source=source,
-        cause=cause,
-        faults=visit.window(faults_of(source, matching), "faults_from", FAULTS_SHOWN),
-        messages=visit.window(matching),
-        replayed=sum(each.replays > 0 for each in matching),
+        **form,
+        refusal=None,
+        faults=visit.window(found.faults, "faults_from", FAULTS_SHOWN),
+        messages=visit.window(found.messages),
+        matches=found.matches,
+        replayed=sum(each.replays > 0 for each in found.messages),
         extent=found.extent,
     )
 
 
 async def show_message(visit: Visit, source: str, id: str) -> Response:
     _check_fetch(visit, source)
-    async with visit.readings.turn("fetch"), asyncio.timeout(await _fetch_seconds(visit, source)):
-        known = kept_looks.known_depth(visit, source)
-        message = await dead_letters.find(await visit.mq(), source, id, within=MESSAGE_TIME, known=known)
+    await check_answer(visit, source)
+    async with visit.readings.turn("fetch"):
+        message = await dead_letters.find(await visit.mq(), source, id, known=kept_looks.known_depth(visit, source))
     body = format_body(message.body) if visit.operator.may("operate") else None
     return visit.page("message.html", source=source, message=message, facts=message_facts(message), body=body)
 
 
-async def _fetch_seconds(visit: Visit, source: str) -> float:
+async def check_answer(visit: Visit, source: str) -> None:
+    """Raise if the broker is silent, so that it does not get the time of a long queue."""
     async with asyncio.timeout(SOURCE_LIMIT.total_seconds()) as limit:
         extra = extra_seconds_of(mq := await visit.mq())
         limit.reschedule((limit.when() or 0) + extra)
-        await mq.exists(source)  # a silent broker does not get the time of a long queue
-    return FETCH_LIMIT.total_seconds() + extra
-
-
-def cause_of(fields: Mapping[str, str]) -> dict[str, str]:
-    return {name: fields[name] for name in CAUSE_FIELDS if name in fields}
-
-
-def _has_cause(cause: Mapping[str, str], message: DeadLetter) -> bool:
-    return cause.items() <= {"how": message.how or "", "error-type": message.error_type or ""}.items()
+        await mq.exists(source)
 
 
 def _check_fetch(visit: Visit, source: str) -> None:

@@ -13,6 +13,8 @@ from acemq.deck.responses import redirect
 from acemq.deck.visit import Visit
 from acemq.ops.explain import explain
 
+EVENTS_SHOWN = 100
+
 
 async def find(visit: Visit) -> Response:
     id = (visit.fields.text("id") or "").strip()
@@ -25,4 +27,5 @@ async def show_explanation(visit: Visit, id: str) -> Response:
     async with visit.readings.turn("fetch"):
         found = await explain(replace(visit.sources, answer_wait=QUICK_ANSWER_WAIT), id)
     steps = [link for trace in found.traces for step in trace.next_steps if (link := link_of(step))]
-    return visit.page("explain.html", found=found, steps=steps)
+    events = [replace(each, detail=each.detail_for(id)) for each in found.events[-EVENTS_SHOWN:]]
+    return visit.page("explain.html", found=found, events=events, steps=steps)

@@ -1,4 +1,4 @@
-"""The view of one queue."""
+"""The views of one queue and of one pipeline."""
 
 from __future__ import annotations
 
@@ -7,14 +7,13 @@ from starlette.responses import Response
 
 from acemq.deck.charts import trend_chart
 from acemq.deck.queue_rows import queue_rows
+from acemq.deck.readings import Snapshot
 from acemq.deck.visit import Visit
 
 
 async def show_broker_queue(visit: Visit, name: str) -> Response:
-    found = await visit.snapshot()
-    for silence in found.silence_of("broker") if found.overview.broker is None else ():
-        raise HTTPException(503, silence.detail)
-    rows = (each for each in queue_rows(found) if each.kind != "jobs")
+    found = await _snapshot_of_broker(visit)
+    rows = (each for each in queue_rows(found) if each.kind in ("broker", "ordered"))
     if (row := next((each for each in rows if name == each.name or name in each.parts), None)) is None:
         raise HTTPException(404, f"Neither the topology nor a process that has answered has a queue {name!r}.")
     names = row.parts or (row.name,)
@@ -33,3 +32,25 @@ async def show_broker_queue(visit: Visit, name: str) -> Response:
         partitions=visit.window([each for each in processes.partitions if each.name == row.name], "partitions_from"),
         numbers=found.broker_queues,
     )
+
+
+async def show_pipeline(visit: Visit, name: str) -> Response:
+    found = await _snapshot_of_broker(visit)
+    steps = [each for each in queue_rows(found) if each.pipeline == name]
+    if not steps:
+        raise HTTPException(404, f"Neither the App nor a process that has answered has a pipeline {name!r}.")
+    return visit.page(
+        "pipeline.html",
+        name=name,
+        queues=found.pipelines[name],
+        steps=steps,
+        asked_at=found.asked_at,
+        trend_chart=trend_chart,
+    )
+
+
+async def _snapshot_of_broker(visit: Visit) -> Snapshot:
+    found = await visit.snapshot()
+    for silence in found.silence_of("broker") if found.overview.broker is None else ():
+        raise HTTPException(503, silence.detail)
+    return found

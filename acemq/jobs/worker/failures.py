@@ -6,16 +6,16 @@ import logging
 import math
 from contextlib import suppress
 from datetime import timedelta
-from hashlib import blake2b
 from typing import TYPE_CHECKING, ClassVar, Literal, TypeGuard
 
 import msgspec
 
 from acemq.core.ack import Ack, Verdict
 from acemq.core.clock import Duration, convert_durations
+from acemq.core.faults import fault_id
 from acemq.core.reasons import contains_error, flatten_errors, reason_text, with_dependency
 from acemq.core.telemetry import own_traceback, text_of
-from acemq.core.telemetry.logs import is_foreign, traceback_text
+from acemq.core.telemetry.logs import place_of, traceback_text
 from acemq.errors import (
     ChildDiedError,
     ConfigurationError,
@@ -255,7 +255,8 @@ def _retry_after(error: BaseException) -> timedelta | None:
 def describe(task: Task[..., object], reason: str, error: BaseException | str | None) -> FailureText:
     """Return a failure as text, which every store can keep."""
     if not isinstance(error, BaseException):
-        return FailureText(error_type="", text=cut(reason_text(error), ERROR_LIMIT), fault=_digest(task.name, reason))
+        text = reason_text(error)
+        return FailureText(error_type="", text=cut(text, ERROR_LIMIT), fault=fault_id(task.name, reason, text=text))
     error = task.shown_error(error)
     kind = type(error).__qualname__
     trace = own_traceback(error)
@@ -267,26 +268,12 @@ def describe(task: Task[..., object], reason: str, error: BaseException | str | 
             reason_text(error) if is_group else with_dependency(text_of(error).strip() or kind, error), ERROR_LIMIT
         ),
         traceback="" if trace is None else cut(traceback_text(error, trace), TRACEBACK_LIMIT),
-        fault=_digest(task.name, reason, *causes),
+        fault=fault_id(task.name, reason, *causes, text=""),
     )
 
 
 def _cause(error: BaseException, task: Task[..., object]) -> str:
-    """Return the class of an error, and its deepest place in the task's package. A client raises all at one place."""
+    """Return the fault of one error. A group has that of its errors, in any number and order."""
     function = getattr(task.function, "func", task.function)  # The function may be a `partial`.
     package = str(getattr(function, "__module__", "")).partition(".")[0]
-    deepest = ""
-    deepest_own = ""
-    trace = error.__traceback__
-    while trace is not None:
-        if not is_foreign(trace):
-            module = str(trace.tb_frame.f_globals.get("__name__"))  # the path of a file may change with each deploy
-            deepest = f"{module}:{trace.tb_frame.f_code.co_qualname}"
-            if module.partition(".")[0] == package:
-                deepest_own = deepest
-        trace = trace.tb_next
-    return f"{type(error).__qualname__} {deepest_own or deepest}"
-
-
-def _digest(*parts: str) -> str:
-    return blake2b("\n".join(parts).encode(errors="replace"), digest_size=8).hexdigest()
+    return fault_id(type(error).__qualname__, place_of(error, package), text=text_of(error).strip())

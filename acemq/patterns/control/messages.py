@@ -154,6 +154,8 @@ class ProcessStatus(msgspec.Struct, frozen=True, kw_only=True):
     ordered: tuple[OrderedStatus, ...]
     halts: tuple[HaltStatus, ...]
     stopped_readers: tuple[ReaderStop, ...] = ()
+    pipelines: Mapping[str, tuple[str, ...]] = {}
+    """The queues of the steps of each pipeline, in their order."""
 
 
 def plain(text: str) -> str:

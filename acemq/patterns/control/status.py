@@ -35,6 +35,7 @@ def status_of(process: Process, consumers: ConsumerRegistry, health: Health | No
             for each in consumers
             if isinstance(each, PartitionConsumer) and each.halt is not None
         ),
+        pipelines=consumers.pipelines,
         stopped_readers=tuple(
             replace(stop, error=plain(without_secrets(stop.error)))
             for each in consumers

@@ -154,6 +154,7 @@ class RunningPipeline(Closable, Generic[In, Out]):
         except BaseException:
             await self.close(timedelta())
             raise
+        self._runtime.consumers.pipelines[self.name] = tuple(map(self.queue_for, self.steps))
         return self
 
     def _step(self, name: str) -> PipelineStep:

@@ -16,16 +16,20 @@ from acemq._util.checks import check_range
 from acemq._util.inspection import check_plain_function
 from acemq.core.clock import Duration, check_duration
 from acemq.core.connection import Connection
+from acemq.core.faults import check_fault_id
 from acemq.core.message import Message
 from acemq.core.topology import check_name
 from acemq.core.topology.names import DEAD_LETTER_SUFFIXES as DEAD_LETTER_SUFFIXES
 from acemq.errors import ConfigurationError
+from acemq.patterns.replay.faults import FaultCounter, MessageFault, fault_of
 from acemq.patterns.replay.result import ReplayResult
 from acemq.patterns.replay.run import ReplayRun
 from acemq.patterns.replay.sources import source_depths
 
 MAX_HELD_MESSAGES = 10_000
 """Messages that a run may skip before it stops, as each stays unacknowledged until the end."""
+MAX_SEARCHED_MESSAGES = 250_000
+"""Messages that a search reads. It holds each until its end, but without body and headers."""
 MAX_BATCH_SIZE = 1_000
 
 MessageFilter = Callable[[Message[bytes]], Awaitable[bool] | bool]
@@ -107,6 +111,20 @@ class Replay(msgspec.Struct, frozen=True):
         """Return how many messages wait in the source, as the broker counts them."""
         return sum(depth.ready for depth in (await source_depths(self.connection, self.queue)).values())
 
+    async def faults(self) -> list[MessageFault]:
+        """Group the waiting messages by their cause, the largest group first. Filters, `until` and `reporting` apply.
+
+        It fetches up to 250,000 messages, and returns them to their places.
+        """
+        counter = FaultCounter(self.queue)
+
+        def count(message: Message[bytes]) -> bool:
+            counter.add(message)
+            return False
+
+        await ReplayRun(self.where(count, hold=MAX_SEARCHED_MESSAGES), self.queue, None, dry=True, copies=False).go()
+        return counter.faults()
+
     async def run(
         self,
         limit: int | None = None,
@@ -114,18 +132,20 @@ class Replay(msgspec.Struct, frozen=True):
         where: MessageFilter | None = None,
         into: str | None = None,
         hold: int | None = None,
+        fault: str | None = None,
     ) -> ReplayResult:
         """Replay the messages that wait now, in order, `limit` at most.
 
         `where` selects the messages, and the rest keeps its place. It is `async def`, or a plain function that does not
         block. Refused messages stay unacknowledged until the run ends. With `hold` of them (default: 10,000), it stops
         as `HELD`. `into` is one target for all messages. Default: each returns to the queue in which it failed.
+        `fault` selects one group of `faults()`, and makes the run reach as far as that call.
 
         A message that fails again and comes back is not replayed twice, so the run ends by itself. Raises
         `ReplayError`, with the result so far, if a copy or the connection fails. A message leaves the source only after
         its copy is confirmed. If the run is cancelled, it first finishes the current messages and returns the others.
         """
-        return await self._with(where, into, hold)._run(limit, dry=False)
+        return await self._with(where, into, hold, fault)._run(limit, dry=False)
 
     async def dry_run(
         self,
@@ -134,18 +154,22 @@ class Replay(msgspec.Struct, frozen=True):
         where: MessageFilter | None = None,
         into: str | None = None,
         hold: int | None = None,
+        fault: str | None = None,
     ) -> ReplayResult:
         """Check messages without publishing any, and return all of them. The options are those of `run`.
 
         They stay unacknowledged meanwhile, so it stops as `HELD` at 10,000, or at `hold`.
         """
-        return await self._with(where, into, hold)._run(limit, dry=True)
+        return await self._with(where, into, hold, fault)._run(limit, dry=True)
 
-    def _with(self, where: MessageFilter | None, into: str | None, hold: int | None) -> Replay:
+    def _with(self, where: MessageFilter | None, into: str | None, hold: int | None, fault: str | None) -> Replay:
         """Return the definition with the options of one run."""
         replay = self
+        if fault is not None:
+            check_fault_id(fault)
+            replay = replay.where(lambda message: fault_of(message) == fault, hold=MAX_SEARCHED_MESSAGES)
         if where is not None:
-            replay = replay.where(where, hold=self.hold)
+            replay = replay.where(where, hold=replay.hold)
         if into is not None:
             replay = replay.into(into)
         if hold is not None:

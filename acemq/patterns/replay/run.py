@@ -12,7 +12,10 @@ from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, TypeVar, cast
 
+from msgspec.structs import replace
+
 from acemq._util.aio import wait_until_done
+from acemq._util.inspection import implements
 from acemq.core import headers as h
 from acemq.core.ack import Ack
 from acemq.core.clock import Clock, InterruptibleSleep
@@ -32,6 +35,7 @@ from acemq.core.transport import (
     PublishResult,
     Settled,
     Settlement,
+    SettlesWithoutContents,
     Verb,
 )
 from acemq.errors import AcemqError, ConfigurationError, ReplayError, RouteError
@@ -48,13 +52,14 @@ log = logging.getLogger("acemq")
 T = TypeVar("T")
 
 _PULL_TIMEOUT = timedelta(milliseconds=200)
-_DRY_RUN_BATCH_SIZE = 100
-"""Messages pulled at a time by a dry run, which copies nothing."""
+_SEARCH_BATCH_SIZE = 100
+"""Messages pulled at a time by a dry run, and by a run whose filters have just refused as many."""
 _MAX_CATCH_UP_SECONDS = 0.1
 """Longest delay that a run with a rate makes up for. After a longer one it does not hurry."""
 _MAX_REQUEUE_SECONDS = 5.0
 """Longest wait until the source counts the requeued messages. Another program may take them meanwhile."""
 _COUNT_AGAIN_SECONDS = 0.01
+_MAX_REQUEUES_PER_CALL = 10_000
 
 
 class _ReplayStopped(Exception):
@@ -83,8 +88,21 @@ class _Source:
 class ReplayRun:
     """One run over a queue, or over those of all partitions, one after the other. Limits count over the whole run."""
 
-    def __init__(self, replay: Replay, target: str, limit: int | None, dry: bool, *, copies: bool = True) -> None:
-        """Without `copies` it is a purge, which only acknowledges the messages and counts them as replayed."""
+    def __init__(
+        self,
+        replay: Replay,
+        target: str,
+        limit: int | None,
+        dry: bool,
+        *,
+        copies: bool = True,
+        slice: timedelta | None = None,
+    ) -> None:
+        """Without `copies` it is a purge, which only acknowledges the messages and counts them as replayed.
+
+        `slice` is a deadline that counts from the first selected message, so that each of several runs gets further.
+        """
+        self._slice = slice
         self._copies = copies
         self._replay, self._limit, self._dry = replay, limit, dry
         self._runtime = runtime_of(replay.connection)
@@ -104,6 +122,11 @@ class ReplayRun:
         self._missing_targets = Counter[str]()
         self._held: dict[Delivery, None] = {}
         """Unacknowledged messages. The end of the run returns them in the order in which they were taken."""
+        self._held_as: dict[Delivery, Delivery] = {}
+        """For each message of the last pull, the delivery that stands for it in `_held`."""
+        self._ahead: Sequence[Delivery] = ()
+        """Messages that are pulled, and wait for their batch."""
+        self._refused_in_a_row = 0
         self._unconfirmed_acks = 0
         """Acknowledgements after which the broker has not answered yet."""
         self._generation = 0
@@ -169,7 +192,7 @@ class ReplayRun:
             room = await self._wait_for_room(source)
             if isinstance(room, ReplayStopReason):
                 return room
-            some = await self._pull(room, source)
+            some = await self._next_batch(room, source)
             if self._arrivals is None:
                 ours = some[: self._count_initial(some, source)]
             else:
@@ -188,7 +211,7 @@ class ReplayRun:
         while True:
             if (stop := self._stop_reason(source)) is not None:
                 return stop
-            most = min(_DRY_RUN_BATCH_SIZE if self._dry else self._replay.together, self._replay.hold - len(self._held))
+            most = min(_SEARCH_BATCH_SIZE if self._dry else self._replay.together, self._room_to_hold)
             if self._arrivals is None:
                 # There may be more than the broker counts. Each of those is checked before the next one is pulled.
                 most = min(most, max(source.unread, 1))
@@ -206,7 +229,7 @@ class ReplayRun:
             return ReplayStopReason.LIMIT
         if self._ends_at is not None and self._clock.monotonic() >= self._ends_at:
             return ReplayStopReason.DEADLINE
-        if len(self._held) >= self._replay.hold:
+        if self._room_to_hold <= 0:
             return ReplayStopReason.HELD
         return ReplayStopReason.DRAINED if source.depth.exact and not source.unread else None
 
@@ -216,13 +239,29 @@ class ReplayRun:
             seconds = min(seconds, self._ends_at - self._clock.monotonic())
         await self._pauses.pause(seconds)
 
+    @property
+    def _room_to_hold(self) -> int:
+        return self._replay.hold - len(self._held) + len(self._ahead)
+
+    async def _next_batch(self, most: int, source: _Source) -> Sequence[Delivery]:
+        """Among refused messages it pulls ahead. A small batch or limit would otherwise cost a round trip for each."""
+        if not self._ahead:
+            wanted = most
+            if self._refused_in_a_row >= _SEARCH_BATCH_SIZE:
+                wanted = max(most, min(_SEARCH_BATCH_SIZE, source.unread, self._room_to_hold))
+            self._ahead = await self._pull(wanted, source)
+        batch = self._ahead[:most]
+        self._ahead = self._ahead[most:]
+        return batch
+
     async def _pull(self, most: int, source: _Source) -> Sequence[Delivery]:
         # Beyond the broker's count, do not wait for messages.
         wait = _PULL_TIMEOUT if source.unread or self._arrivals is not None else timedelta()
         some = await self._ask(pull_with_low_counts(self._settler, source.queue, most, wait))
-        self._held.update(dict.fromkeys(some))
+        self._held_as = {delivery: _without_contents(delivery) for delivery in some}
+        self._held.update(dict.fromkeys(self._held_as.values()))
         if self._runtime.env.leases is not None:
-            self._runtime.env.leases.track(some, self._lose_leases)
+            self._runtime.env.leases.track(self._held_as.values(), self._lose_leases)
         self._check_still_held()
         self._unconfirmed_acks = 0  # the broker has answered after them
         return some
@@ -277,10 +316,13 @@ class ReplayRun:
             else:
                 self._put_back += 1
                 self._missing_targets[self._targets.of(delivery)] += 1
+        self._refused_in_a_row = 0 if accepted else self._refused_in_a_row + len(some)
         if self._dry:
             self._replayed.update(map(self._targets.of, accepted))
             return
         self._check_still_held()
+        if accepted and self._ends_at is None:
+            self._ends_at = _ends_at(self._slice, self._clock)
         if self._rate_limit is not None:
             self._rate_limit.spend(len(accepted))
         if not self._copies:
@@ -339,8 +381,9 @@ class ReplayRun:
     async def _acknowledge(self, some: Sequence[Delivery]) -> int:
         """Count the messages as replayed. Return how many acknowledgements have taken effect."""
         self._replayed.update(map(self._targets.of, some))
-        settled = await self._settler.settle([Settlement(delivery, Verb.ACCEPT) for delivery in some])
-        for delivery in some:
+        held = [self._held_as[delivery] for delivery in some]
+        settled = await self._settler.settle([Settlement(delivery, Verb.ACCEPT) for delivery in held])
+        for delivery in held:
             del self._held[delivery]
         done = settled.count(Settled.DONE)
         self._unconfirmed_acks += done
@@ -351,8 +394,12 @@ class ReplayRun:
 
     async def _end(self, stopped: ReplayStopReason, error: BaseException | None = None) -> ReplayResult:
         """Return the unacknowledged messages to their place, in order."""
-        held, self._held = self._held, {}
-        settled = await self._settler.settle([Settlement(delivery, Verb.REQUEUE) for delivery in held])
+        held = list(self._held)
+        self._held.clear()
+        settled = list[Settled]()
+        for start in range(0, len(held), _MAX_REQUEUES_PER_CALL):
+            part = held[start : start + _MAX_REQUEUES_PER_CALL]
+            settled += await self._settler.settle([Settlement(delivery, Verb.REQUEUE) for delivery in part])
         if self._is_link_lost:
             self._in_doubt += self._unconfirmed_acks  # written, but the broker may not have read them
         elif error is None and Settled.STALE in settled:
@@ -449,6 +496,15 @@ def _ends_at(deadline: datetime | timedelta | None, clock: Clock) -> float | Non
         return None
     length = deadline - clock.now() if isinstance(deadline, datetime) else deadline
     return clock.monotonic() + length.total_seconds()
+
+
+def _without_contents(delivery: Delivery) -> Delivery:
+    """Return what a run must keep in order to settle a delivery. Another transport may need the body to requeue it."""
+    if not implements(delivery.receipt, SettlesWithoutContents):
+        return delivery
+    emptied = replace(delivery, body=b"", headers=h.NONE, amqp=None)
+    delivery.receipt.keep_instead(emptied)
+    return emptied
 
 
 def _is_nacked(result: PublishResult) -> bool:

@@ -11,6 +11,7 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq.core.clock import SYSTEM, Clock, Duration, check_duration
+from acemq.core.headers import CORRELATION
 from acemq.stores import (
     ERROR_LIMIT,
     MAX_ATTEMPTS,
@@ -167,6 +168,12 @@ class MemoryOutboxStore:
     async def find(self, id: str, /) -> tuple[OutboxRecord, datetime | None] | None:
         row = self._rows.get(id)
         return None if row is None else (row.record, row.published_at)
+
+    async def find_related(self, text: str, most: int, /) -> list[tuple[OutboxRecord, datetime | None]]:
+        newest = reversed(self._rows.values())
+        rows = [row for row in newest if text in (row.record.key, row.record.headers.get(CORRELATION))]
+        rows.sort(key=lambda row: row.record.attempts if row.published_at is None else -1, reverse=True)
+        return [(row.record, row.published_at) for row in rows[:most]]
 
     async def release(self, id: str, /) -> bool:
         row = self._rows.get(id)

@@ -25,6 +25,7 @@ from acemq._drivers.sql.notifications import PostgresListener
 from acemq._util.checks import check_range, check_switch
 from acemq.core.clock import Duration, check_duration
 from acemq.core.envelope import from_millis, to_millis
+from acemq.core.headers import CORRELATION
 from acemq.core.security import CredentialsSource, Tls
 from acemq.core.topology import check_key
 from acemq.errors import ConfigurationError
@@ -39,6 +40,7 @@ from acemq.stores import (
     check_target,
 )
 from acemq.stores.outbox import check_max_attempts
+from acemq.stores.sql.outbox_headers import encode_headers
 from acemq.stores.sql.outbox_inserts import OutboxInserts
 from acemq.stores.sql.outbox_leases import RowLeases
 from acemq.stores.sql.outbox_rows import read_record
@@ -352,9 +354,15 @@ class DbOutboxStore:
         """Return the record, and when it was published or discarded. `None`: the store does not have it."""
         given = {"id": self._text_parameter(id)}
         row = await self._engine.run(lambda connection: connection.execute(self._statements.find, given).first())
-        if row is None:
-            return None
-        return (read_record(row)[0], None if row.published_at is None else from_millis(row.published_at))
+        return None if row is None else _record_and_end(row)
+
+    async def find_related(self, text: str, most: int, /) -> list[tuple[OutboxRecord, datetime | None]]:
+        """Return records with this key or correlation id, as `find` does. It reads the whole table."""
+        check_range("most", most, 1)
+        header = encode_headers({CORRELATION: text}).strip("{}")
+        given = {"key": self._text_parameter(text), "headers": header, "most": most}
+        rows = await self._engine.run(lambda connection: connection.execute(self._statements.find_related, given).all())
+        return [_record_and_end(row) for row in rows]
 
     async def records_after(self, position: int, most: int, /) -> list[tuple[int, OutboxRecord, bool]]:
         """Return the next records in their order, each with its position and whether it is published or discarded."""
@@ -498,6 +506,10 @@ class DbOutboxStore:
 
     def _text_parameter(self, text: str) -> Any:
         return text_parameter(self._engine.kind, text)
+
+
+def _record_and_end(row: Any) -> tuple[OutboxRecord, datetime | None]:
+    return read_record(row)[0], None if row.published_at is None else from_millis(row.published_at)
 
 
 def _age(written_at: Any) -> timedelta:

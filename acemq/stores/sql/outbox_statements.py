@@ -269,6 +269,12 @@ class OutboxStatements:
         self.delete_published = sql(f"DELETE FROM {t} WHERE {has_ids} AND published_at IS NOT NULL")
         in_index = "published_at IS NULL" if kind == "mysql" else "COALESCE(published_at, 0) = 0"
         self.pending_with_key = sql(f"SELECT count(*) FROM {t} WHERE order_key = :key AND {in_index}")
+        # Unlike `LIKE`, `REPLACE` has no wildcards, and tells capitals from small letters in every database.
+        self.find_related = sql(
+            f"SELECT {columns}, published_at FROM {t} WHERE order_key = :key "
+            "OR REPLACE(headers, :headers, '') <> headers "
+            "ORDER BY CASE WHEN published_at IS NULL THEN attempts ELSE -1 END DESC, seq DESC LIMIT :most"
+        )
         self.is_unattended = sql(
             f"SELECT NOT EXISTS (SELECT 1 FROM {t} WHERE published_at > {now} - :since) "
             f"AND NOT EXISTS (SELECT 1 FROM {t} WHERE published_at IS NULL AND leased_until > {now}) "

@@ -23,11 +23,17 @@ class DeliveryLease(msgspec.Struct, eq=False, kw_only=True):
     """A settlement had no answer. It may have taken effect, and can be repeated."""
     has_logged_stale: bool = False
 
+    def keep_instead(self, emptied: Delivery, /) -> None:
+        if self in self.holder.held:
+            self.holder.held[self] = emptied
+
 
 L = TypeVar("L", bound=DeliveryLease)
 
 
 class LeaseHolder(Protocol):
+    held: dict[Any, Delivery]
+
     def release(self, lease: Any, *, has_failed: bool = False) -> None:
         """Forget a delivery. `has_failed`: its settlement had no answer."""
 

@@ -42,6 +42,10 @@ class DeliveryHandle(msgspec.Struct, eq=False):
     tag: int
     is_stale: bool = False
 
+    def keep_instead(self, emptied: Delivery, /) -> None:
+        if self.tag in self.unacked.deliveries:
+            self.unacked.deliveries[self.tag] = emptied
+
 
 class UnackedDeliveries:
     """Deliveries of one channel that are not settled yet.

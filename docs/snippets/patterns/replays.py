@@ -15,3 +15,11 @@ def of_acme(message: Message[bytes]) -> bool:
 async def replay_acme(mq: AceMQ) -> int:
     result = await mq.replay("orders.dlq").run(where=of_acme, limit=100)
     return result.replayed
+
+
+# [faults]
+async def replay_outages(mq: AceMQ) -> None:
+    replay = mq.replay("orders.dlq")
+    for group in await replay.faults():
+        if "try again later" in group.text:
+            await replay.run(fault=group.fault)

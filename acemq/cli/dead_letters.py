@@ -1,0 +1,140 @@
+"""`acemq dlq show`: the faults of a queue, its first messages, or one message."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Annotated
+
+import typer
+
+from acemq._util.checks import check_range
+from acemq.cli.access import BrokerAccess
+from acemq.cli.command import NO_AUDIT, command
+from acemq.cli.options import SOURCE_HELP, OldLimit, Where
+from acemq.cli.output import Output, counted, search_progress
+from acemq.core.message import FailureInfo
+from acemq.errors import ConfigurationError
+from acemq.ops import dead_letters, filters, looks
+from acemq.ops.bulk import MAX_ITEMS
+from acemq.ops.facts import format_body, message_facts
+from acemq.ops.wording import class_and_text
+from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, MessageFault
+
+commands = typer.Typer()
+
+LISTED_ROWS = 20
+
+
+@command(
+    commands,
+    "show",
+    example="acemq dlq show orders.dlq",
+    codes="0, 2, 4",
+    note="It fetches the messages and requeues them to their places; "
+    "the broker marks them as redelivered, and may count the delivery.",
+    without=["topology", *NO_AUDIT],
+)
+def show_dead_letters(
+    broker: BrokerAccess,
+    source: Annotated[str, typer.Argument(help=SOURCE_HELP)],
+    id: Annotated[str | None, typer.Argument(help="Id of one message, or the beginning of it.")] = None,
+    where: Where = None,
+    limit: Annotated[
+        int | None,
+        typer.Option(help="List so many messages, up to 10,000, and read no further. Default: group all, and list 20."),
+    ] = None,
+    most: OldLimit = None,
+) -> None:
+    """Show the faults and the first messages. With an id: one message, with its traceback, headers and body."""
+    output = broker.output
+    limit = limit if most is None else most
+    wanted = [*map(filters.parse, where or ())]
+    has_failures = source.endswith(DEAD_LETTER_SUFFIXES)
+    if limit is not None:
+        check_range("limit", limit, 1, MAX_ITEMS)
+    elif not has_failures:
+        limit = LISTED_ROWS  # A look at the whole queue would keep live messages from their consumers.
+    if id is not None:
+        if where:
+            raise ConfigurationError("an id names one message; leave out --where")
+        with search_progress(output):
+            found = broker.run(lambda mq: dead_letters.find(mq, source, id))
+        output.json_items("dlq.message", [found])
+        _show_dead_letter(found, output)
+        return
+    rows = limit or LISTED_ROWS
+    with search_progress(output):
+        scan = broker.run(
+            lambda mq: dead_letters.scan(mq, source, wanted, rows=rows, limit=limit, with_contents=output.as_json)
+        )
+    messages = scan.messages
+    read = scan.extent
+    extent = f"Looked at all messages ({read.total:,})."
+    if read.hidden:
+        extent = f"Looked at {read.read:,} of {read.total:,} messages. As for the others, {looks.HIDDEN}."
+    elif read.unread:
+        extent = f"Looked at the first {read.read:,} of {read.total:,} messages."
+    output.json_items("dlq.messages", messages, looked_at=read.read, waiting=read.total, faults=scan.faults)
+    if not messages:
+        advice = "" if has_failures else f" `acemq dlq ls {source}` counts its dead letters."
+        output.hint(f"No message matches. {extent}" if read.total else f"{source} is empty.{advice}")
+        return
+    if limit is None:
+        _show_faults(scan.faults, output)
+    _show_rows(messages, output)
+    if scan.matches > len(messages):
+        output.line(f"These are the first {len(messages):,} of {scan.matches:,}.")
+    if where or read.unread:
+        output.line(extent)
+
+
+def _show_faults(faults: Sequence[MessageFault], output: Output) -> None:
+    listed = faults if output.wide else faults[:LISTED_ROWS]
+    rows = [(each.fault or None, each.count, each.how, _cause(each)) for each in listed]
+    output.table(("FAULT", "MESSAGES", "HOW", "ERROR"), rows, right=("MESSAGES",))
+    if len(listed) < len(faults):
+        output.line(f"--wide also lists the {counted(len(faults) - len(listed), 'smaller fault')}.")
+    output.line("To show, replay or purge one fault, add --where fault=FAULT.")
+    output.line()
+
+
+def _cause(fault: MessageFault) -> str:
+    error = class_and_text(fault.error_type, fault.text) or "no cause is recorded"
+    return error if fault.raised_in is None else f"{error} (in {fault.raised_in})"
+
+
+def _show_rows(messages: Sequence[dead_letters.DeadLetter], output: Output) -> None:
+    output.table(
+        ("#", "ID", "TYPE", "ATTEMPT", "REPLAYS", "FAILED AT", "HOW", "ERROR"),
+        [
+            (
+                message.place,
+                output.listed_id(message.id),
+                message.type,
+                message.attempt,
+                message.replays,
+                message.failed_at,
+                message.how,
+                message.error if output.wide else _short_error(message),
+            )
+            for message in messages
+        ],
+        right=("#", "ATTEMPT", "REPLAYS"),
+        one_line_each=True,
+    )
+
+
+def _short_error(message: dead_letters.DeadLetter) -> str:
+    """Return the error without its first words, which repeat the column HOW."""
+    return class_and_text(message.error_type, FailureInfo(message.error, how=message.how).reason)
+
+
+def _show_dead_letter(message: dead_letters.DeadLetter, output: Output) -> None:
+    output.table(("MESSAGE", f"{message.place} in the queue"), message_facts(message))
+    output.line()
+    if message.traceback is not None:
+        output.line(message.traceback)
+        output.line()
+    output.table(("HEADER", "VALUE"), [(name, str(value)) for name, value in sorted(message.listed_headers.items())])
+    output.line()
+    output.line(format_body(message.body))

@@ -1,0 +1,123 @@
+"""The part of a history that the broker and the running processes know: dead letters and halts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from msgspec.structs import replace
+
+from acemq.core import headers as h
+from acemq.core.connection import Connection
+from acemq.core.message import Message
+from acemq.core.routes import RoutingSlip, readable_slip
+from acemq.core.topology import dead_letter_queue_of, parked_queue_of
+from acemq.errors import AcemqError
+from acemq.ops.attention.broker import step_for
+from acemq.ops.attention.entries import NextStep
+from acemq.ops.broker_survey import BrokerSurvey
+from acemq.ops.dead_letters import DeadLetter, scan
+from acemq.ops.explain.history import MAX_MATCHES, Event, Leads, Standing, Trace
+from acemq.ops.filters import MessageFilter
+from acemq.ops.sources import (
+    reason_of,
+)
+from acemq.patterns.control.messages import plain
+from acemq.patterns.ordered.keys import hash_of
+from acemq.patterns.replay.copies import replayed_at
+
+
+async def traces_in_broker(mq: Connection, survey: BrokerSurvey, leads: Leads) -> list[Trace]:
+    """The queues are read one after the other, so that the messages of only one are held at a time."""
+    traces = [_trace_of_halts(survey, leads)]
+    for each in survey.queues:
+        for source, depth in (
+            (dead_letter_queue_of(each.queue), each.dead),
+            (parked_queue_of(each.queue), each.parked),
+        ):
+            if depth:
+                traces.append(await _trace_in_queue(mq, source, depth, leads))
+            elif depth is not None:
+                traces.append(Trace(source="broker", looked=(source,)))
+    return traces
+
+
+def _trace_of_halts(survey: BrokerSurvey, leads: Leads) -> Trace:
+    ids = set(map(plain, leads.ids))
+    halts = [each for each in survey.processes.halts if each.message_id in ids or each.key == plain(leads.text)]
+    events = list[Event]()
+    for halt in halts:
+        where = f"{halt.name}, partition {halt.partition}"
+        events.append(Event(halt.since, "halted", where, halt.error, attempt=halt.attempts, message=halt.message_id))
+    unsearched = list(survey.notes)
+    if unread := [*survey.unread, *(each.queue for each in survey.queues if each.ready is None)]:
+        unsearched.append(f"The dead letters of these queues were not read: {', '.join(unread)}.")
+    answers = len(survey.processes.answers)
+    noun = "process" if answers == 1 else "processes"
+    return Trace(
+        source="broker",
+        looked=(f"halted partitions of {answers:,} {noun}",) if answers else (),
+        events=tuple(events),
+        next_steps=tuple(map(step_for, halts)),
+        standings=tuple(Standing("stopped", f"Halted in {each.where}", each.at) for each in events),
+        unsearched=tuple(unsearched),
+    )
+
+
+async def _trace_in_queue(mq: Connection, source: str, depth: int, leads: Leads) -> Trace:
+    try:
+        found = await scan(mq, source, [_filter_for(leads)], rows=MAX_MATCHES, with_contents=True, known=depth)
+    except AcemqError as error:
+        return Trace(source="broker", looked=(), unsearched=(f"{source} was not searched: {reason_of(error)}",))
+    messages = found.messages
+    extent = found.extent
+    gaps = ["Headers keep only the last failure and the last replay of a message."] if messages else []
+    if found.matches > len(messages):
+        gaps.append(f"Only {len(messages)} of the {found.matches:,} matches in {source} are shown.")
+    partly = f"Only {extent.read:,} of the {extent.total:,} messages of {source} were searched."
+    state = "Parked" if source.endswith(".parked") else "Dead-lettered"
+    return Trace(
+        source="broker",
+        looked=(source,),
+        events=tuple(
+            replace(event, message=each.id) for each in messages for event in _events_of_message(each, source)
+        ),
+        gaps=tuple(gaps),
+        next_steps=tuple(NextStep("dlq show", (source, id)) for id in dict.fromkeys(each.id for each in messages)),
+        standings=tuple(Standing("stopped", f"{state} in {source}", each.failed_at) for each in messages),
+        unsearched=(partly,) if extent.unread else (),
+        correlations=tuple(each.correlation_id for each in messages),
+    )
+
+
+def _filter_for(leads: Leads) -> MessageFilter:
+    """Accept the known messages, those that they have caused, and those with the text as their key."""
+    key_hash = f":{hash_of(leads.text)}"  # A key from the payload is in the headers only as its hash.
+
+    def accepts(message: Message[bytes]) -> bool:
+        headers = message.wire_headers
+        if not leads.ids.isdisjoint((message.id, message.correlation_id, h.text(headers.get(h.CAUSATION)))):
+            return True
+        return (h.text(headers.get(h.KEY_HASH)) or "").endswith(key_hash)
+
+    return accepts
+
+
+def _events_of_message(message: DeadLetter, source: str) -> Iterator[Event]:
+    queue = message.failed_queue or source.rpartition(".")[0]
+    if message.first_seen is not None:
+        yield Event(message.first_seen, "first seen", queue, f"type {message.type}" if message.type else "")
+    if message.replays:
+        origin = h.text(message.headers.get(h.REPLAYED_FROM)) or source
+        yield Event(replayed_at(message.headers), "replayed", origin, f"replay {message.replays:,}")
+    error = message.error if (message.error_type or "") in message.error else f"{message.error_type}: {message.error}"
+    yield Event(message.failed_at, "failed", queue, error, message.failed_by, message.attempt)
+    yield Event(None, "now", source, f"at place {message.place:,}{_step_of(message)}")
+
+
+def _step_of(message: DeadLetter) -> str:
+    """Say how far the message has come in its pipeline or routing slip, if it has one."""
+    slip = readable_slip(message.headers)
+    if slip is None or slip.is_finished:
+        return ""
+    steps = slip.steps if isinstance(slip, RoutingSlip) else [each.label for each in (*slip.done, *slip.steps)]
+    return f"; stopped at step {slip.position + 1} of {' → '.join(steps)}"

@@ -1,0 +1,81 @@
+"""The values of which an explanation consists."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Literal
+
+import msgspec
+
+from acemq.ops.attention.entries import NextStep
+from acemq.ops.sources import SourceName, SourceStatus
+
+MAX_MATCHES = 20
+"""Most records, messages or jobs that are shown from one place."""
+
+
+class Event(msgspec.Struct, frozen=True):
+    """Something that has happened to a job or a message, or its present state."""
+
+    at: datetime | None
+    """`None`: the present state, or an event whose time is not recorded."""
+    kind: str
+    where: str
+    """A queue, a job or an outbox."""
+    detail: str = ""
+    by: str | None = None
+    attempt: int | None = None
+    message: str | None = None
+    """The id of the message, if the event is not about a job."""
+
+    def detail_for(self, searched: str) -> str:
+        """Return the detail. It names the message if that has another id than the searched one."""
+        if self.message in (None, searched):
+            return self.detail
+        return f"message {self.message}: {self.detail}".removesuffix(": ")
+
+
+class Standing(msgspec.Struct, frozen=True):
+    """The latest known state of a record, message or job."""
+
+    level: Literal["stopped", "unknown", "under way", "ended"]
+    text: str
+    at: datetime | None = None
+
+
+class Leads(msgspec.Struct, frozen=True):
+    """The text that the operator has given, and what earlier sources have found with it."""
+
+    text: str
+    ids: frozenset[str]
+    """The text, and the ids of the messages that were found."""
+    correlations: frozenset[str]
+    """These ids, and the correlation ids of those messages."""
+
+
+class Trace(msgspec.Struct, frozen=True, kw_only=True):
+    """The part of an id's history that one source knows."""
+
+    source: SourceName
+    looked: tuple[str, ...]
+    """The places that were searched."""
+    events: tuple[Event, ...] = ()
+    gaps: tuple[str, ...] = ()
+    """Notes on the parts of the history that cannot be known."""
+    next_steps: tuple[NextStep, ...] = ()
+    standings: tuple[Standing, ...] = ()
+    unsearched: tuple[str, ...] = ()
+    """Notes on the places that could have a match, and were not searched."""
+    correlations: tuple[str, ...] = ()
+    """The correlation ids of the messages that were found."""
+
+
+class Explanation(msgspec.Struct, frozen=True):
+    id: str
+    heading: Standing
+    events: tuple[Event, ...]
+    """Events of all sources, oldest first; those without a time come last. An id that was not found has none."""
+    unsearched: tuple[str, ...]
+    gaps: tuple[str, ...]
+    traces: tuple[Trace, ...]
+    sources: tuple[SourceStatus, ...]

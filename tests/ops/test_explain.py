@@ -1,0 +1,73 @@
+"""`explain` follows an order through the outbox, the broker and the jobs."""
+
+import pytest
+
+import acemq
+from acemq import Envelope, FatalError, MemoryJobStore, MemoryOutboxStore, OutboxRecord, Topology
+from acemq.jobs import Jobs
+from acemq.ops import looks
+from acemq.ops.explain import explain
+from acemq.ops.sources import Sources
+from tests.waiting import until, until_async
+
+pytestmark = [pytest.mark.virtual_time, pytest.mark.filterwarnings("ignore:.*MemoryOutboxStore")]
+
+
+@pytest.fixture
+async def sources():
+    """Order 0 is handled, 1 and 2 are dead letters, and the job of order 3 is dead."""
+    topology, outbox, jobs = Topology().queue("orders", dead_letter=True), MemoryOutboxStore(), Jobs(MemoryJobStore())
+
+    @jobs.task("invoice")
+    async def invoice() -> None:
+        raise FatalError("no tax number")
+
+    async def ship(message):
+        if message.payload in (1, 2):
+            raise FatalError("no such street")
+        if message.payload == 3:
+            await invoice.enqueue()
+
+    async def broker():
+        return mq
+
+    async with jobs, acemq.connect("memory://", control="all") as mq:
+        await mq.declare(topology)
+        for number in range(4):
+            envelope = Envelope.of("order", id=f"m-{number}", correlation_id=f"order-{number}")
+            await outbox.add(OutboxRecord.of("", "orders", number, envelope=envelope, key=f"account-{number}"))
+        await mq.outbox(outbox).sweep()
+        async with mq.consume("orders", int, ship, concurrency=1) as consumer:
+            await until(lambda: consumer.counters.acked == consumer.counters.dead_lettered == 2)
+            await jobs.run("default", until_idle=True)
+            yield Sources(broker=broker, topology=topology, outbox=outbox, jobs=jobs)
+
+
+@pytest.mark.parametrize("prefix", ["m", "order", "account"])
+async def test_id_correlation_id_and_key_lead_to_the_latest_state(sources, prefix):
+    assert [(await explain(sources, f"{prefix}-{number}")).heading.text for number in (0, 2, 3, 4)] == [
+        f"Published from outbox {sources.outbox.name}",
+        "Dead-lettered in orders.dlq",
+        "Job invoice is dead: fatal",
+        "No record of this id",
+    ]
+
+
+async def test_the_heading_says_that_a_part_was_not_searched(sources, monkeypatch):
+    monkeypatch.setattr(looks, "MAX_SEARCHED_MESSAGES", 1)
+    for id in ("m-2", "m-4"):
+        found = await explain(sources, id)
+        assert found.heading.text.endswith("but a part was not searched")
+        assert found.unsearched == ("Only 1 of the 2 messages of orders.dlq were searched.",)
+
+
+async def test_a_key_from_the_payload_finds_the_dead_letter_of_an_ordered_queue(sources):
+    async def refuse(_):
+        return acemq.Ack.reject("closed")
+
+    mq = await sources.broker()
+    ledger = await mq.ordered("ledger", str).keyed_by(str).partitions(1).declare()
+    await ledger.send("amy")
+    async with ledger.consume(refuse):
+        await until_async(mq.replay("ledger.dlq").pending)
+        assert [(await explain(sources, key)).heading.level for key in ("amy", "ben")] == ["stopped", "unknown"]

@@ -1,0 +1,161 @@
+"""The faults of dead letters, and the tracebacks that they carry."""
+
+import weakref
+from contextlib import asynccontextmanager
+
+import pytest
+
+import acemq
+from acemq import ConfigurationError, RetryPolicy, Topology
+from acemq.core import headers as h
+from acemq.core.faults import fault_id
+from acemq.core.message import failure_of
+from acemq.ops import filters
+from acemq.patterns.replay import faults, run
+from tests.waiting import until
+
+
+class CarrierError(Exception):
+    pass
+
+
+def address_of(order):
+    return order["postcode"]
+
+
+async def ship(message):
+    """Of ten orders, six lack a field, three meet an outage, and one is refused."""
+    number = message.payload
+    if number % 10 < 6:
+        address_of({})
+    if number % 10 < 9:
+        raise CarrierError("503 from the carrier: try again later")
+    raise CarrierError(f"409 from the carrier: a label for order o-{number} exists already")
+
+
+async def fail_orders(mq, count, handler=ship):
+    await mq.declare(Topology().queue("orders", dead_letter=True))
+    await mq.send_many("orders", range(count))
+    async with mq.consume("orders", int, handler, retry=RetryPolicy.none()) as consumer:
+        await until(lambda: consumer.counters.dead_lettered == count)
+
+
+@asynccontextmanager
+async def failed(count, handler=ship, url="memory://", **options):
+    async with acemq.connect(url, **options) as mq:
+        await fail_orders(mq, count, handler)
+        yield mq
+
+
+async def letter_of(handler=ship, **options):
+    async with failed(1, handler, **options) as mq:
+        return await mq.pull("orders.dlq", bytes)
+
+
+async def test_three_causes_are_three_faults_and_one_is_replayed_alone():
+    async with failed(20) as mq:
+        replay = mq.replay("orders.dlq")
+        found = await replay.faults()
+        assert [(each.count, each.raised_in, each.text) for each in found] == [
+            (12, f"{__name__}:address_of", "'postcode'"),
+            (6, f"{__name__}:ship", "503 from the carrier: try again later"),
+            (2, f"{__name__}:ship", "409 from the carrier: a label for order # exists already"),
+        ]
+        assert (await replay.run(fault=found[1].fault)).replayed == 6
+        assert await replay.faults() == [found[0], found[2]]
+        assert h.FAILED_TRACE not in (await mq.pull("orders", int)).wire_headers
+        with pytest.raises(ConfigurationError, match="not the id of a fault"):
+            await replay.run(fault=found[0].fault[:8])
+
+
+@pytest.mark.parametrize(
+    ("one", "other", "is_same"),
+    [
+        ("no order 7", "no order 0b1c2d3e-abcd-4def-8123-456789abcdef", True),
+        ("amy@example.org owes -1,200.50.", "ben.b@example.com owes 3.", True),
+        ("duplicate key\n[parameters: amy]", "duplicate key\n[parameters: ben]", True),
+        ("'postcode'", "'street'", False),
+        ("订单7已存在", "订单7已取消", False),
+    ],
+)
+def test_only_numbers_ids_and_addresses_are_ignored(one, other, is_same):
+    assert (fault_id(text=one) == fault_id(text=other)) is is_same
+
+
+async def test_messages_beyond_the_most_faults_are_still_counted(monkeypatch):
+    monkeypatch.setattr(faults, "MAX_FAULTS", 1)
+    async with failed(10) as mq:
+        found = await mq.replay("orders.dlq").faults()
+    assert [(each.count, bool(each.fault)) for each in found] == [(6, True), (4, False)]
+
+
+@pytest.mark.parametrize("error_text", [True, False])
+async def test_a_traceback_has_texts_only_if_they_may_leave_the_program(error_text):
+    address = "amy@example.org"
+
+    async def refuse(_):
+        error = ValueError(address)
+        error.add_note(address)
+        raise error from KeyError(address)
+
+    letter = await letter_of(refuse, error_text=error_text)
+    assert "in refuse" in letter.failure.traceback
+    assert str(letter.wire_headers).count(address) == (4 if error_text else 0)
+
+
+async def test_a_long_traceback_keeps_its_first_and_last_frames():
+    def there(depth):
+        return back(depth) if depth else address_of({})
+
+    def back(depth):
+        return there(depth - 1)
+
+    async def descend(_):
+        there(40)
+
+    traceback = (await letter_of(descend)).failure.traceback
+    assert len(traceback.encode()) <= 4_000
+    assert all(each in traceback for each in ("in descend", "[...]", "in address_of"))
+
+
+async def test_a_traceback_of_an_earlier_failure_is_not_shown():
+    headers = (await letter_of()).wire_headers
+    again = failure_of({**headers, h.FAILED_AT: headers[h.FAILED_AT] + 1})
+    assert (again.raised_in, again.traceback) == (None, None)
+
+
+async def test_the_class_in_a_filter_needs_no_module():
+    letter = await letter_of()
+    tests = ("=KeyError", "=builtins.KeyError", "=Error", "=", "!=KeyError")
+    assert [filters.parse(f"error-type{each}")(letter) for each in tests] == [True, True, False, False, False]
+
+
+async def test_a_run_keeps_no_contents_of_the_messages_that_it_has_passed(tmp_path):
+    alive, counts = weakref.WeakSet(), []
+
+    def refuse(message):
+        alive.add(message.delivery)
+        counts.append(len(alive))
+        return False
+
+    async with failed(10, url=f"sqlite:///{tmp_path}/mq.db") as mq:
+        await mq.replay("orders.dlq").run(where=refuse)
+        assert max(counts) <= 2
+        assert sorted(each.payload for each in await mq.pull_many("orders.dlq", int, most=10)) == [*range(10)]
+
+
+async def test_a_run_pulls_ahead_among_refused_messages_and_keeps_its_limit(monkeypatch):
+    pulls = []
+
+    async def counted(*arguments, pull=run.pull_with_low_counts):
+        pulls.append(arguments)
+        return await pull(*arguments)
+
+    monkeypatch.setattr(run, "pull_with_low_counts", counted)
+    async with acemq.connect("memory://") as mq:
+        await mq.declare(Topology().queue("orders", dead_letter=True))
+        await mq.send_many("orders.dlq", range(300))
+        result = await mq.replay("orders.dlq").run(1, where=lambda message: int(message.body) >= 250)
+        assert (result.replayed, result.looked_at, len(pulls)) == (1, 251, 102)
+        left = await mq.pull_many("orders.dlq", int, most=300)
+        assert [each.payload for each in left] == [*range(250), *range(251, 300)]
