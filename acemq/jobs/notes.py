@@ -11,21 +11,22 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
-from acemq.jobs.stores.signals import ENDED, PREFIX, TIMED_OUT, Entries, signal_entry
+from acemq.jobs.stores.signals import ENDED, NOTES, TIMED_OUT, Entries, signal_entry
 from acemq.jobs.values import EncodedResult
 
-NOTES = f"{PREFIX}notes "
-"""Begins the name of an entry with a list of notes. The number of the first one follows."""
-
-NoteKind: TypeAlias = Literal["seen", "failed", "cancelled", "called", "withdrawn", "retry", "progress", "plan"]
+NoteKind: TypeAlias = Literal[
+    "called", "seen", "failed", "cancelled", "excused", "passed", "withdrawn", "retry", "cut off", "progress", "plan"
+]
 """
-- `seen`: one of several branches has got the entry `name`. For the end of a wait, `data` is that entry.
-- `failed`: the step `name` has raised the error in `data`, and the handler has gone on.
-- `cancelled`: the handler has cancelled the step `name`. `data` has the seconds since the start of that run.
-- `called`: the handler, or the step `name` of a saga, has made the call in `data` while a step was running, or
-  has met that timeout of `asyncio.wait`.
+- `called`: the handler has called the step or wait `name`.
+- `seen`: the handler has got its result. For a wait, `data` is a copy of the `entry` with its end.
+- `failed`: the step `name` has raised the error in `data`.
+- `cancelled`: the handler has cancelled the step `name`.
+- `excused`: a replay need not come to `name`, and its earlier notes set no order.
+- `passed`: a run has gone on without some records, whose digest is `name`. Its retry does so at once.
 - `withdrawn`: the note whose number is `name` no longer counts.
 - `retry`: the step `name` has failed, and runs again by its own policy. `data` is a `StepRetry`.
+- `cut off`: a suspension has come too early, so the later ones wait longer.
 - `progress`: `data` is the last `Progress` before a suspension.
 - `plan`: `data` has the names of the steps with which a saga goes on.
 """
@@ -38,9 +39,12 @@ class Note(msgspec.Struct, frozen=True, omit_defaults=True):
     name: str
     data: EncodedResult = EncodedResult("", "")
     error_type: str | None = None
-    beside_busy_parent: bool = False
-    """A task that has started branches was awaiting something else, so a replay need not wait for it."""
-    saga_step: str = ""
+    visit: int = 0
+    """The number of earlier calls with this name."""
+    seconds: int = 0
+    """How long the handler has run before it made or cancelled the call."""
+    entry: str = ""
+    saga_step: str | None = None
 
 
 class StepRetry(msgspec.Struct, frozen=True):

@@ -13,6 +13,7 @@ from math import inf
 import acemq
 from tests.simulation.choosing import choose_again
 from tests.simulation.search import AWS, JOBS, MESSAGES
+from tests.simulation.workflows.comparison import DrawnWorkflows
 
 PROGRESS_SECONDS = 60
 
@@ -30,7 +31,9 @@ def check_fixed_seeds(simulations):
 def main():
     parser = argparse.ArgumentParser(prog="python -m tests.simulation", description=__doc__)
     parser.add_argument("--minutes", type=float, default=inf, help="stop after this time (default: never)")
-    parser.add_argument("--of", choices=("messages", "aws", "jobs"), help="simulate only these (default: all in turn)")
+    parser.add_argument(
+        "--of", choices=("messages", "aws", "jobs", "workflows"), help="simulate only these (default: all in turn)"
+    )
     which = parser.add_mutually_exclusive_group()
     which.add_argument("--seed", type=int, help="check only this seed")
     which.add_argument("--first", type=int, default=secrets.randbelow(10**12), help="begin here (default: at random)")
@@ -44,6 +47,8 @@ def main():
         return choose_again(simulations)
     if options.fixed:
         return check_fixed_seeds(simulations)
+    if options.of in (None, DrawnWorkflows.name):  # Their fixed seeds are ordinary tests.
+        simulations.append(DrawnWorkflows())
     seeds = itertools.count(options.first) if options.seed is None else [options.seed]
     first = options.first if options.seed is None else options.seed
     began = reported = time.monotonic()

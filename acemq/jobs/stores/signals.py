@@ -33,7 +33,7 @@ _OF_WAIT = f"{PREFIX}wait"
 BEGAN = f"{_OF_WAIT} "
 ENDED = f"{_OF_WAIT}ed "
 LEFT = f"{_OF_WAIT}-left "
-"""The handler has cancelled the wait, as the loser of a race."""
+"""The handler has cancelled the wait, as a task group does after an error."""
 RESUMED = f"{_OF_WAIT}-resumed "
 """The handler has come back to a wait that it had left."""
 RENEWED = f"{_OF_WAIT}-again "
@@ -45,12 +45,8 @@ SIGNAL = f"{PREFIX}signal "
 _RECEIPT = f"{PREFIX}receipt "
 ENQUEUED = f"{PREFIX}enqueued "
 """Has the ids of the jobs that a step is about to enqueue."""
-CAUGHT = f"{PREFIX}caught "
-"""Has the note on a failed call of a step within another step."""
-ESCAPED = f"{PREFIX}escaped "
-"""The failure whose note has this number has ended a run. Before the name of a `CAUGHT` entry, it withdraws that."""
-UPHELD = f"{PREFIX}upheld "
-"""That failure stays, as the handler has acted on it."""
+NOTES = f"{PREFIX}notes "
+"""Begins the name of an entry with a list of notes. The number of the first one follows."""
 
 TIMED_OUT = EncodedResult("", "timeout")
 """The value that is stored in place of a signal when a single wait times out."""
@@ -108,7 +104,7 @@ class AcceptedSignal(NamedTuple):
 
 def is_progress(name: str) -> bool:
     """Whether an entry gives its job new attempts. Those that each failing run may write must not."""
-    return not name.startswith((VERSION, ENQUEUED, RENEWED, ESCAPED, UPHELD))
+    return not name.startswith((VERSION, ENQUEUED, RENEWED, NOTES))
 
 
 def as_entry(value: object) -> EncodedResult:

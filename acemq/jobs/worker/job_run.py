@@ -10,7 +10,7 @@ from concurrent.futures import Future
 from contextlib import contextmanager, suppress
 from contextvars import Context
 from datetime import datetime, timedelta
-from functools import partial, wraps
+from functools import partial
 from hashlib import sha256
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, cast
@@ -56,8 +56,7 @@ from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.duplicates import Duplicate
 from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned, GivenUp, decide
 from acemq.jobs.worker.versions import take_over
-from acemq.jobs.worker.workflow.branches import Branches
-from acemq.jobs.worker.workflow.turns import Suspended, is_suspension
+from acemq.jobs.worker.workflow.branches import Branches, Suspended, is_suspension
 from acemq.jobs.worker.workflow.workflow import Workflow
 
 if TYPE_CHECKING:
@@ -257,10 +256,6 @@ class JobRun:
         return None if (steps := self._workflow) is None else steps.turns.fault
 
     @property
-    def has_executor_calls(self) -> bool:
-        return bool(self._executor_calls)
-
-    @property
     def attempt(self) -> int:
         """The number by which the store counts this run."""
         return 1 if self.has_new_attempts else self.job.attempt + 1
@@ -344,18 +339,26 @@ class JobRun:
         self, function: Callable[..., Awaitable[object]], /, *args: object, **kwargs: object
     ) -> object:
         """Call a handler or the step of a saga. Returns its result, or `None` if a wait has ended it."""
-        self.branches = branches = Branches(function, self._worker.loop)
+        self.branches = branches = Branches(self._worker.loop)
         try:
-            return await function(*args, **kwargs)
+            result = await function(*args, **kwargs)
+        except GeneratorExit:  # The garbage collector ends a handler that was left behind.
+            raise
         except BaseException as error:
+            await self._end_call(branches, error)
             if not (self.is_suspended and is_suspension(error)):
                 raise
             return None
         finally:
             self.branches = None
-            if self._workflow is not None:
-                self._workflow.turns.end_call(branches)
-                self._raise_fault()
+        if self._workflow is not None:
+            await self._end_call(branches, None)
+        return result
+
+    async def _end_call(self, branches: Branches, error: BaseException | None) -> None:
+        if self._workflow is not None:
+            await self._workflow.turns.end_call(branches, error)
+            self._raise_fault()
 
     def _call_plain(self, /, *first: object, **dependencies: object) -> object:
         try:
@@ -409,7 +412,7 @@ class JobRun:
             del thread  # The thread's error would otherwise keep itself alive, as its traceback has this frame.
         # A plain decorator around an `async def` has not done the work yet.
         if inspect.isawaitable(result):
-            return await self.until_suspended(wraps(self.task.function)(lambda: result))
+            return await self.until_suspended(lambda: result)
         return result
 
     async def _claim(self, idempotency: JobIdempotency) -> Succeed | Snooze | None:

@@ -370,7 +370,7 @@ class SagaJobRun:
         name = step if what == "step" else f"{step}/undo"
         workflow = self._workflow
         reached = workflow.names.reached()
-        workflow.turns.path.begin(name)
+        workflow.turns.begin_call(name)
         span = nullcontext() if self._spans is None else self._spans.span(what, step, self._report)
         try:
             with within_step(name, function, of_saga=True), span, workflow.steps.enqueueing_once(name):
@@ -389,12 +389,12 @@ class SagaJobRun:
                 raise
             workflow.turns.take_snooze()
             workflow.names.go_back_to(reached)
-            await workflow.turns.path.record_escape(error)
-            self._journal.forget_failures()
+            await workflow.turns.reopen_failures(error)
             return error
         if (wait := workflow.turns.take_snooze()) is not None:
             return replace(wait, note=cut(_about(name, wait.note), ERROR_LIMIT))
         if not isinstance(result, Ack) or result.verdict is Verdict.ACCEPT:
+            await workflow.check_records_are_known()
             return (None if isinstance(result, Ack) else result,)
         if isinstance(snooze := decide(self._job, result, self._plan.rules, 0, None), Snooze):
             return replace(snooze, note=_about(name, "has put the job off"))

@@ -25,7 +25,7 @@ async def take_over(store: JobStore, job: FetchedJob, task: Task[..., Any]) -> B
     own = task.defaults.version
     try:
         version = version_of(job.headers, await store.steps(job.job.id) if _may_have_run(job, store) else ())
-        if version >= own or await store.record_step(job.job, f"{VERSION}{own}", as_entry(None)):
+        if version >= own or await store.record_step(job.job, f"{VERSION}{own}", as_entry(job.job.fence)):
             return refusal_of_version(job, task, version)
     except StoreError:  # A failure of the store is not a failure of the job.
         pass

@@ -67,32 +67,98 @@ async def test_a_branch_that_takes_a_detour_is_not_cut_off_by_a_wait(world, star
     assert ((await handle.get()).view, world.calls) == ("suspended", ["request"])
 
 
-@pytest.mark.virtual_time
-async def test_a_branch_that_stays_busy_outside_of_steps_is_refused_with_its_place(world, start):
-    async def remind():
+async def slow_branch(job):
+    await asyncio.gather(job.wait_for("a", None), asyncio.sleep(3_600))
+
+
+async def slow_body(job):
+    async with asyncio.TaskGroup() as group:
+        group.create_task(job.wait_for("a", None))
         await asyncio.sleep(3_600)
 
+
+async def race(job):
+    waits = [asyncio.create_task(job.wait_for(name, None)) for name in "ab"]
+    await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
+
+
+async def as_completed(job):
+    for each in asyncio.as_completed([job.wait_for("a", None)], timeout=60):
+        await each
+
+
+async def semaphore(job):
+    async def visit(name):
+        async with room:
+            await job.sleep(name, HOUR)
+
+    room = asyncio.Semaphore()
+    await in_group(visit("a"), visit("b"))
+
+
+async def in_group(*calls):
+    async with asyncio.TaskGroup() as group:
+        for each in calls:
+            group.create_task(each)
+
+
+async def alone(*calls):
+    for each in calls:
+        await each
+
+
+async def with_errors(*calls):
+    await asyncio.gather(*calls, return_exceptions=True)
+
+
+@pytest.mark.virtual_time
+@pytest.mark.parametrize("around", [alone, asyncio.gather, in_group])
+@pytest.mark.parametrize("code", [slow_branch, slow_body, race, as_completed, semaphore])
+async def test_a_suspension_that_would_cut_off_other_work_is_refused(world, start, code, around):
     async def handler(job: JobContext):
-        await asyncio.gather(job.wait_for("signed", None), remind())
+        await around(code(job))
 
-    job = await world.run(await start(handler, retry=RetryPolicy.none()))
-    assert f"outside of a step for 5 s, at {__file__}:" in job.last_error
-    assert "use job.sleep()" in job.last_error
+    job = await world.run(await start(handler, retry=RetryPolicy.none()), 0)
+    assert "outside of a step for 5 s" in job.last_error
+    assert "use job.wait_for_any()" in job.last_error
 
 
-async def test_a_semaphore_holds_across_waits(world, start):
+@pytest.mark.virtual_time
+@pytest.mark.parametrize("outer", [asyncio.gather, in_group, with_errors])
+@pytest.mark.parametrize("inner", [asyncio.gather, in_group, with_errors])
+async def test_joined_waits_are_suspended_in_one_run_after_their_cleanup(world, start, outer, inner):
+    async def branch(job, name):
+        try:
+            await inner(job.sleep(f"{name} 1", HOUR), job.sleep(f"{name} 2", HOUR))
+            await world.do("too early")
+        finally:
+            await asyncio.sleep(0.1)
+            await world.do(name)
+
     async def handler(job: JobContext):
-        room = asyncio.Semaphore(2)
+        await outer(branch(job, "a"), branch(job, "b"))
+        await world.do("too early")
 
-        async def visit(number):
+    handle = await start(handler)
+    await world.advance(1)
+    assert ((await handle.get()).view, sorted(world.calls)) == ("suspended", ["a", "b"])
+
+
+async def test_a_semaphore_holds_across_the_retries_of_steps(world, start):
+    async def flaky(name):
+        if world.calls.count(await world.do(name)) == 1:
+            raise ConnectionError
+
+    async def handler(job: JobContext):
+        async def visit(name):
             async with room:
-                await job.step(f"enter {number}", world.do, f"{number} at {world.clock.now():%H}")
-                await job.sleep(f"stay {number}", (3, 1, 1, 1)[number] * HOUR)
+                await job.step(name, flaky, name, retry=RetryPolicy.fixed(2, HOUR))
 
-        await asyncio.gather(*map(visit, range(4)))
+        room = asyncio.Semaphore()
+        await asyncio.gather(*map(visit, "ab"))
 
-    await world.result(await start(handler))
-    assert world.calls == ["0 at 00", "1 at 00", "2 at 01", "3 at 02"]
+    await world.result(await start(handler, retry=RetryPolicy.none()))
+    assert "".join(world.calls) == "aabb"
 
 
 @pytest.mark.parametrize("cancels", [False, True])
@@ -266,13 +332,13 @@ async def test_a_replay_waits_for_a_busy_task_that_decides_a_race(world, start, 
 async def test_a_suspension_spares_a_task_that_serves_the_whole_program(world, start):
     tasks = []
 
-    async def serve(job=None):
+    async def serve():
         await asyncio.Queue().get()
 
     async def handler(job: JobContext):
-        tasks.extend(map(asyncio.create_task, (serve(), serve(job))))
+        tasks.append(asyncio.create_task(serve()))
         await job.sleep("nap", HOUR)
 
     await start(handler)
     await world.advance(1)
-    assert [task.cancel() for task in tasks] == [True, False]
+    assert [task.cancel() for task in tasks] == [True]

@@ -42,13 +42,30 @@ async def test_new_ids_give_a_failing_step_no_new_attempts(world, jobs, start):
     child = jobs.task("child")(world.do)
 
     async def fan_out():
-        await child.enqueue(str(uuid4()))
+        await child.enqueue(str(uuid4().int % 10**18))
         raise ConnectionError
 
     async def handler(job: JobContext):
         await job.step("start", fan_out)
 
     assert ((await world.run(await start(handler), HOUR)).reason, len(world.calls)) == ("transient", 5)
+
+
+async def test_a_repeated_call_with_a_fresh_uuid_is_refused_until_a_requeue(world, jobs, start):
+    child = jobs.task("child")(world.do)
+
+    async def fan_out(job):
+        await child.enqueue(f"payout {uuid4()}")
+        if job.fence == 1:
+            raise ConnectionError
+
+    async def handler(job: JobContext):
+        await job.step("start", fan_out, job)
+
+    job = await world.run(handle := await start(handler))
+    assert (job.reason, "with another UUID" in job.last_error, len(world.calls)) == ("fatal", True, 1)
+    await jobs.dead.requeue(handle.id, by="amy")
+    assert (await world.result(handle), len(world.calls)) == (None, 2)
 
 
 async def test_with_an_encrypting_codec_repeats_are_found_and_errors_are_hidden():

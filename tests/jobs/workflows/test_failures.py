@@ -117,13 +117,12 @@ async def test_each_call_of_one_name_keeps_its_own_outcome(world, start):
     assert await world.result(await start(handler)) == 2
 
 
-async def test_the_failure_of_a_thread_that_is_awaited_late_is_retried(world, start):
+async def test_the_other_steps_of_a_thread_pool_take_no_retry_away(world, start):
     def handler(job: JobContext):
-        with futures.ThreadPoolExecutor() as pool:
-            late = pool.submit(job.step_sync, "late", int, "wrong" if job.fence == 1 else "1")
-            job.step_sync("slow", lambda: bool(late.exception()))
-            job.step_sync("mail", lambda: world.calls.append("mail"))
-            late.result()
+        with futures.ThreadPoolExecutor(1) as pool:
+            first = pool.submit(job.step_sync, "first", int, "wrong" if job.fence == 1 else "1")
+            pool.submit(job.step_sync, "mail", lambda: world.calls.append("mail"))
+        first.result()
 
     assert (await world.result(await start(handler)), world.calls) == (None, ["mail"])
 
@@ -214,7 +213,7 @@ async def test_a_renamed_step_is_logged(world, start, caplog):
         await job.sleep("nap", DAY)
 
     await world.result(await start(handler))
-    assert "has run the new step 'pay', and has not used its record of step 'charge'" in caplog.text
+    assert "goes on before it has come to its recorded step 'charge'" in caplog.text
 
 
 # Sagas

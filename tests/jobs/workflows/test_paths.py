@@ -1,6 +1,7 @@
 """A failure counts only if the code has acted on it, and a replay keeps calls and outcomes in their order."""
 
 import asyncio
+from contextlib import suppress
 from datetime import timedelta
 
 import pytest
@@ -34,18 +35,6 @@ def run(request, world, jobs, start):
         return await world.run(await start(handler, retry=retry))
 
     return run
-
-
-@pytest.mark.parametrize(("failures", "state"), [(1, "succeeded"), (2, "succeeded"), (9, "dead")])
-async def test_a_failure_that_is_awaited_late_is_retried(world, run, failures, state):
-    async def code(job):
-        task = asyncio.create_task(job.step("deposit", deposit, world, failures))
-        await job.step("slow", asyncio.sleep, 0.05)
-        await asyncio.sleep(0.05)
-        await job.step("mail", world.do, "mail")
-        await task
-
-    assert ((await run(code)).state, world.calls[:3]) == (state, ["try", "mail", "try"])
 
 
 @pytest.mark.parametrize("how", ["except", "gather", "late gather", "race"])
@@ -142,7 +131,7 @@ async def test_a_call_that_a_deploy_has_removed_holds_up_one_run(world, start, c
             await job.sleep(name, HOUR)
 
     await world.result(await start(handler))
-    assert caplog.text.count("has waited in vain") == 1
+    assert caplog.text.count("goes on before it has come") == 1
 
 
 async def test_a_wait_to_which_a_loop_comes_back_is_open(world, jobs, start):
@@ -160,23 +149,35 @@ async def test_a_wait_to_which_a_loop_comes_back_is_open(world, jobs, start):
         assert [each.name for each in await jobs.read.waits(handle.id)] == names
 
 
-@pytest.mark.parametrize(("failures", "state"), [(2, "succeeded"), (99, "dead")])
-@pytest.mark.parametrize("how", ["late", "finally"])
-async def test_a_failure_that_nobody_has_caught_is_retried(world, run, how, failures, state):
-    async def late(job):
-        task = asyncio.create_task(job.step("deposit", deposit, world, failures))
-        await asyncio.sleep(0.2)
-        await job.step("mail", world.do, "mail")
-        await task
+async def test_a_refund_in_a_helper_of_finally_makes_the_failure_final(world, run):
+    async def settle(job, is_paid):
+        if not is_paid:
+            await job.step("refund", world.do, "refund")
 
-    async def tidy(job):
+    async def code(job):
+        is_paid = False
         try:
-            await job.step("deposit", deposit, world, failures)
+            await job.step("deposit", deposit, world)
+            is_paid = True
         finally:
-            await job.step("mail", world.do, "mail")
+            await settle(job, is_paid)
 
-    job = await run(late if how == "late" else tidy)
-    assert (job.state, world.calls[:4]) == (state, ["try", "mail", "try", "try"])
+    assert ((await run(code)).state, world.calls) == ("dead", ["try", "refund"])
+
+
+@pytest.mark.parametrize(("failures", "state"), [(2, "succeeded"), (99, "dead")])
+async def test_failures_that_only_other_branches_have_outlived_are_retried(world, start, failures, state):
+    async def handler(job: JobContext):
+        async def visit(name):
+            async with room:
+                await job.step(name, deposit, world, failures)
+
+        room = asyncio.Semaphore()
+        if any(await asyncio.gather(*map(visit, "abc"), return_exceptions=True)):
+            raise ConnectionError
+
+    job = await world.run(await start(handler, retry=RetryPolicy.fixed(2, 1)))
+    assert (job.state, len(world.calls)) == (state, 5 if state == "succeeded" else 6)
 
 
 @pytest.mark.parametrize("how", ["condition", "except", "late"])
@@ -199,70 +200,15 @@ async def test_a_failure_stays_after_a_refund_in_or_after_finally(world, run, ho
     assert ((await run(code)).state, world.calls) == ("dead", ["try", "mail", "refund"])
 
 
-@pytest.mark.parametrize(
-    "wrap", [asyncio.create_task, asyncio.gather, lambda c: asyncio.create_task(asyncio.wait_for(c, 60))]
-)
-@pytest.mark.parametrize("read_seconds", [0, 2])
-@pytest.mark.parametrize("timeouts", [0, 1, 3])
-async def test_asyncio_wait_times_out_as_often_in_a_replay(world, start, timeouts, read_seconds, wrap):
-    async def steps(job_id):
-        await asyncio.sleep(read_seconds)
-        return await world.link.store.steps(job_id)
-
+async def test_as_completed_gives_the_same_results_before_its_timeout(world, start):
     async def handler(job: JobContext):
-        task = wrap(job.step("check", asyncio.sleep, timeouts + 0.5))
-        count = 0
-        while not (await asyncio.wait([task], timeout=1))[0]:
-            count += 1
-        world.calls.append(count)
+        quotes = []
+        steps = [job.step(f"quote {each}", asyncio.sleep, each, each) for each in (2, 30, 1)]
+        with suppress(TimeoutError):
+            for quote in asyncio.as_completed(steps, timeout=20):
+                quotes += [await quote]
+        world.calls.append(quotes)
         await job.sleep("nap", HOUR)
 
-    world.link.steps = steps
-    await world.result(await start(handler, retry=RetryPolicy.none()))
-    assert world.calls == [timeouts] * 2
-
-
-async def test_a_timeout_that_only_a_replay_meets_is_refused(world, start):
-    async def check(job):
-        await asyncio.sleep(0 if job.fence == 1 else 20)
-        await job.step("check", asyncio.sleep, 0)
-
-    async def handler(job: JobContext):
-        done, _ = await asyncio.wait([asyncio.create_task(check(job))], timeout=1)
-        await world.do("ship" if done else "refund")
-        await job.sleep("nap", HOUR)
-
-    job = await world.run(await start(handler, retry=RetryPolicy.none()))
-    assert ("race against job.sleep()" in job.last_error, world.calls) == (True, ["ship"])
-
-
-@pytest.mark.parametrize("detour", [0, 1.5])
-async def test_a_timeout_before_the_first_step_of_its_branch_comes_again(world, start, detour):
-    async def check(job):
-        await asyncio.sleep(1.5 if job.fence == 1 else detour)
-        await job.step("check", asyncio.sleep, 0)
-
-    async def handler(job: JobContext):
-        done, _ = await asyncio.wait([task := asyncio.create_task(check(job))], timeout=1)
-        await task
-        await world.do("ship" if done else "refund")
-        await job.sleep("nap", HOUR)
-
-    await world.run(await start(handler))
-    assert set(world.calls) == {"refund"}
-
-
-async def test_a_new_timeout_is_not_refused_for_the_branches_of_an_earlier_saga_step(world, jobs):
-    async def first(order):
-        await asyncio.gather(*(current_job().step(name, world.do, name) for name in "ab"))
-
-    async def watch(job):
-        await asyncio.sleep(20)
-
-    async def second(order):
-        await current_job().sleep("nap", HOUR)
-        await asyncio.wait([task := asyncio.create_task(watch(current_job()))], timeout=1)
-        task.cancel()
-
-    saga = jobs.saga(Saga("s", int).step("first", first).step("second", second), retry=RetryPolicy.none())
-    assert (await world.run(await saga.enqueue(1))).state == "succeeded"
+    await world.result(await start(handler))
+    assert world.calls == [[1, 2]] * 2

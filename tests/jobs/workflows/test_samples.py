@@ -141,15 +141,9 @@ async def test_a_cart_takes_each_of_its_signals_once_and_in_order(world, jobs, s
 
 
 @pytest.mark.parametrize("together", [False, True])
-@pytest.mark.parametrize("form", ["wait_for_any", "asyncio.wait"])
-async def test_the_first_of_two_signals_stays_the_first(world, jobs, start, form, together):
+async def test_the_first_of_two_signals_stays_the_first(world, jobs, start, together):
     async def order(job: JobContext) -> None:
-        if form == "wait_for_any":
-            first, _ = await job.wait_for_any("decision", {"approved": None, "withdrawn": None})
-        else:
-            waits = [asyncio.create_task(job.wait_for(name, None)) for name in ("approved", "withdrawn")]
-            done, _ = await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
-            first = "approved" if waits[0] in done else "withdrawn"
+        first, _ = await job.wait_for_any("decision", {"approved": None, "withdrawn": None})
         await job.step(first, world.do, first)
         await job.sleep("rest", DAY)
 

@@ -8,7 +8,7 @@ from datetime import timedelta
 
 from acemq import Ack, FatalError, JobSnooze, RetryPolicy, StoreUnavailableError, ThrottledError
 from acemq.jobs import Dedupe, JobContext, JobIdempotency, Jobs, Misfire, Overlap, Scope, Until
-from acemq.jobs.worker.workflow.turns import Suspended
+from acemq.jobs.worker.workflow.branches import Suspended
 from tests.simulation.jobs import scenario as times
 from tests.simulation.jobs.history import Enqueued, Run, Step
 from tests.simulation.jobs.sagas import SagaSteps

@@ -6,7 +6,7 @@ from itertools import pairwise
 from math import inf
 
 from acemq import WaitTimeoutError
-from acemq.jobs.worker.workflow.turns import Suspended
+from acemq.jobs.worker.workflow.branches import Suspended
 from tests.simulation.jobs import scenario as times
 from tests.simulation.jobs.history import DELAYS, ENDED, Wait
 from tests.simulation.jobs.world import label_of, seconds_of

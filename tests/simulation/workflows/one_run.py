@@ -5,8 +5,6 @@ from contextlib import suppress
 
 from acemq.core.clock import sleep
 
-TURNS_PER_SIGNAL = 5
-
 
 class OneRun:
     def __init__(self, clock, signals):
@@ -30,8 +28,6 @@ class OneRun:
         for number, (at, signal) in self._unread.items():
             if signal in signals and at < now + timeout:
                 await sleep(self._clock, max(at - now, 0))
-                for _ in range(number * TURNS_PER_SIGNAL):  # Of two signals that have both come, the older one wins.
-                    await asyncio.sleep(0)
                 del self._unread[number]
                 return signal, number
         await sleep(self._clock, timeout)

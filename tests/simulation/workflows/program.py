@@ -36,8 +36,8 @@ class Drawing:
                 "sleep",
                 "queue",
                 "any",
-                "race",
-                "open_race",
+                "failing group",
+                "timed group",
                 "children",
                 "turns",
                 *["gather", "group"] * depth,
@@ -45,8 +45,8 @@ class Drawing:
         )
         if kind in ("gather", "group"):
             return kind, name, [self._sequence(depth - 1, f"{queue}.{each}") for each in range(2)], None
-        signals = [f"{name if kind == 'open_race' else queue} {each}" for each in "ab"]
-        if kind in ("queue", "any", "race", "open_race"):
+        signals = [f"{queue} {each}" for each in "ab"]
+        if kind in ("queue", "any", "timed group"):
             self._signals |= dict.fromkeys(signals)
         return kind, name, signals, self._seconds()
 
@@ -95,9 +95,11 @@ class Program:
                 return await job.wait_for(name, int, signal=parts[0], timeout=seconds)
             case "any":
                 return await job.wait_for_any(name, dict.fromkeys(parts, int), timeout=seconds)
-            case "race" | "open_race":
-                waits = [job.sleep(name, seconds), *(job.wait_for(name + each, int, signal=each) for each in parts)]
-                return await _race(waits, cancels=kind == "race")
+            case "failing group":
+                retry = RetryPolicy.fixed(2, seconds)
+                return await self._beside_sleep(job, name, job.step(name, self._refuse, name, retry=retry))
+            case "timed group":
+                return await self._beside_sleep(job, name, job.wait_for(name, int, signal=parts[0], timeout=seconds))
             case "children":
                 return await job.wait_for_jobs(name, await job.step(name, self._start_children, name, seconds))
             case "turns":
@@ -108,10 +110,17 @@ class Program:
             tasks = [group.create_task(self.run(job, each, seen)) for each in parts]
         return [task.result() for task in tasks]
 
+    async def _beside_sleep(self, job, name, call):
+        """An error of the call cancels the other branch, unless that has ended before."""
 
-async def _race(waits, *, cancels):
-    tasks = [asyncio.create_task(each) for each in waits]
-    done, losers = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
-    for task in losers if cancels else ():
-        task.cancel()
-    return [task.result() if task in done else "lost" for task in tasks]
+        async def sleeper():
+            await job.sleep(f"{name} sleeps", LONGEST_SECONDS / 2 + 1 / 64)
+            await job.step(f"{name} has slept", self.effect, f"{name} has slept")
+
+        try:
+            async with asyncio.TaskGroup() as group:
+                group.create_task(sleeper())
+                task = group.create_task(call)
+        except ExceptionGroup as errors:
+            raise errors.exceptions[0] from None
+        return task.result()

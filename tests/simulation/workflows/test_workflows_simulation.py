@@ -1,73 +1,9 @@
 """A drawn workflow has the same effects, at the same times, and the same result as one run without replays."""
 
-import asyncio
-from contextlib import suppress
-from datetime import timedelta
-from random import Random
-
 import pytest
 
-from acemq import JobContext, MovableClock, NotWaitingError, RetryPolicy, Saga, current_job
-from acemq.core.clock import sleep
 from tests.jobs.databases import new_database
-from tests.jobs.workflows.kills import open_world
-from tests.simulation.workflows.one_run import OneRun
-from tests.simulation.workflows.program import Drawing, Program
-
-WEEK = timedelta(days=7)
-
-
-async def without_replays(drawing):
-    async def child(name, seconds):
-        await sleep(clock, seconds)
-        return await program.effect(name)
-
-    async def start_children(name, seconds):
-        return [child(f"{name} child {each}", each * seconds) for each in range(2)]
-
-    clock, before = MovableClock(), asyncio.all_tasks()
-    program = Program(clock, start_children)
-    run = asyncio.create_task(program.run(OneRun(clock, drawing.signals), drawing.tree))
-    await clock.advance(WEEK)
-    for loser in asyncio.all_tasks() - before:
-        loser.cancel()
-    return run.result(), program.effects
-
-
-async def with_replays(drawing, world, *, in_saga):
-    jobs, children = world.jobs, []
-
-    @jobs.task("child", keep_result=WEEK)
-    async def child(job: JobContext, name: str) -> str:
-        children.append(name)
-        return await program.effect(name)
-
-    async def start_children(name, seconds):
-        return await jobs.enqueue_many(
-            child.options(delay=each * seconds).call(f"{name} child {each}") for each in range(2)
-        )
-
-    async def handler(seen: int) -> int:
-        return await program.run(current_job(), drawing.tree, seen)
-
-    program, options = Program(world.clock, start_children), {"keep_result": WEEK, "retry": RetryPolicy.fixed(9, 1)}
-    task = jobs.saga(Saga("s", int).step("all", handler), **options) if in_saga else jobs.task("t", **options)(handler)
-    handle = await task.enqueue(0)
-    for number, (at, name) in enumerate(drawing.signals):
-        await world.advance(at - world.clock.monotonic())
-        with suppress(NotWaitingError):
-            for _ in range(2):
-                await jobs.signal(handle.id, name, number)
-    result = await world.result(handle)
-    assert (len(children), world.said("wait.stalled")) == (len(set(children)), [])
-    return result, program.effects
-
-
-async def check(seed, url=None):
-    drawing = Drawing(random := Random(seed))
-    expected, share = await without_replays(drawing), random.choice((0, 0.3, 1))
-    async with open_world(url, lambda name: random.random() < share) as world:
-        assert await with_replays(drawing, world, in_saga=seed % 4 == 3) == expected
+from tests.simulation.workflows.comparison import check
 
 
 @pytest.mark.parametrize("seed", [*range(4), *(pytest.param(each, marks=pytest.mark.full) for each in range(4, 100))])

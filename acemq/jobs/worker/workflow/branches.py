@@ -1,48 +1,41 @@
-"""The tasks of one call of a handler, and whether any of them can go on by itself.
+"""The tasks of one call of a handler, and how a suspension ends them.
 
 asyncio does not say which tasks a task has started, so a worker wraps the event loop's `create_task` while it runs.
-It wraps `call_later` too, as nothing else shows that `asyncio.wait` times out. Outside of jobs that changes nothing.
+Outside of jobs that changes nothing.
 """
 
 from __future__ import annotations
 
 import asyncio
-import inspect
-import sys
-import traceback
-from collections.abc import Callable, Generator
-from contextlib import ExitStack, contextmanager
-from functools import cached_property, partial
-from itertools import islice
-from types import CoroutineType, FrameType
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias, cast
-from weakref import WeakKeyDictionary
+from collections.abc import Callable, Iterator
+from contextvars import ContextVar
+from dataclasses import dataclass
+from itertools import pairwise
+from typing import Any, TypeAlias
 
 from acemq._util.aio.loop_methods import wrap_method
-from acemq._util.annotations import layers_of
-from acemq.jobs.context import CURRENT_JOB, JobContext, run_of
-
-if TYPE_CHECKING:
-    from acemq.jobs.worker.job_run import JobRun
+from acemq.core.reasons import flatten_errors
+from acemq.jobs.context import CURRENT_JOB, run_of
 
 AnyTask: TypeAlias = asyncio.Task[Any]
 
-QUIET_TURNS = 10
-"""asyncio's callbacks carry an outcome from one task to the next, in one turn of the loop for each `gather` or `shield`
-between the two. Each event of a branch begins this count anew."""
-_WAIT_CODE = asyncio.wait.__code__
-_TIMER_DEPTH = 6
-"""`asyncio.wait` is among this many innermost frames when it sets its timer."""
-_WAITS_FOR_TASKS = ("asyncio.tasks", "asyncio.locks", "asyncio.queues")
-"""The coroutines of these modules wait for other tasks, except `sleep`."""
+IS_IN_CALL = ContextVar("acemq_is_in_call", default=False)
+"""A task that is started within a step or wait is no branch."""
+_CANCEL_MESSAGE = "the job is being suspended"
+
+
+class Suspended(BaseException):
+    """Leaves a handler at a wait. `except Exception` does not catch it, and a handler that does catch it waits too."""
+
+
+def is_suspension(error: BaseException) -> bool:
+    """Whether this is how a handler ends when it is left. One that has branches is cancelled."""
+    return all(isinstance(each, Suspended | asyncio.CancelledError) for each in flatten_errors(error))
 
 
 def follow_new_tasks(loop: asyncio.AbstractEventLoop) -> Callable[[], None]:
     """Make the loop tell each run of the tasks that its handler starts. Returns a function that ends this."""
-    wrapped = ExitStack()
-    wrapped.callback(wrap_method(loop, "create_task", _create_task))
-    wrapped.callback(wrap_method(loop, "call_later", _call_later))
-    return wrapped.close
+    return wrap_method(loop, "create_task", _create_task)
 
 
 def _create_task(create: Callable[..., AnyTask], /, *args: Any, **options: Any) -> AnyTask:
@@ -52,210 +45,111 @@ def _create_task(create: Callable[..., AnyTask], /, *args: Any, **options: Any) 
     return task
 
 
-def _call_later(
-    call_later: Callable[..., object], /, delay: float, callback: Callable[..., object], *args: Any, **options: Any
-) -> object:
-    if (job := CURRENT_JOB.get()) is not None and (branches := getattr(run_of(job), "branches", None)) is not None:
-        run = cast("JobRun", run_of(job))
-        if (wait := branches.timed_wait(partial(callback, *args))) is not None:
-            is_replayed = wait.is_over_calls and not run.is_over and run.steps.turns.path.is_next_timeout(wait.name)
-            return call_later(0 if is_replayed else delay, _time_out, run, wait, **options)
-    return call_later(delay, callback, *args, **options)
-
-
-def _time_out(run: JobRun, wait: TimedWait) -> None:
-    is_for_job = wait.is_over_calls or any(map(wait.branches.works_for_job, wait.pending))
-    if is_for_job and run.branches is wait.branches and not run.is_over:
-        run.steps.turns.time_out(wait)
-    else:
-        wait.expire()
-
-
-class TimedWait(NamedTuple):
-    """A call of `asyncio.wait` with a timeout."""
-
-    branches: Branches
+@dataclass(eq=False)
+class Branch:
     task: AnyTask
-    frame: FrameType
-    awaited: list[Any]
-    expire: Callable[[], object]
+    number: int
+    """Orders the branches by their start."""
+    parent: Branch | None
 
-    @property
-    def is_open(self) -> bool:
-        return self.frame in _stack_of(self.task)[0]
-
-    @property
-    def pending(self) -> set[AnyTask]:
-        """A plain future, like that of `gather`, may stand for any branch."""
-        if any(not (each.done() or isinstance(each, asyncio.Task)) for each in self.awaited):
-            return set(self.branches.others()) - {self.task}
-        return {each for each in self.awaited if each in self.branches and not each.done()}
-
-    @property
-    def is_over_calls(self) -> bool:
-        return any(task in self.branches.first_calls for task in self.pending)
-
-    @property
-    def name(self) -> str:
-        """It is the same in each run that has the same branches pending."""
-        return "\n".join(["timeout", *sorted(self.branches.first_calls.get(task, "") for task in self.pending)])
+    def lineage(self) -> Iterator[Branch]:
+        """Yield this branch, the one that has started it, and so on."""
+        branch: Branch | None = self
+        while branch is not None:
+            yield branch
+            branch = branch.parent
 
 
 class Branches:
-    """The handler's own task, and those that its code starts outside of steps."""
+    """The handler's own task, and those that it starts outside of steps."""
 
-    def __init__(self, function: Callable[..., object], loop: asyncio.AbstractEventLoop) -> None:
-        self._function = function
-        root = asyncio.current_task(loop)
-        assert root is not None
-        self.root = root
-        self._free: dict[AnyTask, None] = {self.root: None}
-        """The tasks that are in no step or wait."""
-        self._calling: set[AnyTask] = set()
-        self.parents: set[AnyTask] = {root}
-        """The tasks that have started branches, and may look at their outcomes."""
-        self.callers: set[AnyTask] = set()
-        """The tasks that have come to a step or wait."""
-        self.first_calls: WeakKeyDictionary[AnyTask, str] = WeakKeyDictionary()
-        """The first step or wait of each task, or of a branch that it has started."""
-        self._started_by: dict[AnyTask, AnyTask] = {}
-        self._events = 0
-
-    def __contains__(self, task: object) -> bool:
-        return task in self._free or task in self._calling
-
-    @property
-    def are_several(self) -> bool:
-        return len(self._free) + len(self._calling) > 1
-
-    def others(self) -> list[AnyTask]:
-        return [task for task in (*self._free, *self._calling) if task is not self.root]
-
-    def works_for_job(self, task: AnyTask) -> bool:
-        """A task that has never had the job may serve the whole program, like the sender of a shared client."""
-        values = (value for frame in _stack_of(task)[0] for value in frame.f_locals.values())
-        return task in self.callers or any(type(value) is JobContext for value in values)
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        task = asyncio.current_task(loop)
+        assert task is not None
+        self.root = Branch(task, 0, None)
+        self.last_number = 0
+        self.on_end: Callable[[], None] | None = None
+        self._alive = {task: self.root}
 
     def note_new(self, task: AnyTask) -> None:
-        """A task that a library starts for itself, such as the reader of a connection, is no branch."""
-        if (parent := asyncio.current_task(task.get_loop())) is None or parent not in self._free:
-            return
-        # In `gather(asyncio.wait_for(…))`, the parent has no frame of the program.
-        is_helper = any(map(_starts_tasks, _stack_of(parent)[0][:1]))
-        callers = (frame for frame, _ in traceback.walk_stack(inspect.currentframe()) if not _starts_tasks(frame))
-        own_frames, _ = _stack_of(task)
-        if is_helper or any(_is_of_program(frame, self._packages) for frame in (*own_frames, *islice(callers, 1))):
-            self.parents.add(parent)
-            self._started_by[task] = parent
-            self._add(task)
+        if not IS_IN_CALL.get() and (creator := asyncio.current_task(task.get_loop())) is not None:
+            parent = self.of(creator)
+            self.of(task).parent = parent
 
-    def timed_wait(self, expire: Callable[[], object]) -> TimedWait | None:
-        """Return the `asyncio.wait` of a branch that is setting its timer now."""
-        if self.are_several and (task := asyncio.current_task(self.root.get_loop())) and task in self._free:
-            for frame, _ in islice(traceback.walk_stack(inspect.currentframe()), _TIMER_DEPTH):
-                if frame.f_code is _WAIT_CODE:
-                    return TimedWait(self, task, frame, list(frame.f_locals["fs"]), expire)
-        return None
-
-    def name_caller(self, name: str) -> None:
-        task = asyncio.current_task()
-        while task is not None and task not in self.first_calls:
-            self.first_calls[task] = name
-            task = self._started_by.get(task)
-
-    @cached_property
-    def _packages(self) -> set[str]:
-        """The handler's package belongs to the program, also if it is installed like a library."""
-        return {str(getattr(each, "__module__", "")).partition(".")[0] for each in layers_of(self._function)}
-
-    def _add(self, task: AnyTask) -> None:
-        if task not in self:
-            self._events += 1
-            self._free[task] = None
+    def of(self, task: AnyTask) -> Branch:
+        """Return the branch of a task. An eager task comes here before `create_task` has returned."""
+        if task not in self._alive:
+            self.last_number += 1
+            self._alive[task] = Branch(task, self.last_number, self.root)
             task.add_done_callback(self._remove)
+        return self._alive[task]
 
     def _remove(self, task: AnyTask) -> None:
-        self._events += 1
-        self._free.pop(task, None)
-        self.parents.discard(task)
-        self._started_by.pop(task, None)
-        self.callers.discard(task)
+        del self._alive[task]
+        if self.on_end is not None:
+            self.on_end()
 
-    @contextmanager
-    def calling(self) -> Generator[None]:
-        """The current task is in a step or a wait during the block."""
-        task = cast("AnyTask", asyncio.current_task())
-        self._add(task)  # An eager task runs before `create_task` returns.
-        self._events += 1
-        del self._free[task]
-        self._calling.add(task)
-        self.callers.add(task)
-        try:
-            yield
-        finally:
-            self._events += 1
-            self._calling.remove(task)
-            self._free[task] = None
-
-    async def until_quiet(self) -> None:
-        """Return when the branches have done all that needs neither time nor I/O."""
-        turns = 0
-        while turns < QUIET_TURNS:
-            events = self._events
-            await asyncio.sleep(0)
-            turns = turns + 1 if events == self._events else 0
-
-    def positions(self) -> list[object]:
-        """Return a value that changes whenever a branch moves, also from one lock or queue to the next."""
-        return [self._events, *(_stack_of(task)[1] for task in self._free)]
-
-    def is_busy(self, task: AnyTask) -> bool:
-        return not _waits_for_tasks(*_stack_of(task), self._packages)
-
-    def busy(self, among: set[AnyTask] | None = None) -> dict[AnyTask, str]:
-        """Return the branches that await I/O or a timer outside of a step, each with its place in the program."""
-        packages = self._packages
-        found: dict[AnyTask, str] = {}
-        for task in self._free if among is None else self._free.keys() & among:
-            frames, awaited = _stack_of(task)
-            if frames and not _waits_for_tasks(frames, awaited, packages):
-                own = [frame for frame in frames if _is_of_program(frame, packages)] or frames[:1]
-                found[task] = f"{own[-1].f_code.co_filename}:{own[-1].f_lineno}"
-        return found
+    def others(self) -> Iterator[Branch]:
+        """Yield the branches beside the handler's own task. The tasks of acemq's own connections do not count."""
+        for task, branch in self._alive.items():
+            if branch is not self.root and not task.get_name().startswith("acemq "):
+                yield branch
 
 
-def _stack_of(task: AnyTask) -> tuple[list[FrameType], object]:
-    """Return the frames of a task's coroutines, the innermost last, and what that one awaits."""
-    frames: list[FrameType] = []
-    awaited: Any = task.get_coro()
-    while awaited.__class__ is CoroutineType and awaited.cr_frame is not None:
-        frames.append(awaited.cr_frame)
-        awaited = awaited.cr_await
-    return frames, awaited
+class Suspension:
+    """Ends a handler whose branches wait, and finds out whether that has cut off other work.
 
+    asyncio does not say what a task awaits, but a cancellation shows it. `gather` and `await task` pass it on at once.
+    The end of a `TaskGroup` replaces it with the errors of the group's tasks. Any other `await` raises it.
+    """
 
-def _waits_for_tasks(frames: list[FrameType], awaited: object, packages: set[str]) -> bool:
-    """Whether the program itself awaits a future, a task group, a lock or a queue. A library does so for its I/O."""
-    if type(awaited).__name__ != "FutureIter":
-        return False
-    for frame in reversed(frames):
-        name = frame.f_code.co_qualname
-        if name in ("TaskGroup.__aexit__", "TaskGroup._aexit"):  # of anyio, or of asyncio in any version
-            return True
-        if name == "sleep" or frame.f_globals.get("__name__") not in _WAITS_FOR_TASKS:
-            return _is_of_program(frame, packages)
-    return True
+    def __init__(self, branches: Branches, waiting: set[Branch]) -> None:
+        self._root = branches.root
+        self._waiting = waiting
+        self._children: dict[Branch, set[Branch]] = {}
+        for branch in waiting:
+            lineage = [each for each in branch.lineage() if not each.task.done()]
+            for parent, child in pairwise(reversed(lineage)):
+                if parent not in waiting:
+                    self._children.setdefault(parent, set()).add(child)
+        self.parents = list(self._children)
+        """These branches have started waiting ones, and are in no wait themselves. Each comes before its children."""
+        self.busy = [each for each in branches.others() if each not in waiting and each not in self._children]
+        """These branches await something outside of steps and waits."""
+        self._in_doubt: list[Branch] = []
+        self._cut_off: list[Branch] = []
 
+    def begin(self, end_waits: Callable[[], None]) -> None:
+        """The parents are cancelled first, since `gather` could otherwise return `Suspended` as a value."""
+        for parent in self.parents:
+            if parent is self._root or not parent.task.cancelling():
+                parent.task.cancel(_CANCEL_MESSAGE)
+            if not any(child.task.cancelling() for child in self._children[parent]):
+                self._in_doubt.append(parent)
+        loop = self._root.task.get_loop()
+        loop.call_soon(self._after_delivery)
+        loop.call_soon(end_waits)
 
-def _starts_tasks(frame: FrameType) -> bool:
-    """Whether a frame starts a task only for its caller."""
-    module = str(frame.f_globals.get("__name__"))
-    return module == __name__ or module.startswith(("asyncio.tasks", "asyncio.taskgroups", "anyio."))
+    def _after_delivery(self) -> None:
+        self._cut_off = [each for each in self.busy if each.parent in self._children and each.task.cancelling()]
+        # A task group repeats a cancellation that still counts, which would interrupt the cleanup of its task.
+        for parent in self.parents:
+            for _ in range(1 if parent is self._root else parent.task.cancelling()):
+                parent.task.uncancel()
 
+    async def finish(self, error: BaseException | None) -> list[Branch]:
+        """Let the branches clean up, and return those that were cut off. `error` has ended the handler."""
+        others = [each.task for each in (*self.parents, *self._waiting) if each is not self._root]
+        await asyncio.gather(*others, return_exceptions=True)
+        return self._cut_off + [each for each in self._in_doubt if self._was_interrupted(each, error)]
 
-def _is_of_program(frame: FrameType, packages: set[str]) -> bool:
-    package = str(frame.f_globals.get("__name__")).partition(".")[0]
-    if package == "acemq" or package in sys.stdlib_module_names:
-        return False
-    file = frame.f_code.co_filename
-    return package in packages or not ("site-packages" in file or "dist-packages" in file)
+    def _was_interrupted(self, parent: Branch, error: BaseException | None) -> bool:
+        if all(child.task.cancelled() for child in self._children[parent]):
+            return False  # A task group has then had no errors with which to replace the cancellation.
+        if parent is not self._root:
+            if parent.task.cancelled():
+                return True
+            error = parent.task.exception()
+        while error is not None and not (isinstance(error, asyncio.CancelledError) and _CANCEL_MESSAGE in error.args):
+            error = error.__context__
+        return error is not None

@@ -4,19 +4,28 @@ from __future__ import annotations
 
 import asyncio
 import json
+import re
 from collections import Counter
 from collections.abc import Generator, Sequence
 from contextlib import contextmanager, suppress
 from datetime import datetime, timedelta
 from functools import partial
 from hashlib import blake2b
+from operator import methodcaller
 from typing import TYPE_CHECKING, Any, cast
 
 import msgspec
 from msgspec.structs import replace
 
 from acemq._util.inspection import implements
-from acemq.errors import DecodeError, JobRefusedError, NotWaitingError, StoreFullError, UnreadableResultError
+from acemq.errors import (
+    DecodeError,
+    FatalError,
+    JobRefusedError,
+    NotWaitingError,
+    StoreFullError,
+    UnreadableResultError,
+)
 from acemq.jobs.deaths import error_line
 from acemq.jobs.enqueueing import IDS_OF_STEP, Enqueuer, JobHandle
 from acemq.jobs.ids import derived_job_id
@@ -28,16 +37,18 @@ from acemq.jobs.stores.signals import ENQUEUED, PREFIX, WAKE_TASK, as_entry, rec
 from acemq.jobs.task import Task, TaskOptions
 from acemq.jobs.values import EncodedResult, JobRecord, JobState, NewJob, Signal
 from acemq.jobs.worker.workflow.journal import Journal
+from acemq.jobs.worker.workflow.step_errors import Refuse
 
 if TYPE_CHECKING:
     from acemq.jobs.worker.context import WorkerContext
     from acemq.jobs.worker.job_run import JobRun
 
-MAX_IDS_PER_ENTRY = 800
+MAX_IDS_PER_ENTRY = 600
 LONGEST_INTERVAL = timedelta(hours=12)
 """How often a waiting job collects the ends so far. The retention must not delete an early child before that."""
 _SHORTEST_INTERVAL = timedelta(seconds=5)
 _RESULT = f"{PREFIX}result "
+_UUID = re.compile("[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}", re.IGNORECASE)
 _NO_RESULT = EncodedResult("", "none")
 
 
@@ -45,12 +56,14 @@ class ChildIds:
     """Gives each call that a step enqueues the same id in each run of the step. The id is recorded before the job.
 
     A call is known by its task and arguments. By its position, a run that enqueues in another order would lose jobs.
+    A call that differs from an earlier one only in its UUIDs may be the same or another one, so it is refused.
     """
 
-    def __init__(self, step: str, worker: WorkerContext, journal: Journal) -> None:
-        self._step, self._worker, self._journal = step, worker, journal
+    def __init__(self, step: str, run: JobRun, worker: WorkerContext, journal: Journal, refuse: Refuse) -> None:
+        self._step, self._run, self._worker, self._journal, self._refuse = step, run, worker, journal, refuse
         self._counts = Counter[str]()
         self._ids: dict[str, str] | None = None
+        """The ids that earlier runs have recorded, and that this one has not used yet."""
         self._is_over = False
 
     @contextmanager
@@ -78,16 +91,29 @@ class ChildIds:
             after = tuple(changed[each].id if each in changed else each for each in job.after)
             if (key := self._key_of(job, after)) not in self._ids:
                 new.append((key, job.id))
-            changed[job.id] = replace(job, id=self._ids.get(key, job.id), after=after)
+            changed[job.id] = replace(job, id=self._ids.pop(key, job.id), after=after)
+        if new and not self._run.job.is_requeued:
+            await self._refuse_fresh_uuids({_form_of(key) for key, _ in new}, self._ids)
         parts = [new[first : first + MAX_IDS_PER_ENTRY] for first in range(0, len(new), MAX_IDS_PER_ENTRY)]
         await self._journal.write_all({prefix + part[0][1]: as_entry(part) for part in parts})
         return list(changed.values())
 
+    async def _refuse_fresh_uuids(self, forms: set[str], unused: dict[str, str]) -> None:
+        for job_id in [job_id for key, job_id in unused.items() if _form_of(key) in forms]:
+            # A run may have ended between the record of an id and the insert of its job.
+            if await self._journal.ask(methodcaller("get", job_id)) is not None:
+                why = (
+                    f"step {self._step!r} has enqueued job {job_id}, and now makes that call with another UUID; make "
+                    "the UUID in an earlier step, or derive it from job.step_key. If both jobs are meant, requeue"
+                )
+                self._refuse(FatalError(why))
+
     def _key_of(self, job: NewJob, after: tuple[str, ...]) -> str:
-        arguments = self._arguments_of(job)
-        call = _digest(job.task, arguments, job.queue, job.lock, job.group, job.dedupe and job.dedupe.key, after)
+        """Return the digests of a call without its UUIDs and with them, and its number among equal calls."""
+        parts = (job.task, self._arguments_of(job), job.queue, job.lock, job.group, job.dedupe and job.dedupe.key)
+        call = _digest(parts, after)
         self._counts[call] += 1
-        return f"{call} {self._counts[call]}"
+        return f"{_digest(_UUID.sub('', ascii(parts)))} {call} {self._counts[call]}"
 
     def _arguments_of(self, job: NewJob) -> object:
         """Return the arguments in a form that is the same in each process."""
@@ -213,6 +239,10 @@ def make_wake_task(worker: WorkerContext) -> Task[..., Any]:
         queue="default", priority=0, retry=JOB_RETRY, max_age=None, timeout=TIMEOUT, retry_after_crash=True
     )
     return Task(WAKE_TASK, wake, options, Enqueuer(worker.runtime))
+
+
+def _form_of(key: str) -> str:
+    return key.partition(" ")[0]
 
 
 def _in_one_order(plain: Any, value: Any) -> object:

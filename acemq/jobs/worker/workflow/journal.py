@@ -8,15 +8,16 @@ from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from datetime import datetime
 from functools import partial
-from typing import TYPE_CHECKING, TypeVar
+from operator import attrgetter
+from typing import TYPE_CHECKING, TypedDict, TypeVar, Unpack
 
 import msgspec
 
 from acemq.core.clock import Timer, sleep
 from acemq.errors import JobStoppedError, LeaseLostError, StoreUnavailableError
-from acemq.jobs.notes import NOTES, Note, NoteKind, notes_of
+from acemq.jobs.notes import Note, NoteKind, notes_of
 from acemq.jobs.stores import JobStore
-from acemq.jobs.stores.signals import Entries, as_entry, is_progress
+from acemq.jobs.stores.signals import NOTES, Entries, as_entry, is_progress
 from acemq.jobs.values import MAX_RESULT_BYTES, AttemptRecord, EncodedResult
 
 if TYPE_CHECKING:
@@ -32,6 +33,13 @@ _RETRY_SECONDS = 1.0
 _NO_DATA = EncodedResult("", "")
 
 
+class _Details(TypedDict, total=False):
+    error_type: str
+    visit: int
+    seconds: int
+    entry: str
+
+
 class Journal:
     """`write` stores an entry at once. `note` and `write_later` leave that to the next `flush`."""
 
@@ -41,13 +49,11 @@ class Journal:
         self.job = run.job.job
         self.entries: dict[str, EncodedResult] = {}
         """The stored entries, and those of `write_later`."""
-        self.is_read = self.job.fence == 1  # the first run has nothing to read
+        self.is_read = self.job.fence == 1  # The first run has nothing to read.
         self.read_at = worker.clock.monotonic()
         self._notes: defaultdict[str, list[Note]] = defaultdict(list)
         self._last_number = 0
-        self.saga_step = ""
-        self.earlier_outcomes: dict[float, Note] = {}
-        """The notes on what branches have got in earlier runs, by number."""
+        self.saga_step: str | None = None
         self._new_notes: list[Note] = []
         self._packed_notes: dict[str, EncodedResult] = {}
         """A write that was cancelled may have arrived, so the next flush must repeat the same entries."""
@@ -87,18 +93,16 @@ class Journal:
         for note in notes_of(self.entries):
             self._notes[note.name].append(note)
             self._last_number = note.number
-            if note.kind in ("seen", "failed"):
-                self.earlier_outcomes[note.number] = note
-            if note.kind == "seen":  # A crash may have come between the two parts of a flush.
-                self.write_later(note.name, note.data)
+            if note.entry:  # A crash may have come between the two parts of a flush.
+                self.write_later(note.entry, note.data)
 
     def notes(self, name: str, *kinds: NoteKind) -> list[Note]:
         return [note for note in self._notes.get(name, ()) if note.kind in kinds]
 
-    def has_outcome_between(self, first: float, last: float) -> bool:
-        """A saga does not replay its finished steps, so their outcomes do not count."""
-        notes = self.earlier_outcomes.values()
-        return any(first < note.number < last and note.saga_step == self.saga_step for note in notes)
+    def notes_of_handler(self) -> list[Note]:
+        """Return the notes of the handler, or of the current step of a saga, in their order."""
+        notes = (note for each in self._notes.values() for note in each if note.saga_step == self.saga_step)
+        return sorted(notes, key=attrgetter("number"))
 
     async def earlier_runs(self) -> Sequence[AttemptRecord]:
         if self._earlier_runs is None:
@@ -138,38 +142,28 @@ class Journal:
     def is_stored(self, name: str) -> bool:
         return name in self.entries and name not in self._later
 
-    def note(self, kind: NoteKind, name: str, data: EncodedResult = _NO_DATA, error_type: str | None = None) -> Note:
+    def note(self, kind: NoteKind, name: str, data: EncodedResult = _NO_DATA, **details: Unpack[_Details]) -> Note:
         self._last_number += 1
-        is_busy = (branches := self._run.branches) is not None and bool(branches.busy(among=branches.parents))
-        note = Note(
-            self._last_number, kind, name, data, error_type, beside_busy_parent=is_busy, saga_step=self.saga_step
-        )
+        note = Note(self._last_number, kind, name, data, saga_step=self.saga_step, **details)
         self._notes[name].append(note)
         self._new_notes.append(note)
         return note
 
     def withdraw(self, note: Note) -> None:
         self._notes[note.name].remove(note)
-        self.earlier_outcomes.pop(note.number, None)
         self.note("withdrawn", str(note.number))
 
-    def note_seen(self, name: str) -> None:
-        if not self.notes(name, "seen"):
-            self.note("seen", name, self._later.get(name, _NO_DATA))
+    def note_seen(self, name: str, visit: int, entry: str) -> None:
+        if entry in self._later:
+            self.note("seen", name, self._later[entry], visit=visit, entry=entry)
+        else:
+            self.note("seen", name, visit=visit)
 
-    @property
-    def new_failures(self) -> list[Note]:
-        return [note for note in self._new_notes if note.kind in ("failed", "cancelled")]
-
-    def forget_failures(self) -> None:
-        """Drop the failures on which the handler has not acted, so that their steps run again."""
-        for note in [*self.new_failures, *(each for each in self._new_notes if each.kind == "called")]:
+    def forget_path(self) -> None:
+        """Drop the calls and outcomes after which nothing has begun, so that failed steps run again."""
+        for note in [each for each in self._new_notes if each.kind in ("called", "seen", "failed", "cancelled")]:
             self._new_notes.remove(note)
             self._notes[note.name].remove(note)
-
-    @property
-    def is_flushed(self) -> bool:
-        return not (self._new_notes or self._packed_notes or self._later)
 
     async def flush(self) -> None:
         """Store what the handler has seen. The notes come first and in order, so a crash leaves no gap."""

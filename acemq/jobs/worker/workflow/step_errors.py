@@ -38,7 +38,7 @@ class _Value(msgspec.Struct, frozen=True, array_like=True):
     """The class of the value."""
     plain: Any = None
     is_whole: bool = True
-    """`False`: JSON cannot hold the value, and `plain` has only its numbers, such as `status_code`."""
+    """Whether JSON can hold the value. Otherwise `plain` has only its numbers, such as `status_code`."""
     is_true: bool = True
     error: _Error | None = None
     """The value, if it is an error itself, such as that of a driver."""

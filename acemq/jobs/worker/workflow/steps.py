@@ -5,12 +5,10 @@ from __future__ import annotations
 import asyncio
 import copy
 import inspect
-import sys
 from collections.abc import Callable, Generator
 from contextlib import AbstractContextManager, contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field
-from math import inf
 from typing import TYPE_CHECKING, Any, NoReturn
 
 import msgspec
@@ -26,14 +24,15 @@ from acemq.jobs.stores.signals import StoredWait, as_entry
 from acemq.jobs.values import Retry
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.failures import GivenUp, decide, has_timeout
+from acemq.jobs.worker.workflow.branches import Suspended
 from acemq.jobs.worker.workflow.child_jobs import ChildIds
-from acemq.jobs.worker.workflow.handling import ErrorHandling
-from acemq.jobs.worker.workflow.inner_steps import InnerSteps
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.names import Names
+from acemq.jobs.worker.workflow.open_failures import StepFailure
+from acemq.jobs.worker.workflow.replay import Call
 from acemq.jobs.worker.workflow.step_codec import StepCodec
 from acemq.jobs.worker.workflow.step_errors import ErrorCodec
-from acemq.jobs.worker.workflow.turns import BUSY_SECONDS, BranchTurns, Suspended
+from acemq.jobs.worker.workflow.turns import MOMENT_SECONDS, PATIENCE_SECONDS, BranchTurns
 from acemq.jobs.worker.workflow.waits import Wait
 
 if TYPE_CHECKING:
@@ -44,7 +43,7 @@ RUNNING_STEP: ContextVar[Step | None] = ContextVar("acemq_running_step", default
 
 @dataclass
 class CallOutcome:
-    """What the handler gets. Its errors travel as values, so that each raised error is one of acemq's own."""
+    """The handler gets this. Its errors travel as values, so that each raised error is one of acemq's own."""
 
     value: Any = None
     error: BaseException | None = None
@@ -58,19 +57,18 @@ class CallOutcome:
             self.error = None  # It would otherwise keep itself alive, as its traceback has this frame.
 
 
-@dataclass(eq=False)
-class Step:
+@dataclass(eq=False, kw_only=True)
+class Step(Call):
     """One call of `job.step`."""
 
-    name: str
     call: Callable[[], Any]
     retry: RetryPolicy | None
     outer: Step | None = field(default_factory=RUNNING_STEP.get)
-    """The handler sees only the outermost step."""
-    handled: BaseException | None = field(default_factory=sys.exception)
-    """The error of the `except` block that makes this call."""
-    attempt: InnerSteps = field(init=False)
+    """The handler sees only the outermost step, so the others take no turns."""
     inner: list[str] = field(default_factory=list[str])
+    """The names of the steps that the current attempt has called."""
+    inner_failures: dict[Step, BaseException] = field(default_factory=dict["Step", BaseException])
+    """The failures of those steps that are not final yet."""
     codec: StepCodec = field(init=False)
 
 
@@ -79,10 +77,8 @@ class Steps:
 
     def __init__(self, run: JobRun, worker: WorkerContext, journal: Journal, names: Names, turns: BranchTurns) -> None:
         self._run, self._worker, self._journal, self._names, self._turns = run, worker, journal, names, turns
-        self.first_new: str | None = None
         self._threads: set[asyncio.Future[object]] = set()
         self._waits: set[asyncio.Future[None]] = set()
-        self._began_at = worker.loop.time()
 
     async def run(self, step: Step) -> CallOutcome:
         if (failure := await self.reach(step)) is not None:
@@ -98,19 +94,12 @@ class Steps:
         except asyncio.CancelledError as error:
             self._names.free(step.name)
             if self._turns.has_handler_cancelled:
-                self._note_cancel(step, error)
+                if self._turns.replay.was_handed_over(step):
+                    self._refuse_cancel(step)
+                else:
+                    self._add_failure(step, error)
             raise
         return outcome
-
-    def _note_cancel(self, step: Step, error: BaseException) -> None:
-        seconds = as_entry(self._worker.loop.time() - self._began_at)
-        is_held_back = step.name in self._journal.entries and self._turns.path.missing_before(inf)
-        if step.outer is not None:
-            step.outer.attempt.add_failure(Note(0, "cancelled", step.name, seconds), error)
-        elif is_held_back or self._journal.notes(step.name, "seen"):
-            self._refuse_cancel(step)
-        else:
-            self._journal.note("cancelled", step.name, seconds)
 
     def _refuse_cancel(self, step: Step) -> None:
         """An earlier run has acted on the outcome, so this one must not act on a timeout."""
@@ -127,51 +116,43 @@ class Steps:
             raise FatalError(f"step {step.name!r} cannot be recorded: {error}") from error
         if step.retry is not None and step.outer is not None:
             raise FatalError(f"step {step.name!r} is inside step {step.outer.name!r}; give retry= to that one")
-        earlier_calls = self._names.take(step.name, f"step {step.name!r}")
-        outer = step.outer
-        while outer is not None:
-            outer.inner.append(step.name)
-            outer = outer.outer
+        step.visit = self._names.take(step.name, f"step {step.name!r}")
         if step.outer is not None:
-            return step.outer.attempt.reach(step.name)
-        self._turns.note_call(step.name, earlier_calls)
-        failure = next(iter(self._journal.notes(step.name, "failed", "cancelled")[earlier_calls:]), None)
-        if failure is not None and self._turns.path.open_trial(failure):
-            await self._turns.for_withdrawal()
-            return None
+            self._enter_inner(step, step.outer)
+        failures = self._journal.notes(step.name, "failed", "cancelled")
+        failure = next((note for note in failures if note.visit == step.visit), None)
+        if step.outer is None:
+            self._turns.add_call(step, is_new=failure is None and step.name not in self._journal.entries)
         return failure
+
+    def _enter_inner(self, step: Step, outer: Step) -> None:
+        step.visit = outer.inner.count(step.name)
+        around: Step | None = outer
+        while around is not None:
+            around.inner.append(step.name)
+            around = around.outer
 
     async def replay_failure(self, step: Step, failure: Note) -> CallOutcome:
         try:
             if failure.kind == "cancelled":
-                await self._until_cancelled(step, float(failure.data.payload))
+                await self._until_cancelled(step, failure.seconds)
             error = self._errors_of(step).decode(failure.data)
-            if step.outer is None:
-                await self._turns.for_recorded(failure.number)
-                self._follow(step, failure, error)
-            else:
-                step.outer.attempt.follow(failure, error)
+            await self._turns.for_outcome(step)
+            self._keep_open(step, failure, error)
             return CallOutcome(error=error)
-        except asyncio.CancelledError:
-            if failure.kind == "failed" and self._turns.has_handler_cancelled:
+        except asyncio.CancelledError as cancellation:
+            if failure.kind == "cancelled":
+                self._keep_open(step, failure, cancellation)
+            elif self._turns.has_handler_cancelled and self._turns.replay.was_handed_over(step):
                 self._refuse_cancel(step)
             raise
         finally:
             self._names.free(step.name)  # The handler may try it again.
 
-    def _follow(self, step: Step, failure: Note, error: BaseException) -> None:
-        """The handler's own task sees a failure at once, and a step's own retries are final. Neither needs a trial."""
-        is_root = (branches := self._run.branches) is not None and asyncio.current_task() is branches.root
-        if step.retry is None:
-            self._turns.path.handlings[failure] = ErrorHandling(error)
-        if not is_root and step.retry is None:
-            self._turns.path.add_failure(failure, error, is_of_branch=self._turns.is_among_branches)
-
     async def _until_cancelled(self, step: Step, seconds: float) -> NoReturn:
-        """The step has lost a race, or has met an `asyncio.timeout`. The same code will cancel it again."""
+        """A task group or a timeout has cancelled the step, and the same code will do so again."""
         with self._turns.working():
-            await asyncio.sleep(seconds + 2 * BUSY_SECONDS)
-            await self._turns.for_new_outcome()  # A slow replay may not have come to the winner yet.
+            await asyncio.sleep(seconds + 2 * PATIENCE_SECONDS)
         raise UnreadableResultError(
             f"step {step.name!r} is recorded as cancelled by its handler, which now waits for it; "
             "deploy a version that fits"
@@ -180,9 +161,8 @@ class Steps:
     async def replay_result(self, step: Step) -> CallOutcome | None:
         if (entry := self._journal.entries.get(step.name)) is None:
             return None
-        if step.outer is None:
-            await self._turns.for_entry(step.name)
-            self._turns.note_seen(step.name)
+        await self._turns.for_outcome(step)
+        self._turns.add_outcome(step, step.name)
         return CallOutcome(step.codec.decode(entry))
 
     def _errors_of(self, step: Step) -> ErrorCodec:
@@ -199,20 +179,18 @@ class Steps:
 
     async def until_start(self, step: Step) -> None:
         self._names.check_room(f"step {step.name!r}")
-        step.attempt = InnerSteps(self._journal, self._run.branches)
         if step.outer is not None:
-            if step.outer.attempt.has_failures and self._run.branches is not None:
-                await self._run.branches.until_quiet()  # A failure may be on its way out of the outer step.
-            await step.outer.attempt.record_caught(step.handled)
+            await self._keep_inner_failures(step.outer)
+            self._journal.note("excused", step.name)  # No replay comes here once the outer step is recorded.
+            await self._journal.flush()
             if self._turns.fault is not None:
                 raise Suspended(str(self._turns.fault))
             self._journal.check_may_begin()
             return
         if retries := await self._retries_of(step):
             pause = StoredWait(retries[-1].failed_at, retries[-1].until)
-            await self._turns.for_end_of(Wait(WaitRequest(step.name), "", pause))
-        await self._turns.for_start()
-        self.first_new = self.first_new or step.name
+            await self._turns.for_end_of(step, Wait(WaitRequest(step.name), "", pause))
+        await self._turns.for_start(step)
 
     @contextmanager
     def within(self, step: Step) -> Generator[None]:
@@ -221,11 +199,10 @@ class Steps:
             with self.enqueueing_once(step.name):
                 yield
         finally:
-            step.attempt.has_ended = True
             RUNNING_STEP.reset(token)
 
     def enqueueing_once(self, step: str) -> AbstractContextManager[None]:
-        return ChildIds(step, self._worker, self._journal).in_force()
+        return ChildIds(step, self._run, self._worker, self._journal, self._refuse).in_force()
 
     async def _call(self, step: Step) -> CallOutcome:
         try:
@@ -254,12 +231,13 @@ class Steps:
             del thread  # The thread's error would otherwise keep itself alive, as its traceback has this frame.
 
     async def conclude(self, step: Step, outcome: CallOutcome) -> CallOutcome | None:
-        """Record how an attempt has ended. `None`: the step is to run again."""
+        """Record how an attempt has ended. Returns `None` if the step is to run again."""
         if outcome.error is None:
             return CallOutcome(await self.record(step.name, outcome.value, step.codec))
-        await step.attempt.withdraw_uncaught(outcome.error)
         for name in step.inner:
             self._names.free(name)
+        step.inner.clear()
+        step.inner_failures.clear()
         if step.retry is None or not isinstance(outcome.error, Exception) or self._run.cancelled is not None:
             return outcome
         return None if await self._plan_retry(step, step.retry, outcome.error) else outcome
@@ -267,17 +245,42 @@ class Steps:
     async def give_out(self, step: Step, outcome: CallOutcome) -> None:
         """Return when the handler may have the outcome of a new step."""
         error = outcome.error
+        await self._turns.for_outcome(step, is_failure=error is not None)
+        if error is None:
+            self._turns.add_outcome(step, step.name)
+            return
+        self._names.free(step.name)
+        if isinstance(error, Exception) and not self._turns.is_over_for_caller:
+            self._add_failure(step, error)
+
+    # Failures
+
+    def _add_failure(self, step: Step, error: BaseException) -> None:
         if step.outer is None:
-            await self._turns.for_new_outcome()
-            if error is None and step.name in self._journal.entries:
-                self._turns.note_seen(step.name)
-            elif isinstance(error, Exception) and not self._turns.is_over_for_caller:
-                data = self._errors_of(step).encode(error)
-                self._follow(step, self._journal.note("failed", step.name, data, type(error).__qualname__), error)
-        elif isinstance(error, Exception) and self._run.cancelled is None:
-            step.outer.attempt.add_failure(Note(0, "failed", step.name, self._errors_of(step).encode(error)), error)
-        if error is not None:
-            self._names.free(step.name)
+            self._keep_open(step, self._note_failure(step, error), error)
+        elif step.name in step.outer.inner:  # Otherwise that attempt has ended.
+            step.outer.inner_failures[step] = error
+
+    async def _keep_inner_failures(self, outer: Step) -> None:
+        """The tasks within a step are not followed, so each inner step that begins makes the earlier failures final."""
+        if outer.inner_failures:
+            await asyncio.sleep(MOMENT_SECONDS)  # They are dropped if they end the outer step meanwhile.
+        while outer.inner_failures:
+            failed, error = outer.inner_failures.popitem()
+            self._note_failure(failed, error)
+            self._journal.note("excused", failed.name)
+
+    def _note_failure(self, step: Step, error: BaseException) -> Note:
+        if not isinstance(error, Exception):
+            return self._turns.replay.note("cancelled", step)
+        data = self._errors_of(step).encode(error)
+        return self._journal.note("failed", step.name, data, visit=step.visit, error_type=type(error).__qualname__)
+
+    def _keep_open(self, step: Step, note: Note, error: BaseException) -> None:
+        if step.outer is None and not self._turns.is_over_for_caller:
+            self._turns.add_outcome(step)
+            last_branch = self._run.branches.last_number if self._run.branches else 0
+            self._turns.failures.add(StepFailure(step, note, error, last_branch))
 
     # The step's own retries
 
@@ -304,7 +307,7 @@ class Steps:
             now = await self._journal.now()
             if policy.max_age is None or not earlier or now - earlier[0].failed_at < policy.max_age:
                 planned = StepRetry(self._journal.job.fence, now, now + retry.delay, has_timeout(error))
-                self._journal.note("retry", step.name, as_entry(planned), type(error).__qualname__)
+                self._journal.note("retry", step.name, as_entry(planned), error_type=type(error).__qualname__)
                 self._run.report_step_retry(step.name, retry.delay, error)
                 return True
         self._run.given_up += (GivenUp(error, any(each.is_timeout for each in earlier)),)
@@ -315,7 +318,7 @@ class Steps:
     async def record(self, name: str, value: object, codec: StepCodec, *, flush: bool = False) -> Any:
         """Store a result, also if the run is cancelled meanwhile. Return it as a later run will read it.
 
-        `flush`: the result stands for steps and waits that no later run will reach, so their records come first.
+        With `flush`, the result stands for steps and waits that no later run will reach, so their records come first.
         """
         try:
             return await self._write(name, value, codec, flush=flush)
@@ -327,7 +330,7 @@ class Steps:
         """Keep the record of a step that has had its effect."""
 
         async def write() -> None:
-            with suppress(AcemqError, JobStoppedError):  # the caller gets its cancellation instead
+            with suppress(AcemqError, JobStoppedError):  # The caller gets its cancellation instead.
                 await self._write(name, value, codec, flush=flush)
 
         writing = self._worker.loop.create_task(write(), name="acemq worker records a step")
@@ -337,7 +340,7 @@ class Steps:
             writing.cancel()
 
     async def _write(self, name: str, value: object, codec: StepCodec, *, flush: bool) -> Any:
-        if self._run.transaction is not None:  # the step has ended the job, whose row is locked or archived
+        if self._run.transaction is not None:  # The step has ended the job, whose row is locked or archived.
             return value
         if flush:
             await self._journal.flush()
@@ -353,7 +356,7 @@ class Steps:
         while running and not self._run.is_over:
             try:
                 await self._end_of(next(iter(running)))
-            except asyncio.CancelledError:  # the run has the reason, and its handler's outcome still counts
+            except asyncio.CancelledError:  # The run has the reason, and its handler's outcome still counts.
                 for task in running.values():
                     if task is not None and not task.cancelling():
                         task.cancel()

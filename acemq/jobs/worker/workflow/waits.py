@@ -72,7 +72,7 @@ class Wait:
     key: str
     """The name of its entries. It is empty for the pause before the retry of a step, which has none."""
     stored: StoredWait | None
-    """`None` until it has begun."""
+    """It is `None` until it has begun."""
     codecs: Mapping[str, ResultCodec] = field(default_factory=dict[str, ResultCodec])
     """The codec of each signal that it takes."""
     jobs: AwaitedJobs | None = None
@@ -213,7 +213,7 @@ class Waits:
         journal = self._journal
         clock = self._worker.clock
         new = [wait for wait in waits if wait.stored is None]
-        if new and self._not_reached(new[0]):
+        if new and self.replaced_by(new[0]):
             new = []
         if new:
             journal.check_may_begin()
@@ -236,8 +236,10 @@ class Waits:
                 wait.has_looked = True
         self._looked_at = clock.monotonic()
 
-    def _not_reached(self, new: Wait) -> str | None:
+    def replaced_by(self, new: Wait) -> str | None:
         """Return a recorded wait that this run has not come to. The new one may stand in its place."""
+        if new.stored is not None:
+            return None
         others = {name: self._entries[name] for name in self._names.not_reached() if name.startswith(BEGAN)}
         saga_step = new.request.saga_step
         return next(
@@ -283,7 +285,7 @@ class Waits:
         return None
 
     async def _time_out(self, wait: Wait) -> bool:
-        """Store the timeout of a single wait. `False`: a signal has come first."""
+        """Store the timeout of a single wait. Returns `False` if a signal has come first."""
         seen = len(signals_for(wait.key, self._entries))
         timeout = Signal(job_id=self._journal.job.id, name=wait.key, value=TIMED_OUT, seen=seen)
         return await self._journal.ask(lambda store: cast("SignalReceiver", store).signal(timeout))
@@ -308,8 +310,8 @@ class Waits:
             await self._audit_stall()
             delays.append(RENAMED_DELAY)
             problems.append(
-                f"{STALLED} {self._not_reached(new)!r}, but its code now reaches {new.request.name!r} instead; "
-                "deploy a version with the recorded wait, and record with job.step() whatever decides on a wait"
+                f"{STALLED} {self.replaced_by(new)!r}, but its code now reaches {new.request.name!r} instead; "
+                "deploy a version with the recorded wait, and record with job.step() each value that decides on a wait"
             )
         self._run.problem = problems[-1] if problems else ""
         return Snooze(
@@ -339,7 +341,7 @@ class Waits:
         return any(not wait.key for wait in self._suspended)
 
     async def give_up(self) -> bool:
-        """End the waits of the last suspension, so that senders learn it. `False`: a signal has come first."""
+        """End the waits of the last suspension for their senders. Returns `False` if a signal has come first."""
         if not all([await self._time_out(wait) for wait in self._suspended if wait.is_single]):
             return False
         for wait in self._suspended:
@@ -387,5 +389,5 @@ def _schema_of(kind: Any) -> dict[str, Any]:
     try:
         schema = msgspec.json.schema(for_msgspec(kind), schema_hook=of_model)
         return schema if len(msgspec.json.encode(schema)) <= MAX_RESULT_BYTES else {}
-    except Exception:  # the hooks of a model may raise anything
+    except Exception:  # The hooks of a model may raise anything.
         return {}

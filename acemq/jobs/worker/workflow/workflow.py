@@ -3,31 +3,29 @@
 from __future__ import annotations
 
 import asyncio
-import logging
 import threading
 from collections.abc import Awaitable, Callable
 from concurrent import futures
-from contextlib import AbstractContextManager, nullcontext
-from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from acemq.core.dependencies import is_success
 from acemq.core.retry import RetryPolicy
 from acemq.errors import FatalError, JobError, JobStoppedError, LeaseLostError
-from acemq.jobs.context import CancelReason, WaitRequest
+from acemq.jobs.context import CURRENT_JOB, CancelReason, WaitRequest
 from acemq.jobs.stores.signals import BEGAN, ENDED
-from acemq.jobs.values import Snooze
 from acemq.jobs.worker.context import WorkerContext
+from acemq.jobs.worker.workflow.branches import IS_IN_CALL, Branch, Suspended, is_suspension
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.names import Names
+from acemq.jobs.worker.workflow.replay import Call
 from acemq.jobs.worker.workflow.steps import RUNNING_STEP, CallOutcome, Step, Steps
-from acemq.jobs.worker.workflow.turns import BranchTurns, Suspended, is_suspension
+from acemq.jobs.worker.workflow.turns import BranchTurns
+from acemq.jobs.worker.workflow.unknown_records import pass_unknown_records
 from acemq.jobs.worker.workflow.waits import Waits
 
 if TYPE_CHECKING:
     from acemq.jobs.worker.job_run import JobRun
-
-log = logging.getLogger("acemq")
 
 T = TypeVar("T")
 
@@ -43,28 +41,26 @@ class Workflow:
         self.waits = Waits(run, worker, self.journal, self.names)
         self.turns = BranchTurns(run, worker, self.journal, self.waits)
         self.steps = Steps(run, worker, self.journal, self.names, self.turns)
-        self._inserted_step: str | None = None
-        """A new step that has run before a recorded wait."""
 
     # Calls from tasks
 
     async def run(self, name: str, call: Callable[[], Any], retry: RetryPolicy | None) -> Any:
-        with self._calling():
-            return (await self._guarded(partial(self._step, Step(name, call, retry)))).unwrap()
+        step = Step(name, self._current_branch(), call=call, retry=retry)
+        return (await self._guarded(step, partial(self._step, step))).unwrap()
 
     async def wait(self, request: WaitRequest) -> Any:
-        with self._calling():
-            return (await self._guarded(partial(self._wait, request))).unwrap()
+        call = Call(BEGAN + request.name, self._current_branch())
+        return (await self._guarded(call, partial(self._wait, call, request))).unwrap()
 
-    def _calling(self) -> AbstractContextManager[None]:
-        self.turns.path.threads.add(threading.get_ident())
-        if (outer := RUNNING_STEP.get()) is not None:
-            return outer.attempt.calling()
-        branches = self._run.branches
-        return nullcontext() if branches is None else branches.calling()
+    def _current_branch(self) -> Branch | None:
+        task = asyncio.current_task()
+        if task is None or self._run.branches is None or RUNNING_STEP.get() is not None:
+            return None
+        return self._run.branches.of(task)
 
-    async def _guarded(self, work: Callable[[], Awaitable[T]]) -> T:
+    async def _guarded(self, call: Call, work: Callable[[], Awaitable[T]]) -> T:
         """Keep an error of acemq's own from the handler, which would take it for the failure of its step."""
+        token = IS_IN_CALL.set(True)
         try:
             return await work()
         except LeaseLostError:
@@ -73,15 +69,15 @@ class Workflow:
             if self.turns.is_closed:
                 raise
             self.turns.fail(error)
+        finally:
+            IS_IN_CALL.reset(token)
         if RUNNING_STEP.get() is not None:
             raise Suspended(str(self.turns.fault))
-        return await self.turns.until_left()
+        return await self.turns.until_left(call)
 
     async def _enter(self, what: str) -> None:
         if self._run.transaction is not None:
             raise FatalError(f"{what} comes after finish_in(), which has ended the job; call that last")
-        if self._run.branches is not None:
-            self._run.branches.name_caller(what)
         try:
             await self.journal.read()
         except asyncio.CancelledError:
@@ -93,24 +89,22 @@ class Workflow:
         await self._enter(f"step {step.name!r}")
         return await self.steps.run(step)
 
-    async def _wait(self, request: WaitRequest) -> CallOutcome:
+    async def _wait(self, call: Call, request: WaitRequest) -> CallOutcome:
         await self._enter(what := f"wait {request.name!r}")
-        earlier_calls = self.names.take(BEGAN + request.name, what)
-        self.turns.note_call(BEGAN + request.name, earlier_calls)
-        wait = self.waits.reach(request, earlier_calls)
-        if wait.stored is not None:
-            self._inserted_step = self.steps.first_new
+        call.visit = self.names.take(call.name, what)
+        wait = self.waits.reach(request, call.visit)
+        self.turns.add_call(call, is_new=ENDED + wait.key not in self.journal.entries)
         try:
             if ENDED + wait.key in self.journal.entries:
-                await self.turns.for_entry(ENDED + wait.key)
+                await self.turns.for_outcome(call)
             else:
-                self.waits.end(wait, await self.turns.for_end_of(wait))
+                self.waits.end(wait, await self.turns.for_end_of(call, wait))
         except asyncio.CancelledError:
-            self.names.free(BEGAN + request.name)
+            self.names.free(call.name)
             if self.turns.has_handler_cancelled:
                 self.waits.leave(wait)
             raise
-        self.turns.note_seen(ENDED + wait.key)
+        self.turns.add_outcome(call, ENDED + wait.key)
         outcome = self.waits.outcome_of(wait)
         return CallOutcome(error=outcome) if isinstance(outcome, Exception) else CallOutcome(outcome)
 
@@ -119,15 +113,15 @@ class Workflow:
     def run_sync(self, name: str, call: Callable[[], Any], retry: RetryPolicy | None) -> Any:
         if threading.get_ident() == self._worker.loop_thread:
             raise FatalError(f"step {name!r}: step_sync() would block the event loop; use `await job.step(…)`")
-        step = Step(name, call, retry)
-        found = self._in_loop(partial(self._before_first_attempt, step))
+        step = Step(name, is_from_pool=_is_in_pool(), call=call, retry=retry)
+        found = self._in_loop(step, partial(self._before_first_attempt, step))
         while not isinstance(found, CallOutcome):
             try:
                 with self.steps.within(step):
                     attempt = CallOutcome(call())
             except BaseException as error:
                 attempt = CallOutcome(error=error)
-            found = self._in_loop(partial(self._after_attempt, step, found, attempt))
+            found = self._in_loop(step, partial(self._after_attempt, step, found, attempt))
         return found.unwrap()
 
     async def _before_first_attempt(self, step: Step) -> CallOutcome | asyncio.Future[None]:
@@ -155,13 +149,13 @@ class Workflow:
     def wait_sync(self, request: WaitRequest) -> Any:
         if threading.get_ident() == self._worker.loop_thread:
             raise FatalError(f"wait {request.name!r} would block the event loop; await job.sleep(…) or job.wait_for(…)")
-        return self._in_loop(partial(self._wait, request)).unwrap()
+        call = Call(BEGAN + request.name, is_from_pool=_is_in_pool())
+        return self._in_loop(call, partial(self._wait, call, request)).unwrap()
 
-    def _in_loop(self, work: Callable[[], Awaitable[T]]) -> T:
-        self.journal.check_not_lost()  # the event loop of an abandoned run may have ended
-        self.turns.path.threads.add(threading.get_ident())
+    def _in_loop(self, call: Call, work: Callable[[], Awaitable[T]]) -> T:
+        self.journal.check_not_lost()  # The event loop of an abandoned run may have ended.
         try:
-            return asyncio.run_coroutine_threadsafe(self._guarded(work), self._worker.loop).result()
+            return asyncio.run_coroutine_threadsafe(self._guarded(call, work), self._worker.loop).result()
         except futures.CancelledError:  # `except Exception` would take this for the failure of the step.
             raise JobStoppedError(self._run.cancelled or CancelReason.SHUTDOWN) from None
 
@@ -178,25 +172,23 @@ class Workflow:
 
     async def _conclude(self, result: object) -> object:
         if (fault := self.turns.fault) is not None:
-            if not self.turns.path.on_trial:
-                return fault
-            await self.turns.path.uphold_failures()
-            return Snooze(job=self.journal.job, delay=timedelta(), note=str(fault), suspends=True)
+            return fault
         if isinstance(result, BaseException) and not (self.turns.snooze and is_suspension(result)):
             await self.waits.renew_after(result)
-            await self.turns.path.record_escape(result)
+            await self.turns.reopen_failures(result)
             return result
-        self._warn_of_renamed_step()
+        if self.turns.snooze is None and not self._run.task.defaults.is_saga and is_success(result):
+            await self.check_records_are_known()
         if any(name.startswith(BEGAN) for name in self.journal.entries):
             self._run.taken_signals = self.waits.inbox.taken
         return self.turns.snooze or result
 
-    def _warn_of_renamed_step(self) -> None:
-        if self._inserted_step is None or self._run.task.defaults.is_saga:
-            return
-        if unused := [name for name in self.names.not_reached() if not name.startswith(BEGAN)]:
-            log.warning(
-                "job %s has run the new step %r, and has not used its record of step %r. If a deploy has renamed that "
-                "step, it runs a second time in each job that has begun; restore its name",
-                self.journal.job.id, self._inserted_step, min(unused),
-            )  # fmt: skip
+    async def check_records_are_known(self) -> None:
+        """The handler has returned. That must not end a job in which another build has come further."""
+        if self._run.transaction is None and not self.turns.replay.is_complete:
+            await pass_unknown_records(self._run, self._worker, self.journal, self.turns.replay)
+
+
+def _is_in_pool() -> bool:
+    """A thread that the handler starts itself lacks the context of the job."""
+    return CURRENT_JOB.get() is None

@@ -1,0 +1,73 @@
+"""Decides whether a failed step runs again when its handler has failed, too.
+
+A failure is final once the code that could see it calls another step or wait, since that may be a refund. A branch
+that was already running beside the failed one cannot see it, so the other branches of `gather` take no retry away.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from acemq.core.reasons import flatten_errors
+from acemq.jobs.notes import Note
+from acemq.jobs.worker.workflow.journal import Journal
+from acemq.jobs.worker.workflow.replay import Call
+
+
+class StepFailure(NamedTuple):
+    """The error of a step, or its cancellation by the handler."""
+
+    call: Call
+    note: Note
+    error: BaseException
+    last_branch: int
+    """The number of the newest branch at that time."""
+
+    def is_visible_to(self, later: Call) -> bool:
+        if _stems_from(later.handled, self.error):
+            return True
+        if later.branch is None or self.call.branch is None:
+            return not later.is_from_pool
+        origin = next(each for each in later.branch.lineage() if each.number <= self.last_branch)
+        return origin in self.call.branch.lineage()
+
+    def has_ended_its_branch(self, escaped: BaseException) -> bool:
+        if (branch := self.call.branch) is None or not branch.task.done():
+            return self.call.is_from_pool or _stems_from(escaped, self.error)
+        return branch.task.cancelled() or branch.task.exception() is not None
+
+
+class OpenFailures:
+    """The failures of one call of a handler that are not final yet."""
+
+    def __init__(self, journal: Journal) -> None:
+        self._journal = journal
+        self._failures: list[StepFailure] = []
+
+    def __bool__(self) -> bool:
+        return bool(self._failures)
+
+    def add(self, failure: StepFailure) -> None:
+        self._failures.append(failure)
+
+    def add_call(self, call: Call) -> None:
+        self._failures = [each for each in self._failures if not each.is_visible_to(call)]
+
+    async def withdraw(self, escaped: BaseException) -> None:
+        """Let the steps run again whose failures are stored only because another branch has gone on."""
+        notes = self._journal.notes_of_handler()
+        uncaught = {each.note for each in self._failures if each.has_ended_its_branch(escaped)}
+        if not (stored := [note for note in notes if note in uncaught]):
+            return
+        # A later call may have waited for the end of such a step, as behind a semaphore.
+        for name in sorted({note.name for note in notes if note.number > stored[0].number}):
+            self._journal.note("excused", name)
+        for note in stored:
+            self._journal.withdraw(note)
+        await self._journal.flush()
+
+
+def _stems_from(error: BaseException | None, origin: BaseException) -> bool:
+    """Whether an error is the other one, wraps it, or has it in its group."""
+    errors = () if error is None else (error, *flatten_errors(error))
+    return any(origin is link for each in errors for link in (each, each.__cause__, each.__context__))

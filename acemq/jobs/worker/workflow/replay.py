@@ -1,0 +1,111 @@
+"""The records to which a run must come before it begins anything, and the order of their outcomes.
+
+Once a handler has branches, each call and each outcome gets a note. A later run hands an outcome over only after all
+calls and outcomes with an earlier note. So a step that came too late for a race or a timeout does so again.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Literal, TypeAlias
+
+from acemq.jobs.notes import Note, name_of_wait
+from acemq.jobs.stores.signals import BEGAN, PREFIX, begun_waits
+from acemq.jobs.worker.workflow.branches import Branch
+from acemq.jobs.worker.workflow.journal import Journal
+
+_Event: TypeAlias = tuple[Literal["call", "outcome"], str, int]
+
+
+@dataclass(eq=False)
+class Call:
+    """One call of a step or wait. A wait has the name of the entry for its beginning."""
+
+    name: str
+    branch: Branch | None = None
+    """It is `None` if a thread makes the call."""
+    is_from_pool: bool = False
+    """The call comes from a thread that the handler has started itself."""
+    visit: int = 0
+    """The number of earlier calls with this name, which have all failed or were cancelled."""
+    handled: BaseException | None = field(default_factory=sys.exception)
+    """The error of the `except` or `finally` block that makes the call."""
+
+
+class Replay:
+    """Belongs to one call of a handler, or of a saga's step."""
+
+    def __init__(self, journal: Journal, time: Callable[[], float], *, is_saga: bool) -> None:
+        self._journal = journal
+        self._time = time
+        self._began_at = time()
+        notes = journal.notes_of_handler()
+        excused = {note.name: note.number for note in notes if note.kind == "excused"}
+        self._expected: dict[_Event, Note] = {
+            ("call" if note.kind == "called" else "outcome", note.name, note.visit): note
+            for note in notes
+            if note.kind in ("called", "seen", "failed") and note.number > excused.get(note.name, 0)
+        }
+        self._noted = set(self._expected)
+        waits = begun_waits(journal.entries)
+        recorded = {BEGAN + name_of_wait(key) for key, wait in waits.items() if wait.saga_step == journal.saga_step}
+        recorded.update(note.name for note in notes if note.kind == "retry")
+        if not is_saga:  # A result does not say to which step of its saga it belongs.
+            recorded.update(name for name in journal.entries if not name.startswith(PREFIX))
+        self._unreached = recorded - excused.keys()
+        self.is_lenient = False
+        """The run goes on although its code does not come to all records."""
+
+    @property
+    def is_complete(self) -> bool:
+        return self.is_lenient or not (self._expected or self._unreached)
+
+    @property
+    def next_note(self) -> Note | None:
+        return next(iter(self._expected.values()), None)
+
+    def missing(self) -> list[str]:
+        """Return the names of the records to which the run has not come."""
+        return sorted(self._unreached.union(note.name for note in self._expected.values()))
+
+    def add_call(self, call: Call, *, needs_note: bool) -> None:
+        event: _Event = ("call", call.name, call.visit)
+        self._unreached.discard(call.name)
+        self._expected.pop(event, None)
+        if needs_note and event not in self._noted:
+            self._noted.add(event)
+            self.note("called", call)
+
+    def note(self, kind: Literal["called", "cancelled"], call: Call) -> Note:
+        return self._journal.note(kind, call.name, visit=call.visit, seconds=round(self._time() - self._began_at))
+
+    def is_ordered(self, call: Call) -> bool:
+        return call.branch is not None and ("call", call.name, call.visit) in self._noted
+
+    def was_handed_over(self, call: Call) -> bool:
+        """Whether an earlier run has given the outcome of this call to the handler."""
+        return ("outcome", call.name, call.visit) in self._noted
+
+    def is_due(self, call: Call) -> bool:
+        """Whether the handler may have the outcome of this call now. One without a note comes after all others."""
+        if (note := self._expected.get(("outcome", call.name, call.visit))) is not None:
+            return note is self.next_note
+        return self.is_lenient or not self._expected
+
+    def add_outcome(self, call: Call, entry: str | None = None) -> None:
+        """`entry` has the result. A failure has a note of its own instead."""
+        if self.was_handed_over(call):
+            self._expected.pop(("outcome", call.name, call.visit), None)
+        elif self.is_lenient and self._expected:  # A deploy has put this call before others with earlier notes.
+            self._journal.note("excused", call.name)
+        elif entry is not None and self.is_ordered(call):
+            self._journal.note_seen(call.name, call.visit, entry)
+
+    def excuse(self, *names: str) -> None:
+        """Let no run wait for these records any more."""
+        self._expected = {event: note for event, note in self._expected.items() if note.name not in names}
+        self._unreached.difference_update(names)
+        for name in names:
+            self._journal.note("excused", name)
