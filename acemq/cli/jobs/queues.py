@@ -55,6 +55,7 @@ def _row(report: ops.QueueReport) -> tuple[object, ...]:
         (queue.oldest_held, f"jobs are held for {format_value(lag.held)}"),
         (queue.locked, f"{queue.locked:,} locked"),
         (queue.waiting, f"{queue.waiting:,} waiting"),
+        (queue.suspended, f"{queue.suspended:,} suspended"),
     )
     state = ", ".join(text for holds, text in facts if holds)
     return queue.name, lag.runnable, pending, queue.fetched + queue.running, queue.cap, dead, state

@@ -161,6 +161,8 @@ class QueueView(msgspec.Struct, frozen=True, kw_only=True):
     """The number of pending jobs that are behind another job with their lock. They cause no lag."""
     waiting: int = 0
     """The number of pending jobs that wait for a dependency. They cause no lag."""
+    suspended: int = 0
+    """The number of pending jobs that sleep, or wait for a signal or for children. They cause no lag."""
     fetched: int = 0
     running: int = 0
     oldest_due: datetime | None = None

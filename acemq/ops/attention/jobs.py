@@ -137,7 +137,7 @@ def queue_entries(queue: QueueView, workers: Sequence[WorkerRecord], now: dateti
     name = queue.name
     lag = lag_of(queue, now).runnable
     taken = queue.fetched + queue.running
-    pending = f"{'' if queue.is_exact else 'over '}{counted(queue.pending, 'pending job')}"
+    pending = f"{'' if queue.is_exact else 'over '}{counted(queue.pending - queue.suspended, 'pending job')}"
     if queue.paused_since is not None:
         detail = f"job queue {name} is paused by {queue.paused_by}{f': {quoted(queue.note)}' if queue.note else ''}"
         yield Entry("job store", "paused", name, detail, NextStep("jobs resume", (name,)), now - queue.paused_since)

@@ -149,7 +149,9 @@ async def test_the_first_of_two_signals_stays_the_first(world, jobs, start, toge
 
     handle = await start(order)
     await world.advance(HOUR)
+    assert [(queue.pending, queue.suspended) for queue in await jobs.queues.all()] == [(1, 1)]
     await jobs.signal(handle.id, "withdrawn")
+    assert [(queue.pending, queue.suspended) for queue in await jobs.queues.all()] == [(1, 0)]
     if not together:
         await world.advance(HOUR)
     await jobs.signal(handle.id, "approved")

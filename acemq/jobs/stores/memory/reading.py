@@ -167,6 +167,7 @@ class MemoryReading:
             pending=queue.counts[JobState.PENDING],
             locked=queue.counts[JobView.LOCKED],
             waiting=queue.counts[JobView.WAITING],
+            suspended=sum(due > now for due in queue.wake_times.values()),
             fetched=queue.counts[JobState.FETCHED],
             running=queue.counts[JobState.RUNNING],
             oldest_due=None if is_paused else min(free, default=None),

@@ -180,6 +180,8 @@ class JobQueueRow:
         self.note: str | None = None
         self.revision = 1
         self.counts: Counter[JobState | JobView] = Counter()
+        self.wake_times: dict[str, datetime] = {}
+        """The due time of each job that was suspended and has not been fetched since."""
         self.subqueues: dict[tuple[str, str, int, bool], Subqueue] = {}
         """The sub-queues by task, node, priority, and whether the jobs have a group."""
         self.unfinished_of: Counter[str] = Counter()
@@ -190,6 +192,10 @@ class JobQueueRow:
 
     def count(self, row: JobRow, change: int) -> None:
         self.counts[row.state] += change
+        if change > 0 and row.waiting is JobView.SUSPENDED and row.state is JobState.PENDING:
+            self.wake_times[row.id] = row.due_at
+        elif row.id in self.wake_times:
+            del self.wake_times[row.id]
         if row.blocked is not None:
             self.counts[row.blocked] += change
         if row.group:

@@ -21,6 +21,7 @@ from acemq.jobs.stores.sql.rows import (
     LOCKED,
     PENDING,
     STATES,
+    SUSPENDED,
     WAITING,
     Row,
     maybe_time,
@@ -221,7 +222,7 @@ def queues(tx: JobTransaction) -> list[QueueView]:
 
 
 def _count_pending(tx: JobTransaction, queue: str) -> dict[int, int]:
-    """Return the counts by state. That of `PENDING` includes the blocked jobs."""
+    """Return the counts by state. That of `PENDING` includes the blocked and the suspended jobs."""
     c = tx.tables.jobs.c
     pending = sa.select(c.task).where(c.state == sa.literal_column(str(PENDING)), c.queue == queue)
     # The order is that of the index. Otherwise PostgreSQL may search the table for them.
@@ -231,8 +232,11 @@ def _count_pending(tx: JobTransaction, queue: str) -> dict[int, int]:
         sa.select(sa.func.count()).select_from(each.limit(MAX_COUNTED_JOBS + 1).subquery()).scalar_subquery()
         for each in (pending, blocked.where(c.state == LOCKED), blocked.where(c.state == WAITING))
     )
-    free, locked, waiting = map(int, tx.connection.execute(sa.select(*counts)).one())
-    return {PENDING: free + locked + waiting, LOCKED: locked, WAITING: waiting}
+    # No index has the suspended jobs, so they are looked for only among the counted ones.
+    first = pending.with_only_columns(c.waiting, c.due_at).limit(MAX_COUNTED_JOBS).subquery()
+    asleep = sa.select(sa.func.count()).where(first.c.waiting == SUSPENDED, first.c.due_at > tx.now).scalar_subquery()
+    free, locked, waiting, suspended = map(int, tx.connection.execute(sa.select(*counts, asleep)).one())
+    return {PENDING: free + locked + waiting, LOCKED: locked, WAITING: waiting, SUSPENDED: suspended}
 
 
 def _queue_view(
@@ -245,6 +249,7 @@ def _queue_view(
         pending=min(counts[PENDING], MAX_COUNTED_JOBS),
         locked=min(counts[LOCKED], MAX_COUNTED_JOBS),
         waiting=min(counts[WAITING], MAX_COUNTED_JOBS),
+        suspended=counts[SUSPENDED],
         is_exact=counts[PENDING] <= MAX_COUNTED_JOBS,
         fetched=counts.get(FETCHED, 0),
         running=counts.get(2, 0),

@@ -78,6 +78,7 @@ local function index_pending(job, route, change)
   change(subqueue.jobs, entry)
   if is_suspended(job) then
     change(index.suspended, entry)
+    change(index['suspended:' .. job.queue], entry)
   end
   if route.queue.has_groups and job.due_at <= now then
     change(index['turns:' .. job.queue], turn_entry(subqueue, job, entry))

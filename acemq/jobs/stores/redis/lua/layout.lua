@@ -38,7 +38,7 @@ local Audit = Records.of('audit')
 
 -- index                                    entries
 -- due:{queue} {task} {node} {priority}     {due}{created}{id}          a sub-queue
--- suspended                                {due}{created}{id}
+-- suspended, suspended:{queue}             {due}{created}{id}
 -- subqueues:{queue}                        {task} {node} {priority}
 -- turns:{queue}                            {sub-queue} {turn}{entry}   its due jobs, while the queue has groups
 -- runs:{queue}                             {turn}{id}                  fetched and running jobs under a group cap

@@ -164,6 +164,8 @@ end
 
 local function show_queue(queue)
   local shown, field = copy(queue), queue.paused_since and 'oldest_paused' or 'oldest_due'
+  local suspended = index['suspended:' .. queue.name]:count({ first = stamp[now + 1], before = LAST_BYTE })
+  shown.suspended = math.min(suspended, queue.pending) -- An older version leaves entries behind.
   for _, subqueue in ipairs(subqueues_of(queue.name)) do
     local first = subqueue.jobs:first()
     if first and time_of(first) <= now then
