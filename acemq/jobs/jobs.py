@@ -541,13 +541,18 @@ class Jobs:
 
 def declared_queues(jobs: Jobs) -> set[str]:
     """Return the queues of the tasks and schedules of a program."""
-    schedules = jobs._declared.records.values()  # pyright: ignore[reportPrivateUsage]
+    schedules = workers_of(jobs).schedules.records.values()
     return {task.defaults.queue for task in runtime_of(jobs).tasks.values()} | {each.call.queue for each in schedules}
 
 
 def runtime_of(jobs: Jobs) -> JobRuntime:
     """Return the part of these jobs on which harnesses, commands and integrations build."""
     return jobs._runtime  # pyright: ignore[reportPrivateUsage]
+
+
+def workers_of(jobs: Jobs) -> OpenWorkers:
+    """Return the open workers of these jobs, with the middlewares and schedules that each of them gets."""
+    return jobs._workers  # pyright: ignore[reportPrivateUsage]
 
 
 def tasks_of(jobs: Jobs) -> Mapping[str, Task[..., Any]]:

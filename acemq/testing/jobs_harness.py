@@ -14,7 +14,7 @@ from acemq.core.clock import Duration, MovableClock
 from acemq.errors import ClosedError, ConfigurationError
 from acemq.jobs import ConfiguredTask, JobHandle, Jobs
 from acemq.jobs.admin.readers import JobReader
-from acemq.jobs.jobs import runtime_of
+from acemq.jobs.jobs import runtime_of, workers_of
 from acemq.jobs.limits import check_span
 from acemq.jobs.records import readable
 from acemq.jobs.runtime import JobRuntime
@@ -122,7 +122,7 @@ class JobsHarness:
 
 
 def check_no_worker(jobs: Jobs, harness: str) -> None:
-    if jobs._workers:  # pyright: ignore[reportPrivateUsage]
+    if workers_of(jobs):
         raise ConfigurationError(f"a worker runs on the real store of these jobs; enter the {harness} first")
 
 
@@ -132,8 +132,8 @@ async def worker_on(
 ) -> AsyncGenerator[SteppedWorker]:
     """Open a `SteppedWorker` with these `options`. The store of the jobs must be replaced."""
     runtime = runtime_of(jobs)
-    middlewares = jobs._middlewares  # pyright: ignore[reportPrivateUsage]
-    schedules = jobs._declared  # pyright: ignore[reportPrivateUsage]
+    middlewares = workers_of(jobs).middlewares
+    schedules = workers_of(jobs).schedules
     async with AsyncExitStack() as stack:
         stack.callback(setattr, schedules, "node", schedules.node)
         schedules.node = schedules.node or "harness"

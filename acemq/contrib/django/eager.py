@@ -21,6 +21,7 @@ from acemq.contrib.django.store import is_testing
 from acemq.errors import SoftTimeoutError, StaleRevisionError
 from acemq.jobs import JobContext, JobFilter, JobView, Place
 from acemq.jobs.context import Middleware
+from acemq.jobs.jobs import workers_of
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.values.schedules import ScheduleRecord
@@ -118,7 +119,7 @@ def _take(project: Project) -> bool:
                 _run_again.add(project)
             return False
         # A harness decides when its jobs run, and a worker in this process or its parent takes them itself.
-        has_worker = project.jobs._workers or ChildPool.is_in_child  # pyright: ignore[reportPrivateUsage]
+        has_worker = workers_of(project.jobs) or ChildPool.is_in_child
         if project.store.is_on_connection_of_test or has_worker:
             return False
         _threads[project] = thread

@@ -31,8 +31,8 @@ class OpenWorkers:
         self, runtime: JobRuntime, middlewares: Sequence[Middleware], schedules: DeclaredSchedules, node: str
     ) -> None:
         self._runtime = runtime
-        self._middlewares = middlewares
-        self._schedules = schedules
+        self.middlewares = middlewares
+        self.schedules = schedules
         self._node = node
         self._loops: dict[Worker, asyncio.AbstractEventLoop] = {}
         """The event loop of each worker. Other threads change this dictionary, so iterate over a copy."""
@@ -57,10 +57,10 @@ class OpenWorkers:
         worker = Worker(
             self._runtime,
             tuple(dict.fromkeys(queues)),
-            self._middlewares,
+            self.middlewares,
             settings,
             node=self._node,
-            schedules=self._schedules,
+            schedules=self.schedules,
             retention=retention,
             on_end=partial(self._remove, connection),
         )
