@@ -69,6 +69,8 @@ class JobRuntime:
         self.telemetry = JobTelemetry()
         self.tasks: dict[str, Task[..., Any]] = {}
         """Tasks by name and by alias."""
+        self.omits_none: set[str] = set()
+        """The names of the tasks that keep their results, but store nothing for `None`."""
         self.deaths = DeathReports(self.tasks, report, self.telemetry)
         self.death_hooks: dict[str, Callable[[JobRecord], Call]] = {}
         """Functions that return the call that follows a dead job, by the names of the tasks that have a hook."""

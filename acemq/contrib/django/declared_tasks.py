@@ -25,6 +25,7 @@ from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError, DecodeError, JobRefusedError
 from acemq.jobs import ConfiguredTask
 from acemq.jobs import Task as JobTask
+from acemq.jobs.jobs import runtime_of
 from acemq.jobs.limits import LONGEST_DELAY, check_function
 from acemq.jobs.task import warn_of_steps_in_process
 
@@ -96,6 +97,8 @@ class DeclaredTasks:
         if job_task.defaults.process:
             warn_of_steps_in_process(name, task.func)
         call.job_task = job_task
+        if job_task.result_codec is not None:
+            runtime_of(project.jobs).omits_none.update((name, *job_task.defaults.aliases))
         declared = Declared(task, job_task, signature_of(task.func, follow_wrapped=False), is_atomic, call, on_death)
         job_task.check_arguments = declared.check_arguments
         self.by_name.update(dict.fromkeys((name, *job_task.defaults.aliases), declared))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 import logging
-from collections.abc import Awaitable, Callable, Generator, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Generator, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import contextmanager, suppress
 from contextvars import Context
@@ -27,8 +27,6 @@ from acemq.core.telemetry import JOB_RETRYING, JOB_SIGNAL_UNREAD, Diagnostic, wi
 from acemq.errors import CapabilityError, FatalError, LeaseLostError, StoreError
 from acemq.jobs.context import CURRENT_JOB, CancelReason, JobContext
 from acemq.jobs.limits import KEY_LIMIT
-from acemq.jobs.results import ResultCodec
-from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.saga_log import has_begun
 from acemq.jobs.store_calls import try_again
 from acemq.jobs.stores import TransactionalJobWriter
@@ -47,12 +45,12 @@ from acemq.jobs.values import (
     Retry,
     Snooze,
     Succeed,
-    TaskResult,
 )
 from acemq.jobs.worker.children.child import NotStartedError
 from acemq.jobs.worker.children.context import refuse_finish_in, refuse_steps
 from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.context import WorkerContext
+from acemq.jobs.worker.dependency_results import read_dependency_results
 from acemq.jobs.worker.duplicates import Duplicate
 from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned, GivenUp, decide
 from acemq.jobs.worker.versions import take_over
@@ -268,11 +266,11 @@ class JobRun:
         return outcome
 
     async def _read_results(self) -> bool:
+        read = partial(read_dependency_results, self.job.after, self._worker.store, self._worker.runtime)
         try:
-            kept = await try_again(lambda: self._worker.store.results(self.job.after), self._worker.clock)
+            self.results = await try_again(read, self._worker.clock)
         except StoreError:  # A failure of the store is not a failure of the job.
             return False
-        self.results = DependencyResults(self.job.after, kept, self._worker.runtime)
         return True
 
     async def _call_wrapped(self, context: JobContext) -> object:
@@ -573,30 +571,3 @@ def _storable_key(key: object) -> str:
     if len(key) <= KEY_LIMIT and storable(key) == key:
         return key
     return f"sha256:{sha256(key.encode(errors='surrogatepass')).hexdigest()}"
-
-
-class DependencyResults(Mapping[str, Any]):
-    """Decodes a result when it is read, so that one that does not decode fails only a handler that needs it."""
-
-    def __init__(self, after: Sequence[str], kept: Mapping[str, TaskResult], runtime: JobRuntime) -> None:
-        self._kept = {job_id: kept[job_id] for job_id in after if job_id in kept}
-        self._runtime = runtime
-
-    def __getitem__(self, job_id: str) -> Any:
-        if job_id not in self._kept:
-            raise KeyError(
-                f"job {job_id} has no result here: it must be in after=, succeed, and keep_result long enough"
-            )
-        kept = self._kept[job_id]
-        task = self._runtime.tasks.get(kept.task)
-        codec = (task and task.result_codec) or ResultCodec(Any, self._runtime.codecs)
-        return codec.decode(kept.value, f"the result of job {job_id}")
-
-    def __contains__(self, job_id: object) -> bool:
-        return job_id in self._kept
-
-    def __iter__(self) -> Iterator[str]:
-        return iter(self._kept)
-
-    def __len__(self) -> int:
-        return len(self._kept)

@@ -35,6 +35,11 @@ def echo(*args, **kwargs):
 
 
 @task
+def collect():
+    return list(current_job().results.values())
+
+
+@task
 def fail(how):
     raise {"own": Damaged, "builtin": ValueError, "exit": SystemExit}[how]("100 % broken")
 

@@ -292,6 +292,8 @@ class Options(WithHarness):
         with_options(pack, after=[first], tags=["second"]).enqueue("second")
         self.harness.run_until_idle()
         assert labels() == ["first", "second"]
+        both = with_options(tasks.collect, after=[first, echo.enqueue()]).enqueue()
+        assert self.ended(both).return_value == [None, [[], {}]]
 
     def test_a_refused_call_leaves_the_work_of_its_transaction(self):
         with transaction.atomic():
