@@ -389,7 +389,7 @@ def run_of(job: JobContext) -> RunControl:
 def check_wait_name(field: str, name: object) -> str:
     if not (checked := check_text(field, name, WAIT_NAME_LIMIT)).isprintable():
         raise JobRefusedError(field, name, "has a line break or a control character; remove it")
-    return str.__str__(checked)  # the text of an enum's member, not its name
+    return str.__str__(checked)  # For the member of an enum, this is its text and not its name.
 
 
 def _name(field: str, name: object) -> str:

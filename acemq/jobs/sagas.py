@@ -59,7 +59,7 @@ class SagaHandler:
         self._runtime = runtime
         if len(self._steps) > MAX_SAGA_STEPS:
             raise TaskDefinitionError(f"saga {saga.name!r} has more than {MAX_SAGA_STEPS} steps; split it")
-        for step in self._steps:  # a wrong undo function would show only when a saga is half done
+        for step in self._steps:  # A wrong undo function would otherwise show only when a saga is half done.
             _refuse_dependencies(step)
             check_function("do", step.do, "subject")
             if step.undo is not None:

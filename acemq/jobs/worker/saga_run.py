@@ -260,7 +260,7 @@ class SagaJobRun:
         is_in_doubt = is_in_doubt or any(each.has_timed_out for each in given_up)
         if contains_error(error, WaitTimeoutError):
             is_unknown = step.undo is not None
-        else:  # a fatal error is the step's own answer, which ends the doubt about earlier attempts too
+        else:  # A fatal error is the step's own answer, which ends the doubt about earlier attempts too.
             is_fatal = isinstance(outcome, Bury) and outcome.reason is DeadReason.FATAL
             is_unknown = has_timeout(error) or (is_in_doubt and not is_fatal)
         failure = describe(self._plan.rules, f"failed {step.name}", error)
