@@ -37,6 +37,7 @@ from acemq.jobs.task import JobIdempotency, Task
 from acemq.jobs.values import (
     Bury,
     CompletedKey,
+    EncodedResult,
     FetchedJob,
     JobClaim,
     JobOutcome,
@@ -112,6 +113,8 @@ class JobRun:
     given_up: tuple[GivenUp, ...] = ()
     taken_signals: set[str] | None = None
     """The entries of the signals that the job has read, if it has waits."""
+    first_entries: dict[str, EncodedResult] | None = None
+    """The records of the job, if the check of its version has read them."""
     branches: Branches | None = None
     _workflow: Workflow | None = None
     transaction: _Transaction | None = None
@@ -298,9 +301,11 @@ class JobRun:
 
     async def _call(self, context: JobContext) -> object:
         task = self.task
-        if task.arguments.takes_context and (refusal := await take_over(self._worker.store, self.job, task)):
-            self.is_repeatable = True
-            return refusal
+        if task.arguments.takes_context:
+            self.first_entries = {}
+            if refusal := await take_over(self._worker.store, self.job, task, self.first_entries):
+                self.is_repeatable = True
+                return refusal
         if task.defaults.idempotency is not None and (instead := await self._claim(task.defaults.idempotency)):
             return instead
         first = (context,) if task.arguments.takes_context else ()

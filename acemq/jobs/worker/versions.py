@@ -9,7 +9,7 @@ from acemq.jobs.builds import version_of
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.signals import VERSION, as_entry
 from acemq.jobs.task import Task
-from acemq.jobs.values import Bury, DeadReason, FetchedJob, Snooze
+from acemq.jobs.values import Bury, DeadReason, EncodedResult, FetchedJob, Snooze
 from acemq.jobs.worker.failures import BUSY_DELAY, describe
 
 
@@ -20,13 +20,22 @@ def refusal_of_version(job: FetchedJob, task: Task[..., Any], version: int) -> B
     return Bury(job=job.job, reason=DeadReason.UNREADABLE, failure=describe(task, DeadReason.UNREADABLE, why))
 
 
-async def take_over(store: JobStore, job: FetchedJob, task: Task[..., Any]) -> Bury | Snooze | None:
-    """Raise the version of a workflow to that of its task. Returns the outcome if the handler is not to run."""
+async def take_over(
+    store: JobStore, job: FetchedJob, task: Task[..., Any], entries: dict[str, EncodedResult]
+) -> Bury | Snooze | None:
+    """Raise the version of a workflow to that of its task. Returns the outcome if the handler is not to run.
+
+    `entries` gets the records that this reads, so that the replay need not read them again.
+    """
     own = task.defaults.version
     try:
-        version = version_of(job.headers, await store.steps(job.job.id) if _may_have_run(job, store) else ())
-        if version >= own or await store.record_step(job.job, f"{VERSION}{own}", as_entry(job.job.fence)):
+        if _may_have_run(job, store):
+            entries.update(await store.steps(job.job.id))
+        if (version := version_of(job.headers, entries)) >= own:
             return refusal_of_version(job, task, version)
+        entries.clear()  # They lack the new record.
+        if await store.record_step(job.job, f"{VERSION}{own}", as_entry(job.job.fence)):
+            return None
     except StoreError:  # A failure of the store is not a failure of the job.
         pass
     return Snooze(job=job.job, delay=BUSY_DELAY)

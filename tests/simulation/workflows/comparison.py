@@ -8,6 +8,7 @@ from random import Random
 
 from acemq import JobContext, MovableClock, NotWaitingError, RetryPolicy, Saga, current_job
 from acemq.core.clock import sleep
+from acemq.jobs.notes import notes_of
 from tests.jobs.workflows.kills import open_world
 from tests.simulation.workflows.one_run import OneRun
 from tests.simulation.workflows.program import Drawing, Program
@@ -56,6 +57,8 @@ async def with_replays(drawing, world, *, in_saga):
                 await jobs.signal(handle.id, name, number)
     result = await world.result(handle)
     assert (len(children), world.said("wait.stalled")) == (len(set(children)), [])
+    notes = notes_of(await world.link.steps(handle.id))
+    assert "passed" not in {note.kind for note in notes}, "unchanged code was taken for another build"
     return result, program.effects
 
 

@@ -76,7 +76,11 @@ class Journal:
         if not self.is_read:
             self._end_of_read = end = asyncio.Event()
             try:
-                await self.read_signals()
+                if self._run.first_entries:
+                    self.entries.update(self._run.first_entries)
+                    self.read_at = self._run.began_at
+                else:
+                    await self.read_signals()
                 self._restore_notes()
                 self.is_read = True
             finally:

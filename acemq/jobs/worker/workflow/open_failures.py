@@ -11,19 +11,19 @@ from typing import NamedTuple
 from acemq.core.reasons import flatten_errors
 from acemq.jobs.notes import Note
 from acemq.jobs.worker.workflow.journal import Journal
-from acemq.jobs.worker.workflow.replay import Call
+from acemq.jobs.worker.workflow.replay import WorkflowCall
 
 
 class StepFailure(NamedTuple):
     """The error of a step, or its cancellation by the handler."""
 
-    call: Call
+    call: WorkflowCall
     note: Note
     error: BaseException
     last_branch: int
     """The number of the newest branch at that time."""
 
-    def is_visible_to(self, later: Call) -> bool:
+    def is_visible_to(self, later: WorkflowCall) -> bool:
         if _stems_from(later.handled, self.error):
             return True
         if later.branch is None or self.call.branch is None:
@@ -50,7 +50,7 @@ class OpenFailures:
     def add(self, failure: StepFailure) -> None:
         self._failures.append(failure)
 
-    def add_call(self, call: Call) -> None:
+    def add_call(self, call: WorkflowCall) -> None:
         self._failures = [each for each in self._failures if not each.is_visible_to(call)]
 
     async def withdraw(self, escaped: BaseException) -> None:

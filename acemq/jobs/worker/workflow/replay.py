@@ -20,7 +20,7 @@ _Event: TypeAlias = tuple[Literal["call", "outcome"], str, int]
 
 
 @dataclass(eq=False)
-class Call:
+class WorkflowCall:
     """One call of a step or wait. A wait has the name of the entry for its beginning."""
 
     name: str
@@ -34,7 +34,7 @@ class Call:
     """The error of the `except` or `finally` block that makes the call."""
 
 
-class Replay:
+class HandlerReplay:
     """Belongs to one call of a handler, or of a saga's step."""
 
     def __init__(self, journal: Journal, time: Callable[[], float], *, is_saga: bool) -> None:
@@ -70,7 +70,7 @@ class Replay:
         """Return the names of the records to which the run has not come."""
         return sorted(self._unreached.union(note.name for note in self._expected.values()))
 
-    def add_call(self, call: Call, *, needs_note: bool) -> None:
+    def add_call(self, call: WorkflowCall, *, needs_note: bool) -> None:
         event: _Event = ("call", call.name, call.visit)
         self._unreached.discard(call.name)
         self._expected.pop(event, None)
@@ -78,23 +78,23 @@ class Replay:
             self._noted.add(event)
             self.note("called", call)
 
-    def note(self, kind: Literal["called", "cancelled"], call: Call) -> Note:
+    def note(self, kind: Literal["called", "cancelled"], call: WorkflowCall) -> Note:
         return self._journal.note(kind, call.name, visit=call.visit, seconds=round(self._time() - self._began_at))
 
-    def is_ordered(self, call: Call) -> bool:
+    def is_ordered(self, call: WorkflowCall) -> bool:
         return call.branch is not None and ("call", call.name, call.visit) in self._noted
 
-    def was_handed_over(self, call: Call) -> bool:
+    def was_handed_over(self, call: WorkflowCall) -> bool:
         """Whether an earlier run has given the outcome of this call to the handler."""
         return ("outcome", call.name, call.visit) in self._noted
 
-    def is_due(self, call: Call) -> bool:
+    def is_due(self, call: WorkflowCall) -> bool:
         """Whether the handler may have the outcome of this call now. One without a note comes after all others."""
         if (note := self._expected.get(("outcome", call.name, call.visit))) is not None:
             return note is self.next_note
         return self.is_lenient or not self._expected
 
-    def add_outcome(self, call: Call, entry: str | None = None) -> None:
+    def add_outcome(self, call: WorkflowCall, entry: str | None = None) -> None:
         """`entry` has the result. A failure has a note of its own instead."""
         if self.was_handed_over(call):
             self._expected.pop(("outcome", call.name, call.visit), None)

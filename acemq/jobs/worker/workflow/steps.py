@@ -29,7 +29,7 @@ from acemq.jobs.worker.workflow.child_jobs import ChildIds
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.names import Names
 from acemq.jobs.worker.workflow.open_failures import StepFailure
-from acemq.jobs.worker.workflow.replay import Call
+from acemq.jobs.worker.workflow.replay import WorkflowCall
 from acemq.jobs.worker.workflow.step_codec import StepCodec
 from acemq.jobs.worker.workflow.step_errors import ErrorCodec
 from acemq.jobs.worker.workflow.turns import MOMENT_SECONDS, PATIENCE_SECONDS, BranchTurns
@@ -58,7 +58,7 @@ class CallOutcome:
 
 
 @dataclass(eq=False, kw_only=True)
-class Step(Call):
+class Step(WorkflowCall):
     """One call of `job.step`."""
 
     call: Callable[[], Any]

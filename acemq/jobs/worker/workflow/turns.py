@@ -30,7 +30,7 @@ from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.workflow.branches import AnyTask, Branch, Branches, Suspended, Suspension, is_suspension
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.open_failures import OpenFailures
-from acemq.jobs.worker.workflow.replay import Call, Replay
+from acemq.jobs.worker.workflow.replay import HandlerReplay, WorkflowCall
 from acemq.jobs.worker.workflow.unknown_records import pass_unknown_records
 from acemq.jobs.worker.workflow.waits import LOOK_SECONDS, Wait, Waits
 
@@ -46,7 +46,7 @@ MOMENT_SECONDS = 0.005
 
 
 class _Caller(NamedTuple):
-    call: Call
+    call: WorkflowCall
     future: asyncio.Future[Any]
 
 
@@ -76,17 +76,17 @@ class BranchTurns:
         """Each step of a saga is replayed like a handler of its own."""
         self._journal.saga_step = saga_step
         self.failures = OpenFailures(self._journal)
-        self._replay: Replay | None = None
+        self._replay: HandlerReplay | None = None
         self._suspension: Suspension | None = None
         self._has_branched = False
 
     # For steps and waits
 
     @property
-    def replay(self) -> Replay:
+    def replay(self) -> HandlerReplay:
         """The journal must have been read."""
         if self._replay is None:
-            self._replay = Replay(self._journal, self._worker.loop.time, is_saga=self._run.task.defaults.is_saga)
+            self._replay = HandlerReplay(self._journal, self._worker.loop.time, is_saga=self._run.task.defaults.is_saga)
         return self._replay
 
     @property
@@ -101,7 +101,7 @@ class BranchTurns:
         task = asyncio.current_task()
         return task is not None and task.cancelling() > 0 and not self.is_over_for_caller
 
-    def add_call(self, call: Call, *, is_new: bool) -> None:
+    def add_call(self, call: WorkflowCall, *, is_new: bool) -> None:
         if self.is_over_for_caller:
             return
         if (branches := self._run.branches) is not None and any(branches.others()):
@@ -111,7 +111,7 @@ class BranchTurns:
         self.failures.add_call(call)
         self._wake()
 
-    async def for_start(self, call: Call) -> None:
+    async def for_start(self, call: WorkflowCall) -> None:
         """Return when a step without a record may begin."""
         self._check_open()
         if self.fault is not None or self._has_branched or not self.replay.is_complete:
@@ -120,17 +120,17 @@ class BranchTurns:
             await self._journal.flush()
         self._journal.check_may_begin()
 
-    async def for_outcome(self, call: Call, *, is_failure: bool = False) -> None:
+    async def for_outcome(self, call: WorkflowCall, *, is_failure: bool = False) -> None:
         """Return when the caller may have its outcome."""
         if self.replay.is_ordered(call) and not self.is_over_for_caller:
             await self._block(self._finished, call, is_failure)
 
-    async def for_end_of(self, call: Call, wait: Wait) -> WaitEnd:
+    async def for_end_of(self, call: WorkflowCall, wait: Wait) -> WaitEnd:
         self._check_open()
         end: WaitEnd = await self._block(self._waiting, call, wait)
         return end
 
-    def add_outcome(self, call: Call, entry: str | None = None) -> None:
+    def add_outcome(self, call: WorkflowCall, entry: str | None = None) -> None:
         if not self.is_over_for_caller:
             self.replay.add_outcome(call, entry)
 
@@ -139,7 +139,7 @@ class BranchTurns:
         self.fault = self.fault or error
         self._wake()
 
-    async def until_left(self, call: Call) -> NoReturn:
+    async def until_left(self, call: WorkflowCall) -> NoReturn:
         """Block the caller after `fail`."""
         await self.for_start(call)
         raise AssertionError("no step begins after a fault")
@@ -172,7 +172,7 @@ class BranchTurns:
         if self.is_closed:
             raise FatalError("a step or wait comes after the end of its handler; await it there")
 
-    async def _block(self, callers: dict[_Caller, Any], call: Call, value: object) -> Any:
+    async def _block(self, callers: dict[_Caller, Any], call: WorkflowCall, value: object) -> Any:
         caller = _Caller(call, self._worker.loop.create_future())
         callers[caller] = value
         if self._driver is None or self._driver.done():

@@ -16,7 +16,7 @@ from acemq.jobs.builds import BuildWait
 from acemq.jobs.stores.signals import BEGAN, VERSION, as_entry
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.workflow.journal import Journal
-from acemq.jobs.worker.workflow.replay import Replay
+from acemq.jobs.worker.workflow.replay import HandlerReplay
 
 if TYPE_CHECKING:
     from acemq.jobs.worker.job_run import JobRun
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 log = logging.getLogger("acemq")
 
 
-async def pass_unknown_records(run: JobRun, worker: WorkerContext, journal: Journal, replay: Replay) -> None:
+async def pass_unknown_records(run: JobRun, worker: WorkerContext, journal: Journal, replay: HandlerReplay) -> None:
     """Let the run go on, or raise the error by which the worker leaves the job for another build."""
     if not (missing := replay.missing()):
         return

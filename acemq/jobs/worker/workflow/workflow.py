@@ -18,7 +18,7 @@ from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.workflow.branches import IS_IN_CALL, Branch, Suspended, is_suspension
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.names import Names
-from acemq.jobs.worker.workflow.replay import Call
+from acemq.jobs.worker.workflow.replay import WorkflowCall
 from acemq.jobs.worker.workflow.steps import RUNNING_STEP, CallOutcome, Step, Steps
 from acemq.jobs.worker.workflow.turns import BranchTurns
 from acemq.jobs.worker.workflow.unknown_records import pass_unknown_records
@@ -49,7 +49,7 @@ class Workflow:
         return (await self._guarded(step, partial(self._step, step))).unwrap()
 
     async def wait(self, request: WaitRequest) -> Any:
-        call = Call(BEGAN + request.name, self._current_branch())
+        call = WorkflowCall(BEGAN + request.name, self._current_branch())
         return (await self._guarded(call, partial(self._wait, call, request))).unwrap()
 
     def _current_branch(self) -> Branch | None:
@@ -58,7 +58,7 @@ class Workflow:
             return None
         return self._run.branches.of(task)
 
-    async def _guarded(self, call: Call, work: Callable[[], Awaitable[T]]) -> T:
+    async def _guarded(self, call: WorkflowCall, work: Callable[[], Awaitable[T]]) -> T:
         """Keep an error of acemq's own from the handler, which would take it for the failure of its step."""
         token = IS_IN_CALL.set(True)
         try:
@@ -89,7 +89,7 @@ class Workflow:
         await self._enter(f"step {step.name!r}")
         return await self.steps.run(step)
 
-    async def _wait(self, call: Call, request: WaitRequest) -> CallOutcome:
+    async def _wait(self, call: WorkflowCall, request: WaitRequest) -> CallOutcome:
         await self._enter(what := f"wait {request.name!r}")
         call.visit = self.names.take(call.name, what)
         wait = self.waits.reach(request, call.visit)
@@ -149,10 +149,10 @@ class Workflow:
     def wait_sync(self, request: WaitRequest) -> Any:
         if threading.get_ident() == self._worker.loop_thread:
             raise FatalError(f"wait {request.name!r} would block the event loop; await job.sleep(…) or job.wait_for(…)")
-        call = Call(BEGAN + request.name, is_from_pool=_is_in_pool())
+        call = WorkflowCall(BEGAN + request.name, is_from_pool=_is_in_pool())
         return self._in_loop(call, partial(self._wait, call, request)).unwrap()
 
-    def _in_loop(self, call: Call, work: Callable[[], Awaitable[T]]) -> T:
+    def _in_loop(self, call: WorkflowCall, work: Callable[[], Awaitable[T]]) -> T:
         self.journal.check_not_lost()  # The event loop of an abandoned run may have ended.
         try:
             return asyncio.run_coroutine_threadsafe(self._guarded(call, work), self._worker.loop).result()
