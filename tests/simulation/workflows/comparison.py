@@ -1,6 +1,7 @@
 """Runs a drawn workflow with kills and replays, and once without them."""
 
 import asyncio
+import logging
 import traceback
 from contextlib import suppress
 from datetime import timedelta
@@ -76,8 +77,11 @@ class DrawnWorkflows:
     name = "workflows"
 
     def failure_of(self, seed):
+        logging.disable()  # Each kill would be logged.
         try:
             asyncio.run(check(seed))
         except AssertionError:
             return f'{traceback.format_exc()}To run it again: make simulate ARGS="--of {self.name} --seed {seed}"'
+        finally:
+            logging.disable(logging.NOTSET)
         return None

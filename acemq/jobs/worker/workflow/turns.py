@@ -282,7 +282,7 @@ class BranchTurns:
         loop = self._worker.loop
         return await self._pause(loop.call_later, max(self._changed_at + seconds - loop.time(), MOMENT_SECONDS))
 
-    async def _pause(self, call_later: Callable[[float, Callable[[], object]], Timer], seconds: float) -> bool:
+    async def _pause(self, call_later: Callable[[float, Callable[[], None]], Timer], seconds: float) -> bool:
         """Wait for a change, and return whether the time has passed without one."""
         limit = asyncio.timeout(None)
         timer = call_later(seconds, lambda: limit.reschedule(0))
