@@ -264,7 +264,10 @@ class Steps:
     async def _keep_inner_failures(self, outer: Step) -> None:
         """The tasks within a step are not followed, so each inner step that begins makes the earlier failures final."""
         if outer.inner_failures:
-            await asyncio.sleep(MOMENT_SECONDS)  # They are dropped if they end the outer step meanwhile.
+            with self._turns.working():
+                await asyncio.sleep(MOMENT_SECONDS)  # They may be on their way out of the outer step.
+            if not outer.inner:  # The outer step has failed, so the caller is left behind.
+                raise asyncio.CancelledError
         while outer.inner_failures:
             failed, error = outer.inner_failures.popitem()
             self._note_failure(failed, error)
