@@ -391,8 +391,8 @@ class PartitionSubscription:
             self._in_doubt.add(delivery)
             raise result.error or TransportError("the copy was not confirmed")
         if result.outcome is not Published.ROUTED:
-            if refusal is None and copies_behind_gap(self._from_head, self._waiting):
-                raise result.error or TransportError("the copy was refused")  # later messages are there already
+            if refusal is None and may_have_gap(self._from_head):
+                raise result.error or TransportError("the copy was refused")  # later ones may be there already
             await save_from_limit(self._settler, delivery, self._name, result)
             return False
         await self._settler.acknowledge(delivery)

@@ -453,7 +453,14 @@ async def test_no_message_passes_one_whose_copy_has_missed_the_head_queue(broker
 
 @pytest.mark.parametrize("prefetch", [1, 10])
 @pytest.mark.parametrize(
-    ("refused", "then"), [(b"5", "nothing"), (b"458", "nothing"), (b"5", "late deliveries"), (b"5", "another refusal")]
+    ("refused", "then"),
+    [
+        (b"5", "nothing"),
+        (b"458", "nothing"),
+        (b"5", "late deliveries"),
+        (b"5", "another refusal"),
+        (b"56", "another refusal"),
+    ],
 )
 async def test_the_next_consumer_finds_the_gap_in_a_batch_after_a_crash(
     url, broker, mq, monkeypatch, prefetch, refused, then
