@@ -80,6 +80,17 @@ class Proxy:
         for flowing in self._flowing.values():
             flowing.set()
 
+    def strand(self, *, ends_sessions: bool = False) -> None:
+        """Silence the open connections for ever, from any thread. With `ends_sessions`, only the server sees an end."""
+        for link in list(self._links.values()):
+            link.is_stranded = True
+            if ends_sessions:
+                link.leave_server()
+
+    def lead_to(self, port: int) -> None:
+        """Lead new connections to another server."""
+        self._target = (self._target[0], port)
+
     def cut_after(self, n_bytes: int, way: Way) -> asyncio.Event:
         """Let exactly so many more bytes through that way, over all connections, and cut then.
 
@@ -123,25 +134,27 @@ class Proxy:
             from_client, to_client = await link.adopt_client()
             from_server, to_server = await link.dial(self._target)
             async with asyncio.TaskGroup() as group:
-                group.create_task(self._carry(from_client, to_server, "to_server"))
-                group.create_task(self._carry(from_server, to_client, "to_client"))
+                group.create_task(self._carry(link, from_client, to_server, "to_server"))
+                group.create_task(self._carry(link, from_server, to_client, "to_client"))
             await link.close()  # both have said that they are done
         except* OSError:
             pass  # one side broke, or the target is away; the other learns of it below
         finally:
             link.reset()
 
-    async def _carry(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, way: Way) -> None:
+    async def _carry(self, link: _Link, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, way: Way) -> None:
         ahead = _Ahead(_AHEAD)
         async with asyncio.TaskGroup() as group:
-            group.create_task(self._take(reader, ahead, way))
+            group.create_task(self._take(link, reader, ahead, way))
             group.create_task(self._pass(ahead, writer, way))
 
-    async def _take(self, reader: asyncio.StreamReader, ahead: _Ahead, way: Way) -> None:
+    async def _take(self, link: _Link, reader: asyncio.StreamReader, ahead: _Ahead, way: Way) -> None:
         loop = asyncio.get_running_loop()
         while True:
             chunk = await reader.read(_CHUNK)
             self.taken[way] += len(chunk)
+            if link.is_stranded:
+                await asyncio.Event().wait()
             await ahead.put((loop.time() + self._delay, chunk))
             if not chunk:
                 return
@@ -182,6 +195,12 @@ class _Link:
     def __init__(self, client: socket.socket) -> None:
         self._client: socket.socket | None = client
         self._writers: list[asyncio.StreamWriter] = []
+        self._loop = asyncio.get_running_loop()
+        self.is_stranded = False
+
+    def leave_server(self) -> None:
+        for writer in self._writers[1:]:
+            self._loop.call_soon_threadsafe(writer.close)
 
     async def adopt_client(self) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
         assert self._client is not None

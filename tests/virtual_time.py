@@ -33,6 +33,8 @@ READ_SECONDS = 1e-6
 """Time that a turn of the loop and a look at the clock take. Without it, a busy loop would stop the clock."""
 WATCH_THREAD = "acemq watch"
 """Each connection has this thread, which only reports a blocked loop."""
+DATABASE_THREADS = ("acemq database watch", "acemq standby", "acemq logs in")
+"""The watch of a database outlasts its test by a few seconds, and must not touch the clock of the next."""
 
 _current: VirtualTime | None = None
 
@@ -78,7 +80,7 @@ class VirtualTime:
 
             @wraps(original)
             def call(*args, **options):
-                if not unless(*args):
+                if not unless(*args) and threading.current_thread().name not in DATABASE_THREADS:
                     self.end(f"{owner.__name__}.{name}")
                 return original(*args, **options)
 
@@ -103,7 +105,7 @@ class _Selector(selectors.DefaultSelector):
     """An event loop waits here for its next timer."""
 
     def select(self, timeout=None):
-        if not is_virtual() or timeout is None:
+        if not is_virtual() or timeout is None or threading.current_thread().name in DATABASE_THREADS:
             return super().select(timeout)
         if len(self.get_map()) > 1:  # each loop has one socket of its own
             _current.end("a socket or a pipe")

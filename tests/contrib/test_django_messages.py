@@ -121,9 +121,9 @@ def test_a_lost_connection_uses_no_attempt(bank):
 
 
 @pytest.mark.parametrize("database", SERVERS)
-def test_a_claim_gives_up_a_silent_connection(bank):
+def test_a_claim_and_a_handler_give_up_a_silent_connection(bank):
     bank.manage("migrate", "--run-syncdb")
-    assert "rows: 2" in bank.manage("shell", "-c", "from branch.silence import main; main()", BROKER_URL="memory://")
+    assert "rows: 3" in bank.manage("shell", "-c", "from branch.silence import main; main()", BROKER_URL="memory://")
 
 
 @pytest.mark.parametrize("database", DATABASES)

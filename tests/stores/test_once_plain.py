@@ -120,7 +120,7 @@ async def test_the_wait_for_the_claim_is_outside_the_time_limit(bank):
 @pytest.mark.full
 @pytest.mark.parametrize("bank", DATABASES[1:], indirect=True)
 async def test_a_claim_gives_up_a_silent_connection(bank, monkeypatch):
-    monkeypatch.setattr("acemq.patterns.unit_of_work.silence.MAX_STORE_CALL_SECONDS", 1)
+    monkeypatch.setattr("acemq._drivers.sql.watch.thread.MAX_STORE_CALL_SECONDS", 1)
     bank.consume(bank.begins)
     async with MessageHarness(bank.app) as h, Proxy(bank.engine.url.host, bank.engine.url.port) as proxy:
         await h.mq.send("debits", [1])

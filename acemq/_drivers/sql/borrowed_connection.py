@@ -46,12 +46,6 @@ def is_async_driver(connection: object) -> bool:
     return driver_name(connection) == "asyncpg" or hasattr(type(connection), "__aenter__")
 
 
-def socket_number(connection: Any) -> int | None:
-    """Return the file descriptor of a synchronous connection. `None`: it has none, or its driver does not tell."""
-    holder = getattr(connection, "_sock", connection)  # PyMySQL has no `fileno`.
-    return int(holder.fileno()) if hasattr(holder, "fileno") else None
-
-
 def borrow(connection: Any, info: dict[str, object] | None = None) -> sa.Connection:
     """Wrap a connection. If its driver is asynchronous, call this and use the result in a greenlet.
 

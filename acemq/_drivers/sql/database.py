@@ -21,7 +21,6 @@ from acemq.core.direct_calls import unwatched
 from acemq.errors import AcemqError
 
 from .dialects import DIALECTS, ErrorKind
-from .driver_connection import terminate
 from .engines import connecting, connection_of
 from .file_forks import between_forks, refuse_inherited
 
@@ -101,25 +100,6 @@ async def drop_idle(engine: AsyncEngine | sa.Engine) -> None:
                 await engine.dispose()
             else:
                 await in_own_thread(engine.dispose, _THREAD)
-
-
-async def abort_idle(engine: AsyncEngine | sa.Engine) -> None:
-    """End the idle connections of the pool without waiting for the server. Never raises.
-
-    A failover or a firewall silences all connections at once, and each would cost its next user a time limit.
-    """
-    idle = engine.pool.checkedin() if isinstance(engine.pool, sa.QueuePool) else 0
-    if isinstance(engine, AsyncEngine):
-        await asyncio.gather(*(_abort_one(engine) for _ in range(idle)))
-    elif idle:
-        await drop_idle(engine)  # synchronous drivers close without waiting
-
-
-async def _abort_one(engine: AsyncEngine) -> None:
-    with suppress(Exception):
-        async with asyncio.timeout(CLOSE_SECONDS), connection_of(engine) as connection:
-            terminate((await connection.get_raw_connection()).driver_connection)
-            await connection.invalidate()
 
 
 @asynccontextmanager

@@ -1,8 +1,9 @@
-"""Tells whether a driver's connection has ended, and ends it."""
+"""Tells the socket and the session of a driver's connection and whether it has ended, and ends it."""
 
 from __future__ import annotations
 
 import selectors
+from contextlib import suppress
 from typing import Any
 
 _COMMAND_IN_PROGRESS = 1
@@ -50,3 +51,26 @@ def terminate(raw: Any) -> None:
         raw.pgconn.finish()
     else:
         raw.close()
+
+
+def socket_number(raw: Any) -> int:
+    """Return the file descriptor of a connection, or -1 if it is closed or its driver does not tell."""
+    # Only psycopg and mysqlclient have `fileno`.
+    stream = getattr(raw, "_transport", None) or getattr(raw, "_writer", None)
+    with suppress(Exception):  # Each driver has its own error for a closed connection.
+        return int((stream.get_extra_info("socket") if stream else getattr(raw, "_sock", raw)).fileno())
+    return -1
+
+
+def session_id(raw: Any) -> int | None:
+    """Return the number that the server or a pooler has given the connection, if the driver tells."""
+    with suppress(Exception):  # Each driver has its own error for a closed connection.
+        if hasattr(raw, "get_server_pid"):
+            return int(raw.get_server_pid())
+        return int(raw.thread_id() if hasattr(raw, "thread_id") else raw.info.backend_pid)
+    return None
+
+
+def user_name(raw: Any) -> object:
+    """Return the user of a connection to MySQL. The drivers of PostgreSQL give `None`."""
+    return getattr(raw, "user", None) or getattr(raw, "_user", None)

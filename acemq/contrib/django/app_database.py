@@ -7,10 +7,12 @@ from typing import Any, NoReturn, cast
 
 from django.db import connections, transaction
 
+from acemq._drivers.sql.watch.django import watch_alias
 from acemq.app.program import Program
 from acemq.contrib.django.messages import settings_options, settings_url
 from acemq.contrib.django.project import main_project
 from acemq.contrib.django.service import databases
+from acemq.contrib.django.store import is_testing
 from acemq.core.connection.options import ConnectOptions, check_connect
 from acemq.errors import ConfigurationError
 from acemq.jobs.jobs import Jobs, JobsOptions
@@ -76,7 +78,9 @@ class DjangoDatabase:
                 await store.check()
 
     def use_own_pools(self, used: Container[object]) -> None:
-        """Its stores never use the pool of Django."""
+        """Its stores never use the pool of Django. The handlers do, so its connections get a watch."""
+        if not is_testing():
+            watch_alias(self.django_alias)
 
     async def close(self) -> None:
         for store in self.stores:

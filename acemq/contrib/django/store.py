@@ -21,7 +21,7 @@ from acemq.jobs.stores import (
     TransactionalSignals,
 )
 from acemq.jobs.stores.registry import job_store_at, needing_sql
-from acemq.jobs.values import Inserted, JobStoreCapabilities, NewJob, Signal, Succeed
+from acemq.jobs.values import Heartbeat, HeartbeatResult, Inserted, JobStoreCapabilities, NewJob, Signal, Succeed
 
 if TYPE_CHECKING:
     from acemq.contrib.django.job_database import DjangoJobDatabase
@@ -118,6 +118,15 @@ class DjangoJobStore:
     def forget_connections(self) -> None:
         if implements(self._real, RenewableJobStore):
             self._real.forget_connections()
+
+    async def heartbeat(self, heartbeat: Heartbeat) -> HeartbeatResult:
+        """Only a worker calls this. Its tasks use Django's connections, so these get a watch."""
+        store = self._store
+        if self.is_in_database and not self.is_on_connection_of_test:
+            from acemq._drivers.sql.watch.django import watch_alias
+
+            watch_alias(self.alias)
+        return await store.heartbeat(heartbeat)
 
     def insert_in_sync(self, within: object, jobs: Sequence[NewJob]) -> list[Inserted]:
         if self.is_in_database and within is self.database:

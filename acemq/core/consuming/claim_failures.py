@@ -67,8 +67,8 @@ class ClaimFailures:
         waits[key] = first, now
         if is_first_long:
             text = (
-                f"{self.long_wait}. Its handler is slow, or its process is frozen or cut off: end that process, or let "
-                "the database end idle transactions"
+                f"{self.long_wait}. Its handler is slow, or its process is frozen or cut off. On a database server, "
+                "acemq ends the transaction of such a process after about a minute"
             )
             self._report(
                 Diagnostic(

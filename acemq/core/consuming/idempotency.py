@@ -13,10 +13,12 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._util.aio import TaskSet
+from acemq._util.inspection import implements
 from acemq.core.ack import Ack, Verdict
 from acemq.core.clock import Timer, sleep
 from acemq.core.codec import Reader
 from acemq.core.consuming.claim_failures import MAX_STORE_CALL_SECONDS, ClaimFailures
+from acemq.core.consuming.claim_standby import ClaimStandby, RenewsClaimsApart
 from acemq.core.consuming.environment import Environment
 from acemq.core.consuming.outcomes import OUTCOMES, Case, Decision, give_up
 from acemq.core.idempotency import Fingerprint, Idempotency, IdempotencyClaim, check_claim_key, claim_in
@@ -67,6 +69,9 @@ class IdempotencyGuard:
         """Renew the claims of threads that have outlived a stop."""
         self._unreleased: dict[str, int] = {}
         """Fencing tokens of claims whose release the store has not confirmed, by key."""
+        self._standby: ClaimStandby | None = None
+        if implements(given.store, RenewsClaimsApart):
+            self._standby = ClaimStandby(given.store, given.lease, env.clock)
 
     async def claim(self, message: Message[Any]) -> HeldClaim | Decision:
         """Claim a message. Return the claim, or the decision about a message whose handler must not run."""
@@ -141,6 +146,8 @@ class IdempotencyGuard:
 
         # Most handlers end before the timer fires, and so cost no task.
         timer: Timer = self._clock.call_later(held.lease_until - 2 * every - self._clock.monotonic(), begin)
+        if self._standby is not None:
+            self._standby.add(held)
         try:
             answer = await handling
         except asyncio.CancelledError:
@@ -155,6 +162,8 @@ class IdempotencyGuard:
             return answer
         finally:
             timer.cancel()
+            if self._standby is not None:
+                self._standby.remove(held)
             if keeper is not None:
                 keeper.cancel()
 
@@ -171,7 +180,7 @@ class IdempotencyGuard:
                 self._failures.add(held.message, "renew", error)
                 ours = self._clock.monotonic() < held.lease_until
             else:
-                held.lease_until = asked + 3 * every
+                held.lease_until = max(held.lease_until, asked + 3 * every)
             finally:
                 renewing.cancel()
             if not ours:
@@ -230,13 +239,20 @@ class IdempotencyGuard:
         """Return when no call to the store is left, or half a second passes without an answer."""
         while self._tasks and (await asyncio.wait(self._tasks, timeout=_CLOSE_SECONDS))[0]:
             pass
+        if self._standby is not None:
+            self._standby.stop_if_idle()
 
     async def _confirm(self, held: HeldClaim) -> None:
+        if self._standby is not None:
+            self._standby.add(held)  # The next handler may block the loop before the store has this call.
         try:
             confirmed = await self._store.confirm(held.key, held.token, retention=self._options.retention)
         except Exception as error:
             self._failures.add(held.message, "confirm", error)
             confirmed = False
+        finally:
+            if self._standby is not None:
+                self._standby.remove(held)
         if not confirmed:
             # The work is done, so the message is acknowledged anyway.
             self._count(held.message, "confirm_failed")

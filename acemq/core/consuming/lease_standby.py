@@ -1,4 +1,4 @@
-"""The thread that keeps the leases of messages and of jobs while their renewals are overdue.
+"""The thread that keeps the leases of messages, idempotency claims and jobs while their renewals are overdue.
 
 Renewals need many turns of the event loop, and an open connection. Handlers can use up both, and a connection can go
 silent. The thread needs neither: each of its renewals has a new connection.
@@ -18,11 +18,11 @@ from acemq.core.clock import Clock, SystemClock
 log = logging.getLogger("acemq")
 
 _CHECKS_PER_LEASE = 24
-_THREAD_NAME = "acemq standby"
+STANDBY_THREAD_NAME = "acemq standby"
 
 
 def is_standby_thread() -> bool:
-    return threading.current_thread().name == _THREAD_NAME
+    return threading.current_thread().name == STANDBY_THREAD_NAME
 
 
 class LeaseStandby:
@@ -41,7 +41,7 @@ class LeaseStandby:
         self._is_over = threading.Event()
         if isinstance(clock, SystemClock):
             with suppress(RuntimeError):  # the program ends, and starts no more threads
-                threading.Thread(target=self._watch, name=_THREAD_NAME, daemon=True).start()
+                threading.Thread(target=self._watch, name=STANDBY_THREAD_NAME, daemon=True).start()
 
     def close(self) -> None:
         self._is_over.set()

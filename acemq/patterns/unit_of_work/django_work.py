@@ -4,18 +4,18 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Sequence
-from contextlib import AsyncExitStack, ExitStack, suppress
+from contextlib import AsyncExitStack, ExitStack, nullcontext, suppress
 from datetime import timedelta
 from typing import Any
 
 from django.db import DatabaseError, Error, connections, transaction
 
 from acemq._drivers.sql.borrowed_connection import borrow
+from acemq._drivers.sql.watch.django import watches
 from acemq.errors import AcemqError, HandlerTypeError
 from acemq.patterns.unit_of_work.function import OnceFunction, Stages
 from acemq.patterns.unit_of_work.other_sessions import OtherSessions
 from acemq.patterns.unit_of_work.outages import is_connection_lost
-from acemq.patterns.unit_of_work.silence import ending_if_silent
 from acemq.patterns.unit_of_work.work import check_inbox
 from acemq.stores import IdempotencyClaim
 from acemq.stores.sql import DbIdempotencyStore
@@ -71,10 +71,14 @@ class DjangoWork:
                 f"database {self._alias!r} is in a transaction already, which once() cannot commit; "
                 "leave AUTOCOMMIT on, and end each atomic() block"
             )
-        with ending_if_silent(self._database.connection):
+        watch = watches.get(self._alias)
+        with nullcontext() if watch is None else watch.claiming(watch.state_of(self._database.connection)):
             self._block.enter_context(transaction.atomic(self._alias))
             self._is_open = True
-            return self.inbox.claim_within_sync(key, self._database.connection, retention=retention)
+            claim = self.inbox.claim_within_sync(key, self._database.connection, retention=retention)
+        if watch is not None and claim.answer == "in_progress":
+            watch.note_held_claim()
+        return claim
 
     async def drop_connection(self) -> None:
         await self.roll_back()

@@ -3,20 +3,23 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
-from contextlib import AsyncExitStack
+from collections.abc import AsyncGenerator, Callable, Sequence
+from contextlib import AsyncExitStack, ExitStack, asynccontextmanager
 from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING
 
+from sqlalchemy.exc import UnboundExecutionError
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 
-from acemq._drivers.sql.joining import writing_connection
+from acemq._drivers.sql.joining import writing_connection, writing_engine
+from acemq._drivers.sql.watch.engines import watch_of
+from acemq._drivers.sql.watch.thread import Watch
 from acemq.core.consuming import MAX_STORE_CALL_SECONDS
+from acemq.core.reasons import no_answer
 from acemq.patterns.unit_of_work.function import Stages
 from acemq.patterns.unit_of_work.other_sessions import OtherSessions
-from acemq.patterns.unit_of_work.silence import ending_if_silent
 from acemq.patterns.unit_of_work.transaction import ClaimTransaction
 from acemq.patterns.unit_of_work.unit import UnitOfWork
 from acemq.stores import IdempotencyClaim
@@ -54,11 +57,17 @@ class SessionWork:
     async def claim(self, key: str, retention: timedelta) -> IdempotencyClaim:
         session = self._session
         assert session is not None
-        if isinstance(session, Session):
-            with ending_if_silent(writing_connection(session).connection.driver_connection):
-                return self.inbox.claim_within_sync(key, session, retention=retention)
-        async with asyncio.timeout(MAX_STORE_CALL_SECONDS):
-            return await self.inbox.claim_within(key, session, retention=retention)
+        with ExitStack() as claiming:
+            if isinstance(session, Session):
+                watch = _begin_claim(session, claiming)
+                claim = self.inbox.claim_within_sync(key, session, retention=retention)
+            else:
+                async with _claim_time_limit():
+                    watch = await session.run_sync(_begin_claim, claiming)
+                    claim = await self.inbox.claim_within(key, session, retention=retention)
+        if watch is not None and claim.answer == "in_progress":
+            watch.note_held_claim()
+        return claim
 
     async def drop_connection(self) -> None:
         await self._in_session(lambda session: session.invalidate())
@@ -106,3 +115,24 @@ class SessionWork:
             await self._session.run_sync(call)
         elif self._session is not None:
             call(self._session)
+
+
+def _begin_claim(session: Session, claiming: ExitStack) -> Watch | None:
+    """Put the claim under the watch of the session's engine, which may be that of a tenant."""
+    try:
+        watch = watch_of(writing_engine(session))
+    except UnboundExecutionError:  # An inbox of the program's own may need no engine.
+        return None
+    if watch is not None:
+        claiming.enter_context(watch.claiming(watch.for_claim(writing_connection(session).connection)))
+    return watch
+
+
+@asynccontextmanager
+async def _claim_time_limit() -> AsyncGenerator[None]:
+    """Unlike the watch, this also ends a wait for the pool, for a file, or for an inbox of the program's own."""
+    try:
+        async with asyncio.timeout(MAX_STORE_CALL_SECONDS):
+            yield
+    except TimeoutError as error:
+        raise TimeoutError(str(error) or no_answer(MAX_STORE_CALL_SECONDS)) from error

@@ -54,6 +54,11 @@ class RedisIdempotencyStore(RedisKeyStore):
     async def renew(self, key: str, token: int, /, *, lease: timedelta) -> bool:
         return await self._change("renew", key, check_milliseconds("lease", lease), token)
 
+    async def renew_apart(self, key: str, token: int, /, *, lease: timedelta) -> bool:
+        """Renew on a new connection. A thread of the consumer calls this while the event loop is blocked."""
+        async with self:
+            return await self.renew(key, token, lease=lease)
+
     async def confirm(self, key: str, token: int, /, *, retention: timedelta) -> bool:
         return await self._change("confirm", key, check_milliseconds("retention", retention), token)
 

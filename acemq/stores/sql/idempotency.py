@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from datetime import timedelta
 from hashlib import sha256
@@ -11,11 +12,12 @@ from sqlalchemy import Connection, Engine, TextClause
 from sqlalchemy.exc import DBAPIError, IntegrityError, OperationalError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from acemq._drivers.sql.database import retry_transaction
+from acemq._drivers.sql.database import Work, retry_transaction
 from acemq._drivers.sql.errors import is_duplicate_key, is_lock_timeout, is_rolled_back
 from acemq._drivers.sql.home_schema import HomeSchema, visible_schema
 from acemq._drivers.sql.install_lock import stable_hash
 from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
+from acemq._drivers.sql.watch.statements import CLAIMING_WATCH
 from acemq._util.checks import check_range
 from acemq.core.clock import Duration, check_duration
 from acemq.core.security import CredentialsSource, Tls
@@ -104,7 +106,11 @@ class DbIdempotencyStore(TableStore):
 
     async def renew(self, key: str, token: int, /, *, lease: timedelta) -> bool:
         length = check_duration("lease", lease)
-        return await self._update_held(self._statements.renew, key, token, length, is_urgent=True)
+        return await self._update_held(self._statements.renew, key, token, length, self._engine.run_urgently)
+
+    async def renew_apart(self, key: str, token: int, /, *, lease: timedelta) -> bool:
+        """Renew on a new connection. A thread of the consumer calls this while the event loop is blocked."""
+        return await self._update_held(self._statements.renew, key, token, lease, self._engine.run_apart)
 
     async def confirm(self, key: str, token: int, /, *, retention: timedelta) -> bool:
         return await self._update_held(self._statements.confirm, key, token, check_duration("retention", retention))
@@ -254,6 +260,7 @@ class DbIdempotencyStore(TableStore):
         legacy = claims.legacy_key(connection, key)
         if sql.try_lock is not None:
             given["lock"] = stable_hash(self._table.fullname, key)
+            given["watch"] = CLAIMING_WATCH.get()
             both_keys = () if legacy is None else (key, legacy)
             for each in both_keys:
                 lock = {"lock": stable_hash(self._table.fullname, each)}
@@ -343,7 +350,12 @@ class DbIdempotencyStore(TableStore):
         return _int_or_none(connection.execute(sql.read_token, {"key": given["key"]}).scalar())
 
     async def _update_held(
-        self, statement: TextClause, key: str, token: int, length: timedelta, *, is_urgent: bool = False
+        self,
+        statement: TextClause,
+        key: str,
+        token: int,
+        length: timedelta,
+        run: Callable[[Work[bool]], Awaitable[bool]] | None = None,
     ) -> bool:
         given: dict[str, Any] = {"length": length // _MILLISECOND} if ":length" in statement.text else {}
         key = check_claim_key(key)
@@ -361,7 +373,7 @@ class DbIdempotencyStore(TableStore):
             return True
 
         with self._engine.translate_errors(self._table):
-            return await (self._engine.run_urgently if is_urgent else self._engine.run)(work)
+            return await (run or self._engine.run)(work)
 
 
 def _is_blocked(error: Exception) -> bool:

@@ -11,6 +11,7 @@ from typing import Any
 import msgspec
 from sqlalchemy import BigInteger, Connection, LargeBinary, Table, Text, TextClause, bindparam, text
 
+from acemq._drivers.sql.watch.statements import MARK_TRANSACTION
 from acemq.stores import hashed_key
 from acemq.stores.sql.store_engine import NOW_MILLISECONDS, StoreEngine, quoted_name
 
@@ -76,7 +77,7 @@ class IdempotencyStatements:
         self.claim = self.claim_within = taking(now, next_token)
         if kind == "postgresql":
             # Without the lock, it would wait for the end of another transaction that is claiming the key.
-            condition = "pg_try_advisory_xact_lock(:lock)"
+            condition = f"pg_try_advisory_xact_lock(:lock) AND {MARK_TRANSACTION}"
             if schema != table.schema:
                 # It makes no claim if the caller sees another copy of the table, which may be a new tenant's.
                 condition += " AND COALESCE(to_regclass(quote_ident(:table)) = to_regclass(:own_table), true)"

@@ -22,6 +22,7 @@ from acemq._drivers.sql.home_schema import HomeSchema
 from acemq._drivers.sql.install_lock import stable_hash
 from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction, autoflush
 from acemq._drivers.sql.notifications import PostgresListener
+from acemq._drivers.sql.watch.engines import note_worker
 from acemq._util.checks import check_range, check_switch
 from acemq.core.clock import Duration, check_duration
 from acemq.core.envelope import from_millis, to_millis
@@ -241,6 +242,7 @@ class DbOutboxStore:
 
         A batch ends at 8 MiB. While more records are due than it takes, those that have failed get one batch in ten.
         """
+        note_worker(self._engine.sync_engine)
         rows = await self._leases.take(most, self.max_attempts)
         token = max((row.lease_token for row in rows), default=0)
         records = list[OutboxRecord]()

@@ -27,6 +27,7 @@ from acemq._drivers.sql.install_lock import install_lock, lock_of
 from acemq._drivers.sql.isolation import begin_at
 from acemq._drivers.sql.joining import GIVEN, CallerTransactions, check_same_database, database_identity
 from acemq._drivers.sql.own_pool import with_own_pool
+from acemq._drivers.sql.watch.engines import watch_of
 from acemq.errors import ConfigurationError, TopologyError
 
 R = TypeVar("R")
@@ -60,6 +61,7 @@ class StoreEngine:
                 "an in-memory SQLite database has one connection: a store's commit on it would commit its callers' "
                 "work. Use a file: sqlite+aiosqlite:///orders.db"
             )
+        watch_of(self.sync_engine)
         self.identity = database_identity(self.sync_engine)
         self.callers = CallerTransactions(lambda engine: self.check_same(engine, f"{GIVEN} is on"))
         self.engine = self._given = engine
@@ -100,6 +102,14 @@ class StoreEngine:
             self._spare_users -= 1
             if not self._spare_users:
                 await drop_idle(self._spare)
+
+    async def run_apart(self, work: Work[R]) -> R:
+        """Run the work on a new connection, in any event loop."""
+        apart = with_own_pool(self.engine)
+        try:
+            return await self._run_on(apart, work)
+        finally:
+            await drop_idle(apart)
 
     async def _run_on(self, engine: AsyncEngine | Engine, work: Work[R], isolation: IsolationLevel | None = None) -> R:
         if (of_test := connection_behind(self.sync_engine)) is not None:

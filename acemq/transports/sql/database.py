@@ -32,6 +32,7 @@ from acemq._drivers.sql.own_pool import with_own_pool
 from acemq._drivers.sql.server import ServerInfo, read_server_info
 from acemq._drivers.sql.sqlite_file import FileThread, SqliteFile
 from acemq._drivers.sql.statements import Statements, TableNames
+from acemq._drivers.sql.watch.engines import watch_of
 from acemq._util.aio import shielded
 from acemq.core.clock import SYSTEM
 from acemq.core.security.handshake import handshake_error
@@ -304,6 +305,7 @@ class ServerDatabase(Database):
                 keeps_session=self.options.listen, pool_size=self.options.pool + 1, max_overflow=0
             )
         else:
+            watch_of(self._given.sync_engine)
             # Handlers can use up the pool of the application, and leases, probes and settlements must not wait.
             engine = with_own_pool(self._given)
         self._spare = with_own_pool(engine)

@@ -119,8 +119,12 @@ class Reconnector(BaseReconnector):
             self._on_change()
 
     async def _run_with_retries(self, work: Work[T], autocommit: bool, read_only: bool, room: asyncio.Semaphore) -> T:
+        generation = self.generation
+
         async def attempt() -> T:
+            nonlocal generation
             async with room:
+                generation = self.generation
                 return await self.database.run(work, autocommit=autocommit, read_only=read_only)
 
         try:
@@ -128,7 +132,8 @@ class Reconnector(BaseReconnector):
         except AcemqError:
             raise
         except Exception as error:
-            if self.database.dialect.error_kind(error) in _LOSSES:
+            # A login from before a failover can time out long after the transport has reconnected.
+            if generation == self.generation and self.database.dialect.error_kind(error) in _LOSSES:
                 self.report_loss(error_text(error))
             translated = self.database.translate(error)
             if is_refused_login(error):

@@ -16,13 +16,14 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers.sql.borrowed_connection import borrow, connection_behind
-from acemq._drivers.sql.database import CLOSE_SECONDS, Work, abort_idle, drop_idle, run_transaction
+from acemq._drivers.sql.database import CLOSE_SECONDS, Work, drop_idle, run_transaction
 from acemq._drivers.sql.dialects import SQLITE, find_dialect
 from acemq._drivers.sql.file_forks import PooledFile
 from acemq._drivers.sql.idle_limit import begin_with_idle_limit
 from acemq._drivers.sql.isolation import isolation_level
 from acemq._drivers.sql.own_pool import with_own_pool
 from acemq._drivers.sql.sqlite_file import Durability, FileThread, SqliteFile
+from acemq._drivers.sql.watch.engines import watch_of
 from acemq._util.aio import TaskSet
 from acemq.errors import ConfigurationError, StoreUnavailableError
 from acemq.jobs.stores.sql.connecting import check_file
@@ -31,7 +32,7 @@ from acemq.jobs.stores.sql.frozen import OWN_SETTINGS
 R = TypeVar("R")
 
 CALL_SECONDS = 30.0
-"""Time limit of one transaction. A server that is cut off sends no error."""
+"""Time limit of one transaction. It ends a wait for a lock, and a wait on a single silent connection."""
 _ABORT_SECONDS = 0.1
 
 
@@ -50,6 +51,7 @@ class JobDatabase:
         elif durability != "power":
             raise ConfigurationError(f"durability={durability!r} is for SQLite; a server has a setting of its own")
         self.dialect = self.sync_engine.dialect.name
+        self._watch = watch_of(self.sync_engine)
         self._tasks = TaskSet(on_error=lambda name, error: None)  # the caller may be gone
         self._is_own = is_own
         self._durability: Durability = durability
@@ -89,7 +91,14 @@ class JobDatabase:
             await self._reader.close(CLOSE_SECONDS)
             await self.writer.close(CLOSE_SECONDS)
         elif self._is_own:
-            await (drop_idle if has_responded else abort_idle)(self.engine)
+            if not has_responded:
+                self.end_idle()
+            await drop_idle(self.engine)
+
+    def end_idle(self) -> None:
+        """End the idle connections without waiting for the server. Each could cost its next user a time limit."""
+        if self._watch is not None:
+            self._watch.inspector.end_idle()
 
     async def _end_calls(self) -> bool:
         """Wait for the calls under way. `False`: some were cancelled."""

@@ -15,7 +15,7 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers.sql.commits import Committer
-from acemq._drivers.sql.database import abort_idle, retry_transaction
+from acemq._drivers.sql.database import retry_transaction
 from acemq._drivers.sql.dialects import SQLITE, ErrorKind
 from acemq._drivers.sql.joining import GIVEN, AsyncTransaction, CallerTransactions, SyncTransaction, is_same_database
 from acemq._drivers.sql.sqlite_file import Durability, SqliteFile
@@ -202,7 +202,7 @@ class Runner:
             raise
         except Exception as error:
             if isinstance(error, TimeoutError):
-                await abort_idle(self.database.engine)
+                self.database.end_idle()
             raise translate(self.dialect, error) from error
 
     def _is_transient(self, error: Exception) -> bool:

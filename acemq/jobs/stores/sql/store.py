@@ -20,6 +20,7 @@ from acemq._drivers.sql.ddl import TableLocation
 from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 from acemq._drivers.sql.own_pool import with_own_pool
 from acemq._drivers.sql.sqlite_file import Durability
+from acemq._drivers.sql.watch.engines import note_worker
 from acemq.core.clock import SYSTEM, Clock
 from acemq.core.security import CredentialsSource, Tls
 from acemq.errors import ConfigurationError
@@ -266,6 +267,7 @@ class DbJobStore(SqlOperatorCalls[Runner]):
         return await self._runner.run(partial(_release, jobs=jobs))
 
     async def heartbeat(self, heartbeat: Heartbeat) -> HeartbeatResult:
+        note_worker(self._runner.database.sync_engine)
         return await self._runner.run(partial(leases.heartbeat, heartbeat=heartbeat))
 
     def standby_heartbeat(self, heartbeat: Heartbeat) -> HeartbeatResult:

@@ -6,18 +6,20 @@ from bank.models import Booking
 from django.db import connection
 
 from acemq import App, RetryPolicy, Topology
-from acemq.patterns.unit_of_work import silence
+from acemq._drivers.sql.watch import thread
 from tests.proxy import Proxy
 from tests.waiting import until
 
 app = App(database=connection, retry=RetryPolicy.none())
 app.declare(Topology().queue("fees", dead_letter=True))
-commits = []
+commits, faults = [], []
 
 
 @app.consume("fees", int, concurrency=1)
 @app.once()
 def charge(cents: int):
+    if faults:
+        faults.pop()()
     Booking.objects.create(account="fees", cents=cents)
     connection.on_commit(lambda: commits.append(cents))
 
@@ -35,7 +37,18 @@ async def fail_over(database):
         assert proxy.taken["to_server"] > proxy.passed["to_server"]
 
 
+async def fail_over_in_handler(database):
+    async with Proxy(database["HOST"], port := database["PORT"]) as proxy:
+        database["PORT"] = proxy.port
+        async with app.lifespan():
+            faults.append(lambda: proxy.strand(ends_sessions=True))
+            await app.mq.send("fees", 3)
+            await until(lambda: len(commits) == 3)
+    database["PORT"] = port
+
+
 def main():
-    silence.MAX_STORE_CALL_SECONDS = 2
+    thread.TICK_SECONDS = 0.2
     asyncio.run(fail_over(connection.settings_dict))
+    asyncio.run(fail_over_in_handler(connection.settings_dict))
     print("rows:", Booking.objects.count())

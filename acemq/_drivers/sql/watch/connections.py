@@ -1,0 +1,72 @@
+"""The connections of a watch, which any thread can end. Nothing can cancel a blocked driver, but it returns when its
+socket ends."""
+
+from __future__ import annotations
+
+import os
+import socket
+import sys
+from collections.abc import Callable
+from contextlib import suppress
+from math import inf
+from typing import Any
+
+from acemq._drivers.sockets import shut_down
+from acemq._drivers.sql.driver_connection import session_id, socket_number, user_name
+
+
+class WatchedConnection:
+    """The state of one connection. Its times are ticks of the `Inspector`."""
+
+    def __init__(self, raw: Any, now: int) -> None:
+        """It keeps no reference to the driver's connection, which the garbage collector must be able to close."""
+        self.session = session_id(raw)
+        self.user = user_name(raw)
+        self.opened_at = now
+        self.used_since: int | None = now
+        """It is `None` while the connection is idle in its pool."""
+        self.deadline = inf
+        self.is_doubted = False
+        """Whether it is older than a failover, and has completed no work since."""
+        self.is_marked: bool | None = None
+        """Whether other processes may end its session if this one freezes. It is `None` before the attempt to mark."""
+        self.end_reason: str | None = None
+        self._number = socket_number(raw)
+        self._identity = _identity_of(self._number)
+
+    @property
+    def is_open(self) -> bool:
+        return self.end_reason is None and self._identity is not None and _identity_of(self._number) == self._identity
+
+    def end(self, reason: str) -> None:
+        self.end_reason = reason
+        with suppress(OSError):  # The driver has closed it already.
+            own = socket.dup(self._number)
+            try:
+                if _identity_of(own) == self._identity:
+                    shut_down(own)
+            finally:
+                socket.close(own)
+
+
+class PendingLogin:
+    """A connection that the driver is still opening, so its socket is unknown."""
+
+    def __init__(self, give_up: Callable[[], object], now: int) -> None:
+        self.give_up = give_up
+        self.began_at = now
+
+
+def _identity_of(number: int) -> object:
+    """Return a value that tells a socket from a later one with its number, or `None` if it is closed."""
+    try:
+        if sys.platform == "linux":
+            found = os.fstat(number)
+            return found.st_dev, found.st_ino
+        borrowed = socket.socket(fileno=number)
+        try:
+            return borrowed.getsockname() or None  # A Unix socket has no name, so it is not watched.
+        finally:
+            borrowed.detach()
+    except (OSError, ValueError):
+        return None

@@ -1,0 +1,71 @@
+"""The watch of Django's own connections to one database, in a process that runs its handlers or tasks."""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+from contextlib import closing, contextmanager, suppress
+from typing import Any
+from weakref import WeakKeyDictionary
+
+from django.db import connections
+from django.db.backends.signals import connection_created
+
+from acemq._drivers.django import between_runs
+
+from .connections import WatchedConnection
+from .probe import Probe
+from .thread import Watch
+
+CONNECT_TIMEOUT_SECONDS = 10
+"""Django has no hook before a login, so the driver must give up by itself."""
+
+watches: dict[str, DjangoWatch] = {}
+"""The key is the alias of the database."""
+
+
+def watch_alias(alias: str) -> None:
+    """Watch the connections that Django opens from now on. It is safe to repeat this."""
+    if connections[alias].vendor in ("postgresql", "mysql"):
+        if alias not in watches:
+            watches[alias] = DjangoWatch(alias)
+        watches[alias].is_worker = True
+
+
+class DjangoWatch(Watch):
+    def __init__(self, alias: str) -> None:
+        database = connections[alias]
+        super().__init__(repr(alias), database.vendor, self._connect_probe, is_async=False)
+        self._alias = alias
+        self._states: WeakKeyDictionary[object, WatchedConnection] = WeakKeyDictionary()
+        database.settings_dict["OPTIONS"].setdefault("connect_timeout", CONNECT_TIMEOUT_SECONDS)
+        connection_created.connect(self._on_connect)
+        between_runs[alias] = self._between_runs
+
+    def state_of(self, raw: object) -> WatchedConnection:
+        if (connection := self._states.get(raw)) is None:
+            connection = self._states[raw] = self.add(raw)
+            with suppress(Exception):  # A cluster may refuse the lock. The next query reports a lost connection.
+                self.mark(connection, raw)
+        return connection
+
+    def _on_connect(self, connection: Any, **_: object) -> None:
+        if self.is_worker and connection.alias == self._alias and connection.autocommit:
+            self.state_of(connection.connection)
+
+    def _between_runs(self, database: Any) -> None:
+        if (connection := self._states.get(database.connection)) is not None and connection.end_reason is not None:
+            database.errors_occurred = True
+        elif connection is not None and connection.is_doubted:
+            database.errors_occurred = not database.is_usable()
+            connection.is_doubted = False
+
+    @contextmanager
+    def _connect_probe(self, probe: Probe) -> Generator[Any]:
+        database: Any = connections[self._alias]
+        with closing(database.Database.connect(**database.get_connection_params())) as connection:
+            probe.note_login(connection)
+            if database.vendor == "postgresql":
+                connection.autocommit = True
+            else:
+                connection.autocommit(True)
+            yield connection

@@ -1,0 +1,133 @@
+"""The watch of a SQLAlchemy engine. It also covers the copies of that engine which have their own pools."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Generator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+from functools import partial
+from typing import Any
+from weakref import WeakValueDictionary
+
+import sqlalchemy as sa
+from sqlalchemy import event, exc
+from sqlalchemy.pool import ConnectionPoolEntry, PoolProxiedConnection
+from sqlalchemy.util import await_only
+
+from acemq._drivers.sql.address import endpoint_of
+from acemq._drivers.sql.borrowed_connection import is_borrowed
+
+from .connections import WatchedConnection
+from .logins import log_in_from_thread, log_in_on_loop
+from .probe import Probe
+from .thread import Watch
+
+_INFO_KEY = "acemq.watched"
+
+_watches: WeakValueDictionary[int, EngineWatch] = WeakValueDictionary()
+"""The key is the id of the dialect, which an engine shares with its copies."""
+_making = threading.Lock()
+_probing: ContextVar[Probe | None] = ContextVar("acemq probe", default=None)
+"""The probe that is logging in. It uses the dialect of the engine, too."""
+
+
+def watch_of(engine: sa.Engine) -> EngineWatch | None:
+    """Return the watch of an engine, which the first call makes. A file and a borrowed connection have none."""
+    if engine.dialect.name == "sqlite" or is_borrowed(engine):
+        return None
+    key = id(engine.dialect)
+    if (watch := _watches.get(key)) is None:
+        with _making:
+            watch = _watches[key] = _watches.get(key) or EngineWatch(engine)
+    return watch
+
+
+def note_worker(engine: sa.Engine) -> None:
+    """Tell the watch that this process takes work from the database."""
+    if (watch := watch_of(engine)) is not None:
+        watch.is_worker = True
+
+
+class EngineWatch(Watch):
+    def __init__(self, engine: sa.Engine) -> None:
+        dialect = self._dialect = engine.dialect
+        super().__init__(endpoint_of(engine.url), dialect.name, self._connect_probe, is_async=dialect.is_async)
+        self._empty_pool = engine.pool.recreate()
+        """A reference to the engine would keep its connections open after the program has dropped it."""
+        event.listen(engine, "do_connect", self._log_in)
+        event.listen(engine, "checkout", self._on_checkout, insert=True)
+        event.listen(engine, "checkin", self._on_checkin)
+
+    def for_claim(self, pooled: PoolProxiedConnection) -> WatchedConnection:
+        """Return the state of a connection, which may have left its pool before this process was a worker."""
+        self.is_worker = True
+        connection = self._state_of(pooled)
+        if connection.is_marked is None:
+            with suppress(Exception):  # A cluster may refuse the lock. The claim reports a lost connection.
+                self.mark(connection, pooled)
+        return connection
+
+    def _state_of(self, pooled: PoolProxiedConnection) -> WatchedConnection:
+        info = pooled.info
+        if _INFO_KEY not in info:
+            info[_INFO_KEY] = self.add(pooled.driver_connection)
+        connection: WatchedConnection = info[_INFO_KEY]
+        return connection
+
+    def _log_in(self, dialect: Any, entry: ConnectionPoolEntry | None, arguments: Any, options: Any) -> Any:
+        # SQLAlchemy calls no listener after one that connects, and the program may have added its own later.
+        listeners = list(dialect.dispatch.do_connect)
+        for later in listeners[listeners.index(self._log_in) + 1 :]:
+            if (made := later(dialect, entry, arguments, options)) is not None:
+                return made
+        if (probe := _probing.get()) is None:
+            self.wake()
+        connect = partial(dialect.connect, *arguments, **options)
+        pending = (probe or self.inspector).logins
+        if dialect.is_async:
+            made = await_only(log_in_on_loop(connect, pending, self.inspector.now))
+        else:
+            made = log_in_from_thread(connect, pending, self.inspector.now)
+        if probe is None and entry is not None:
+            entry.info[_INFO_KEY] = self.add(dialect.get_driver_connection(made))
+        return made
+
+    def _on_checkout(self, of_pep_249: Any, entry: object, pooled: PoolProxiedConnection) -> None:
+        connection = self._state_of(pooled)
+        connection.used_since = self.inspector.now
+        if connection.end_reason is not None:
+            raise exc.DisconnectionError(connection.end_reason)
+        self.wake()
+        if self.is_worker and connection.is_marked is None:
+            try:
+                try:
+                    self.mark(connection, of_pep_249)
+                finally:
+                    of_pep_249.commit()  # A rollback would undo the settings that the program has made on connecting.
+            except Exception as error:  # A cluster may refuse the lock, and the connection then works without it.
+                if not connection.is_open or self._dialect.is_disconnect(error, of_pep_249, None):  # pyright: ignore[reportArgumentType]
+                    raise exc.DisconnectionError("the server has ended this connection") from error
+
+    def _on_checkin(self, of_pep_249: object, entry: ConnectionPoolEntry) -> None:
+        # Without a connection, the entry has lost it, or has given it away for LISTEN.
+        if of_pep_249 is not None and (connection := entry.info.get(_INFO_KEY)) is not None:
+            connection.used_since = None
+            connection.is_doubted = False
+
+    @contextmanager
+    def _connect_probe(self, probe: Probe) -> Generator[Any]:
+        def note_login(made: Any, entry: object) -> None:
+            probe.note_login(self._dialect.get_driver_connection(made))
+
+        _probing.set(probe)
+        pool = self._empty_pool.recreate()
+        event.listen(pool, "connect", note_login, insert=True)
+        pooled = pool.connect()
+        try:
+            connection: Any = pooled.dbapi_connection
+            connection.rollback()
+            self._dialect.set_isolation_level(connection, "AUTOCOMMIT")
+            yield connection
+        finally:
+            pooled.invalidate()

@@ -1,0 +1,125 @@
+"""The extra connection on which a watch asks the server about its sessions.
+
+It has a thread, because a driver may block, and the program's event loop may be blocked.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import threading
+from collections.abc import Callable, Mapping, Set
+from contextlib import AbstractContextManager
+from queue import SimpleQueue
+from typing import Any, TypeAlias
+
+import msgspec
+from sqlalchemy.util import greenlet_spawn
+
+from acemq._drivers.sql.errors import error_code, error_text
+from acemq.core.consuming.lease_standby import STANDBY_THREAD_NAME
+
+from .connections import PendingLogin, WatchedConnection
+from .statements import WatchStatements, execute
+
+log = logging.getLogger("acemq.sql")
+
+_MYSQL_UNKNOWN_SESSION = "1094"
+
+Orphan: TypeAlias = tuple[int, int]
+"""A session and its transaction."""
+Connect: TypeAlias = Callable[["Probe"], AbstractContextManager[Any]]
+"""Opens a connection of PEP 249 in autocommit mode, and calls `note_login` as early as it can."""
+
+
+class Survey(msgspec.Struct, frozen=True):
+    """The answer of the server."""
+
+    server: str
+    is_direct: bool
+    """Whether connections have their sessions on this server. With a pooler or among replicas, they need not."""
+    sessions: Mapping[int, bool]
+    """Says for each session whether it is running a statement. A wait for a lock counts as running."""
+    orphans: Set[Orphan]
+    user: object = None
+    """MySQL shows only the sessions of this user."""
+
+
+class Probe:
+    """No method waits. The caller looks at `outcome` later."""
+
+    def __init__(self, connect: Connect, statements: WatchStatements, watch: int, *, is_async: bool) -> None:
+        self._connect, self._statements, self._watch, self._is_async = connect, statements, watch, is_async
+        self.outcome: Survey | Exception | None = None
+        """It is `None` until the latest question is answered. After an error, the probe has ended."""
+        self.logins: set[PendingLogin] = set()
+        self._connection: WatchedConnection | None = None
+        self._is_closed = False
+        self._questions: SimpleQueue[tuple[Set[int], Set[Orphan]] | None] = SimpleQueue()
+        threading.Thread(target=self._run, name=STANDBY_THREAD_NAME, daemon=True).start()
+
+    @property
+    def has_logged_in(self) -> bool:
+        return self._connection is not None
+
+    def note_login(self, raw: object) -> None:
+        self._connection = WatchedConnection(raw, 0)
+
+    def ask(self, marked: Set[int], frozen: Set[Orphan]) -> None:
+        """Ask for a survey, send the heartbeat of the `marked` sessions, and end those of `frozen` that are idle."""
+        self.outcome = None
+        self._questions.put((marked, frozen))
+
+    def close(self) -> None:
+        self._is_closed = True
+        self._questions.put(None)
+        for login in self.logins.copy():
+            login.give_up()
+        if self.outcome is None and self._connection is not None:
+            self._connection.end("the probe is closed")
+
+    def _run(self) -> None:
+        try:
+            if self._is_async:
+                asyncio.run(greenlet_spawn(self._serve))
+            else:
+                self._serve()
+        except Exception as error:  # Each driver has errors of its own, and the next probe starts anew.
+            log.debug("a probe of the database has failed: %s", error_text(error))
+            self.outcome = error
+
+    def _serve(self) -> None:
+        question = self._questions.get()
+        with self._connect(self) as connection:
+            for statement in self._statements.set_up():
+                execute(connection, statement)
+            before: Set[int] = set()
+            while question is not None and not self._is_closed:
+                marked, frozen = question
+                survey = self._read(execute(connection, self._statements.survey(self._watch, marked, before - marked)))
+                for session, transaction in frozen & survey.orphans:
+                    if not survey.sessions[session]:
+                        self._end(connection, session, transaction)
+                before = marked
+                self.outcome = survey
+                question = self._questions.get()
+
+    def _read(self, rows: list[Any]) -> Survey:
+        assert self._connection is not None
+        server, own_session, *_ = rows[0]
+        return Survey(
+            server,
+            is_direct=own_session is not None and own_session == self._connection.session,
+            sessions={session: bool(is_running) for _, _, session, is_running, *_ in rows},
+            orphans={(session, began) for _, _, session, _, began, *_ in rows if began is not None},
+            user=self._connection.user,
+        )
+
+    def _end(self, connection: object, session: int, transaction: int) -> None:
+        try:
+            execute(connection, self._statements.end(session, transaction))
+        except Exception as error:  # A missing right must not end the heartbeat of this process.
+            if error_code(error) != _MYSQL_UNKNOWN_SESSION:
+                log.warning("session %d of a frozen process keeps its locks: %s. End it", session, error_text(error))
+        else:
+            log.warning("ended session %d of the database to free its locks: its process is frozen or cut off", session)

@@ -1,0 +1,102 @@
+"""`Watch`: runs an `Inspector` in a thread while its connections are used. It needs no start and no stop."""
+
+from __future__ import annotations
+
+import secrets
+import threading
+from collections.abc import Generator
+from contextlib import contextmanager, suppress
+from math import inf
+
+from acemq._util.aio.forks import after_fork
+from acemq.core.consuming import MAX_STORE_CALL_SECONDS
+
+from .connections import WatchedConnection
+from .inspector import ROUND_TICKS, Inspector
+from .probe import Connect, Probe
+from .statements import CLAIMING_WATCH, MySqlStatements, PostgresStatements, execute
+
+TICK_SECONDS = 1.0
+_LINGER_TICKS = 3
+"""The probe outlasts the last connection, as some pools keep none. `DROP DATABASE` waits five seconds for it."""
+
+
+class Watch:
+    def __init__(self, endpoint: str, dialect: str, connect: Connect, *, is_async: bool) -> None:
+        self._endpoint, self._connect, self._is_async = endpoint, connect, is_async
+        self._statements = PostgresStatements() if dialect == "postgresql" else MySqlStatements()
+        self._reset()
+        after_fork(self, Watch._reset)
+
+    def _reset(self) -> None:
+        self.inspector = Inspector(self._endpoint, self._open_probe)
+        self.is_worker = False
+        """Whether this process runs `once`, jobs or a relay on the database. Other processes may then wait for it."""
+        self._id = 1 + secrets.randbelow(2**31 - 1)
+        self._needed_until = 0
+        self._is_running = False
+        self._lock = threading.Lock()
+
+    def add(self, raw: object) -> WatchedConnection:
+        """Watch a connection of a driver until it closes."""
+        connection = WatchedConnection(raw, self.inspector.now)
+        if connection.session is not None:
+            self.inspector.connections.add(connection)
+            self.wake()
+        return connection
+
+    def mark(self, connection: WatchedConnection, of_pep_249: object) -> None:
+        """Let other processes end this session if this one freezes. Raises the error of the driver."""
+        connection.is_marked = False
+        if connection.session is not None and connection.is_open:
+            connection.is_marked = bool(execute(of_pep_249, self._statements.mark(self._id, connection.session)))
+
+    @contextmanager
+    def claiming(self, connection: WatchedConnection) -> Generator[None]:
+        """Surround a claim of `once`. It marks its transaction, and it has a time limit, as it waits for no lock."""
+        connection.deadline = self.inspector.now + MAX_STORE_CALL_SECONDS
+        token = CLAIMING_WATCH.set(self._id if connection in self.inspector.connections else 0)
+        try:
+            yield
+        except Exception as error:
+            if connection.end_reason is not None:
+                raise TimeoutError(f"the connection to the database was ended: {connection.end_reason}") from error
+            raise
+        finally:
+            connection.deadline = inf
+            CLAIMING_WATCH.reset(token)
+
+    def note_held_claim(self) -> None:
+        """Keep probing until the message returns, because the process with its claim may be frozen."""
+        self.wake(3 * ROUND_TICKS)
+
+    def wake(self, ticks: int = _LINGER_TICKS) -> None:
+        with self._lock:
+            self._needed_until = max(self._needed_until, self.inspector.now + ticks)
+            if not self._is_running:
+                with suppress(RuntimeError):  # The program ends, and starts no more threads.
+                    threading.Thread(target=self._run, name="acemq database watch", daemon=True).start()
+                    self._is_running = True
+
+    def _run(self) -> None:
+        pause = threading.Event()  # The tests of a program often replace `time.sleep`.
+        while True:
+            pause.wait(TICK_SECONDS)
+            with self._lock:
+                if not self._is_needed():
+                    self.inspector.rest()
+                    self._is_running = False
+                    return
+            with suppress(RuntimeError):  # A probe has got no thread. The next tick tries again.
+                self.inspector.tick(is_worker=self.is_worker)
+
+    def _is_needed(self) -> bool:
+        inspector = self.inspector
+        if inspector.logins or inspector.now + 1 < self._needed_until:
+            return True
+        return any(
+            each.is_open for each in inspector.connections.copy() if self.is_worker or each.used_since is not None
+        )
+
+    def _open_probe(self) -> Probe:
+        return Probe(self._connect, self._statements, self._id, is_async=self._is_async)
