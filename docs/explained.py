@@ -269,7 +269,7 @@ DIAGNOSTICS = {
     telemetry.IDEMPOTENCY_WAITING: (
         "warning",
         "Another transaction keeps the claim on a message. See "
-        "[A frozen process](../patterns/idempotency.md#limit-open-transactions).",
+        "[A frozen process](../transports/databases.md#a-frozen-process).",
     ),
     telemetry.OUTBOX_RETIRED: (
         "error",

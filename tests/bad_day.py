@@ -11,6 +11,10 @@ The simulation plays them in virtual time, and the soak with real servers. Each 
     broker_frozen()           a block in which the broker answers nothing, and closes no connection
     await outbox()            returns a store that retires a record at its first failure
     transaction()             an `async` block whose value is a transaction for that store
+    await fail_over()         freezes the database, and returns when another server answers at its address
+    await enqueue()           starts a job whose first run stays in a statement of its session
+    job_runs()                the steps of that job so far: `begins`, `fails` and `succeeds`
+    frozen(process)           an asynchronous block in which the process is frozen within a handler's transaction
 """
 
 import asyncio
@@ -106,6 +110,27 @@ class BadDay:
         self._note(f"{name}: attempts that outbox records have used", relay.counters.failed, 0)
         self._note(f"{name}: health checks that say up", int(health.status == "up"), 0)
 
+    async def failover(self):
+        name, stage = "the database freezes and is replaced", self._stage
+        await stage.enqueue()
+        await _seconds_until(stage.job_runs)
+        await stage.fail_over()
+        answered = time.time()
+        self._note(f"{name}: wait of a job's session, s", await _seconds_until(lambda: "fails" in stage.job_runs()), 20)
+        await asyncio.sleep(CALM_SECONDS)
+        self._note(f"{name}: standstill afterwards, s", await self._longest_standstill(answered), 20)
+        await _seconds_until(lambda: "succeeds" in stage.job_runs())
+        is_retried_once = stage.job_runs() == ["begins", "fails", "begins", "succeeds"]
+        self._note(f"{name}: jobs not done by one retry", int(not is_retried_once), 0)
+
+    async def frozen_process(self):
+        name = "one process freezes inside once()"
+        async with self._stage.frozen(self._processes[0]):
+            began = time.time()
+            await asyncio.sleep(100)
+        self._note(f"{name}: standstill, s", await self._longest_standstill(began), 90)
+        self._note(f"{name}: uneven shares afterwards, s", await self._until_even(), EVEN_SECONDS)
+
     async def other_number(self):
         wrong = [await self._stage.start(count) for count in (2 * PARTITIONS, PARTITIONS // 2)]
         rollback = await self._stage.start(PARTITIONS)
@@ -178,6 +203,13 @@ class BadDay:
             booked.get((key, number), end) - max(since, at, booked.get((key, number - 1), 0))
             for (key, number), at in sent.items()
         )
+
+
+async def _seconds_until(condition):
+    began = time.time()
+    while not condition() and time.time() - began < PATIENCE_SECONDS:
+        await asyncio.sleep(LOOK_SECONDS)
+    return time.time() - began
 
 
 def _by_key(entries):

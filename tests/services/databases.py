@@ -203,6 +203,21 @@ class LocalPostgreSQL(LocalDatabase, PostgreSQL):
     def restore(self, database: str, dump: str) -> None:
         self._run(self._client("-d", database, "--single-transaction", "-f", dump))
 
+    def make_standby(self) -> LocalPostgreSQL:
+        """Start a synchronous replica. The caller discards it."""
+        replica = LocalPostgreSQL(self._settings)
+        backup = [str(self._binaries / "pg_basebackup"), *self._where(), "-R", "-N", "-c", "fast"]
+        replica._run([*backup, "-D", str(replica.data)], **self._identity())
+        replica.data.chmod(0o700)
+        (replica.home / "made").touch()
+        replica.start()
+        self.execute("ALTER SYSTEM SET synchronous_standby_names = '*'")
+        self.execute("SELECT pg_reload_conf()")
+        return replica
+
+    def take_over(self, frozen: LocalPostgreSQL) -> None:
+        self.execute("SELECT pg_promote()")
+
     def _initialise(self) -> list[str]:
         made_by = str(self._binaries / "initdb")
         return [
@@ -255,6 +270,15 @@ class LocalMariaDB(LocalDatabase, MariaDB):
 
     def restore(self, database: str, dump: str) -> None:
         self.execute(f"source {dump}", database)
+
+    def make_standby(self) -> LocalMariaDB:
+        """Return a server that will take over this one's disk. The caller discards it."""
+        return LocalMariaDB(self._settings)
+
+    def take_over(self, frozen: LocalMariaDB) -> None:
+        self._run(["cp", "-a", f"{frozen.data}/.", str(self.data)])
+        (self.home / "made").touch()
+        self.start()
 
     def start(self) -> None:
         super().start()

@@ -172,6 +172,15 @@ class LocalServer(Server):
         shutil.rmtree(self.home, ignore_errors=True)
         cleanup_process().forget("folder", self.home)
 
+    def freeze(self, on: bool = True) -> None:
+        """Suspend the server and its children, or let them continue. Its sockets stay open."""
+        sign = signal.SIGSTOP if on else signal.SIGCONT
+        os.kill(self.pid, sign)
+        children = subprocess.run(["pgrep", "-P", str(self.pid)], capture_output=True, check=False).stdout
+        for child in children.split():  # Those of PostgreSQL have process groups of their own.
+            with suppress(ProcessLookupError):
+                os.kill(int(child), sign)
+
     def _spawn(self, command: list[str]) -> subprocess.Popen[bytes]:
         with (self.home / "output").open("ab") as output:
             child = subprocess.Popen(

@@ -105,9 +105,9 @@ class Stage:
     transaction = nullcontext
 
 
-def broken_bounds(event, broker, seed=0, *, rate=4, is_silent=False, **options):
+def broken_bounds(event, broker, seed=0, *, rate=4, is_silent=False, stage=Stage, **options):
     async def play():
-        day = BadDay(Stage(world, options, is_silent), rate=rate)
+        day = BadDay(stage(world, options, is_silent), rate=rate)
         async with connect(world, "sender") as mq:
             return await day.run(mq, lambda: event(day))
 

@@ -13,11 +13,12 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
+from tests.bad_day import BadDay
 from tests.services import CannotBeHad
 from tests.soak.results import stored_table
 from tests.soak.runner import Soak
 from tests.soak.servers import DURABLE_BROKERS, WITHOUT_DISK, start_servers
-from tests.soak.stage import play_bad_day
+from tests.soak.stage import play, play_bad_day
 from tests.versions.install import CannotInstall
 
 
@@ -36,6 +37,7 @@ def parse_options():
     add("--rate", type=positive, default=100, help="messages a second that the senders offer (default: 100)")
     add("--kills", type=positive, default=10, help="kills a minute (default: 10)")
     add("--store", action="store_true", help="store the results, also of a failed run, by broker and seed")
+    add("--silence", choices=("postgresql", "mariadb"), help="play only a freeze and a failover, on this database")
     add("--table", action="store_true", help="print the table of the stored results, and run nothing")
     options = parser.parse_args()
     if options.store and options.broker == WITHOUT_DISK:
@@ -62,6 +64,16 @@ def passes(broker, options):
     return not result.failures
 
 
+def survives_silence(broker, database):
+    folder = Path(tempfile.mkdtemp(prefix="acemq-soak-"))
+    print(f"The logs are in {folder}", flush=True)
+    with start_servers(broker, database) as servers:
+        asyncio.run(servers.create_tables())
+        figures = asyncio.run(play(servers, folder, BadDay.frozen_process, BadDay.failover))
+    print(*figures, sep="\n")
+    return all(figure.holds for figure in figures)
+
+
 def main():
     options = parse_options()
     if options.table:
@@ -71,6 +83,8 @@ def main():
             return str(reason)
         return 0
     try:
+        if options.silence:
+            return 0 if survives_silence(options.broker or "redis", options.silence) else "A bound was exceeded."
         failed = [
             each for each in ([options.broker] if options.broker else DURABLE_BROKERS) if not passes(each, options)
         ]

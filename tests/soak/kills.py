@@ -12,6 +12,8 @@ KINDS = {
     "worker frozen": 2,
     "broker killed": 1,
     "database killed": 1,
+    "broker frozen": 1,
+    "database frozen": 1,
     "connections cut": 2,
     "connections silent": 1,
 }
@@ -41,7 +43,7 @@ def draw_kills(seed, seconds, per_minute):
             kinds = [kind for kind, count in KINDS.items() for _ in range(count)]
             draw.shuffle(kinds)
         kind = kinds.pop()
-        is_past_lease = kind in ("worker frozen", "connections silent")
+        is_past_lease = kind.endswith(("frozen", "silent"))
         kills.append(
             Kill(
                 at=(number + draw.random()) * 60 / per_minute,

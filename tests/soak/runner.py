@@ -143,6 +143,8 @@ class Soak:
             "worker frozen": (kill.worker, self._freeze_worker),
             "broker killed": ("broker", self._kill_server),
             "database killed": ("database", self._kill_server),
+            "broker frozen": ("broker", self._freeze_server),
+            "database frozen": ("database", self._freeze_server),
             "connections cut": ((kill.worker, kill.server), self._cut),
             "connections silent": ((kill.worker, kill.server), self._silence),
         }[kill.kind]
@@ -181,6 +183,15 @@ class Soak:
             except RuntimeError:  # PostgreSQL refuses to start while a child of the killed server is left
                 await asyncio.sleep(1)
         return await asyncio.to_thread(server.start)
+
+    async def _freeze_server(self, name, seconds):
+        nodes = self._servers.nodes(name)
+        server = nodes[(self._kills[f"{name} frozen"] - 1) % len(nodes)]
+        server.freeze()
+        try:
+            await asyncio.sleep(seconds)
+        finally:
+            server.freeze(False)
 
     async def _cut(self, way, seconds):
         proxies = self._proxies[way].values()

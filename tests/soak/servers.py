@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 import acemq
 from acemq import DbJobStore, DbOutboxStore
-from tests.services import PostgreSQL, RabbitMQ, RabbitMQCluster, RedisServer, Server
+from tests.services import MariaDB, PostgreSQL, RabbitMQ, RabbitMQCluster, RedisServer, Server
 from tests.services.rabbitmq import BIN_VARIABLE
 from tests.soak.program import LEASE
 from tests.versions.install import install_program
@@ -60,9 +60,9 @@ class Servers:
 
 
 @contextmanager
-def start_servers(broker):
+def start_servers(broker, database="postgresql"):
     with ExitStack() as stack:
-        yield Servers(stack.enter_context(_obtain(broker)), stack.enter_context(_obtain("postgresql")))
+        yield Servers(stack.enter_context(_obtain(broker)), stack.enter_context(_obtain(database)))
 
 
 def title_of(server):
@@ -78,6 +78,8 @@ def title_of(server):
 
 
 def _obtain(name):
+    if name == "mariadb":
+        return MariaDB.obtain()
     if name == "postgresql":
         return PostgreSQL.obtain(max_wal_size="256MB", autovacuum_naptime="10s")
     if name in ("rabbitmq", CLUSTER):

@@ -208,7 +208,7 @@ def test_a_seed_draws_the_same_kills_of_all_kinds_and_spares_the_survivor():
     kills = draw_kills(7, 600, 10)
     assert kills == draw_kills(7, 600, 10) != draw_kills(8, 600, 10)
     assert len(kills) == 100
-    assert {kill.kind for kill in kills[:10]} == KINDS.keys()
+    assert {kill.kind for kill in kills[: sum(KINDS.values())]} == KINDS.keys()
     assert SURVIVOR not in {kill.worker for kill in kills if kill.kind == "worker killed"}
 
 

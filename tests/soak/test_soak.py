@@ -18,7 +18,7 @@ pytestmark = [
 async def soak(broker, folder):
     try:
         with start_servers(broker) as servers:
-            result = await Soak(servers, folder, seed=1, seconds=40, rate=150, kills_per_minute=15).run()
+            result = await Soak(servers, folder, seed=1, seconds=72, rate=80, kills_per_minute=10).run()
     except CannotBeHad as reason:
         pytest.skip(str(reason))
     print(result)

@@ -3,6 +3,7 @@
 import asyncio
 import threading
 from collections.abc import Iterator
+from contextvars import ContextVar
 from typing import Annotated
 
 import pytest
@@ -127,10 +128,12 @@ async def test_a_claim_gives_up_a_silent_connection(bank, monkeypatch):
         await h.run_until_idle()
         bank.engine.dispose()
         ports = [proxy.port]
+        is_ours = ContextVar("false in the probe of the watch", default=False)
+        is_ours.set(True)
 
         @event.listens_for(bank.engine, "do_connect")
         def first_through_proxy(dialect, record, arguments, options):
-            options["port"] = ports.pop() if ports else bank.engine.url.port
+            options["port"] = ports.pop() if ports and is_ours.get() else bank.engine.url.port
 
         await asyncio.to_thread(lambda: bank.engine.connect().close())
         proxy.swallow("to_server")

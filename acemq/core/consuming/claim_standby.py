@@ -51,7 +51,7 @@ class ClaimStandby:
     def _renew_overdue(self, loop_ran_at: float) -> None:
         """The event loop renews a claim after a third of its lease, and this thread after a half."""
         soon = self._clock.monotonic() + self._lease.total_seconds() / 2
-        if overdue := [held for held in self._claims.copy() if held.lease_until < soon and not held.is_lost]:
+        if overdue := [held for held in self._claims.copy() if held.lease_until < soon]:
             asyncio.run(self._renew_all(overdue))
 
     async def _renew_all(self, overdue: list[HeldClaim]) -> None:
@@ -60,6 +60,8 @@ class ClaimStandby:
 
         async def renew(held: HeldClaim) -> None:
             async with room, asyncio.timeout(min(seconds / 4, MAX_STORE_CALL_SECONDS)):
+                if held not in self._claims:  # A renewal would take a released claim again.
+                    return
                 asked = self._clock.monotonic()
                 if await self._store.renew_apart(held.key, held.token, lease=self._lease):
                     held.lease_until = asked + seconds

@@ -100,7 +100,10 @@ class IdempotencyGuard:
         self._count(message, claim.answer)
         match claim.answer:
             case "claimed":
-                return HeldClaim(message, key, claim.token, lease_until)
+                held = HeldClaim(message, key, claim.token, lease_until)
+                if self._standby is not None:
+                    self._standby.add(held)
+                return held
             case "duplicate":
                 return Decision(outcome=OUTCOMES[Case.DUPLICATE])
             case "in_progress":
@@ -146,8 +149,6 @@ class IdempotencyGuard:
 
         # Most handlers end before the timer fires, and so cost no task.
         timer: Timer = self._clock.call_later(held.lease_until - 2 * every - self._clock.monotonic(), begin)
-        if self._standby is not None:
-            self._standby.add(held)
         try:
             answer = await handling
         except asyncio.CancelledError:
@@ -162,8 +163,6 @@ class IdempotencyGuard:
             return answer
         finally:
             timer.cancel()
-            if self._standby is not None:
-                self._standby.remove(held)
             if keeper is not None:
                 keeper.cancel()
 
@@ -187,6 +186,8 @@ class IdempotencyGuard:
                 break
             await sleep(self._clock, min(asked + every, held.lease_until) - self._clock.monotonic())
         held.is_lost = True
+        if self._standby is not None:
+            self._standby.remove(held)
         if self._telemetry.metering:
             self._telemetry.claim_lost(held.message.queue)
         message = held.message
@@ -243,8 +244,6 @@ class IdempotencyGuard:
             self._standby.stop_if_idle()
 
     async def _confirm(self, held: HeldClaim) -> None:
-        if self._standby is not None:
-            self._standby.add(held)  # The next handler may block the loop before the store has this call.
         try:
             confirmed = await self._store.confirm(held.key, held.token, retention=self._options.retention)
         except Exception as error:
@@ -258,6 +257,8 @@ class IdempotencyGuard:
             self._count(held.message, "confirm_failed")
 
     async def _release(self, held: HeldClaim) -> None:
+        if self._standby is not None:
+            self._standby.remove(held)
         if len(self._unreleased) >= _MAX_UNRELEASED_CLAIMS:
             self._unreleased.clear()
         self._unreleased[held.key] = held.token

@@ -46,6 +46,9 @@ class BareProcess:
         tasks = sorted(task.get_coro().__qualname__ for task in asyncio.all_tasks(self._loop))
         return [f"{self.name} has stopped and left the task {name}" for name in tasks]
 
+    def freeze(self, on=True):
+        self._loop.is_frozen = on
+
     def kill(self, kind="kill"):
         if not self.ended.done():
             self._world.note(kind, self.name)

@@ -53,9 +53,12 @@ class DjangoWatch(Watch):
             self.state_of(connection.connection)
 
     def _between_runs(self, database: Any) -> None:
-        if (connection := self._states.get(database.connection)) is not None and connection.end_reason is not None:
+        if not (self.is_worker and database.autocommit):
+            return
+        connection = self.state_of(database.connection)
+        if connection.end_reason is not None:
             database.errors_occurred = True
-        elif connection is not None and connection.is_doubted:
+        elif connection.is_doubted:
             database.errors_occurred = not database.is_usable()
             connection.is_doubted = False
 

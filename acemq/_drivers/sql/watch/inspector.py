@@ -17,6 +17,8 @@ from collections.abc import Callable, Iterable
 
 import msgspec
 
+from acemq._drivers.sql.errors import error_text
+
 from .connections import PendingLogin, WatchedConnection
 from .probe import Orphan, Probe, Survey
 
@@ -27,6 +29,7 @@ SILENCE_TICKS = 15
 FROZEN_ROUNDS = 7
 """A session is ended when it was an orphan in so many rounds in a row. After an outage, its process thus has time to
 send a heartbeat."""
+_FAILURES_TO_WARN = 4
 
 
 class _Inquiry(msgspec.Struct):
@@ -50,6 +53,7 @@ class Inspector:
         """The first probe without an answer stays open, because a late answer shows that the server was only slow."""
         self._next_round_at = ROUND_TICKS
         self._heard_at = 0
+        self._failures = 0
         self._latest: Survey | None = None
         self._latest_at = 0
         self._orphan_rounds: dict[Orphan, int] = {}
@@ -137,8 +141,17 @@ class Inspector:
             return
         inquiry.is_read = True
         if isinstance(outcome, Survey):
+            self._failures = 0
             self._judge(inquiry, outcome)
             return
+        self._failures += 1
+        if self._failures == _FAILURES_TO_WARN and self.connections:
+            log.warning(
+                "the database %s cannot be watched: %s. Until it accepts one more connection, a failover can go "
+                "unnoticed, and other workers can take this one for frozen",
+                self._endpoint,
+                error_text(outcome),
+            )
         self._close_current()
         self._orphan_rounds = {}
         if self._latest is None or not self._latest.is_direct:  # A busy pooler may also refuse further clients.

@@ -85,7 +85,6 @@ class Probe:
             else:
                 self._serve()
         except Exception as error:  # Each driver has errors of its own, and the next probe starts anew.
-            log.debug("a probe of the database has failed: %s", error_text(error))
             self.outcome = error
 
     def _serve(self) -> None:
