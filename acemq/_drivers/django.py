@@ -25,8 +25,8 @@ log = logging.getLogger("acemq")
 _MYSQL_DUPLICATE = 1062
 """Error number for a key that exists."""
 
-between_runs: dict[str, Callable[[Any], None]] = {}
-"""For each alias with a watch, this has a function that flags a connection which the watch has ended."""
+watches: dict[str, Any] = {}
+"""In a worker, this has the `DjangoWatch` of each alias that acemq uses."""
 
 
 class DjangoConnection(Protocol):
@@ -139,8 +139,8 @@ def close_old_connections(*, only_broken: bool = False) -> list[Any]:
             continue
         database.health_check_done = False  # with CONN_HEALTH_CHECKS, the next query finds out if it is broken
         try:
-            if database.alias in between_runs and database.connection is not None:
-                between_runs[database.alias](database)
+            if database.alias in watches and database.connection is not None:
+                watches[database.alias].between_runs(database)
             if only_broken and database.errors_occurred and database.connection is not None:
                 database.errors_occurred = not database.is_usable()  # Django would also close it for its age
             if database.errors_occurred or not only_broken:

@@ -221,7 +221,8 @@ async def test_no_session_is_shared_or_left_open_by_failed_handlers(shop: Shop) 
 
     async def only_the_pools_are_left() -> bool:
         states = await shop.column(CONNECTIONS)
-        return len(states) <= 2 * POOL and "idle in transaction" not in states  # the relay has its own pool
+        # The relay has its own pool, and the watch has one connection.
+        return len(states) <= 2 * POOL + 1 and "idle in transaction" not in states
 
     await until_async(only_the_pools_are_left)
     assert (await worker.ends_on())[0] == 0, worker.output

@@ -174,6 +174,8 @@ class LocalServer(Server):
 
     def freeze(self, on: bool = True) -> None:
         """Suspend the server and its children, or let them continue. Its sockets stay open."""
+        if not self.pid:
+            raise RuntimeError(f"{type(self).__name__} at {self.url} does not run")
         sign = signal.SIGSTOP if on else signal.SIGCONT
         os.kill(self.pid, sign)
         children = subprocess.run(["pgrep", "-P", str(self.pid)], capture_output=True, check=False).stdout

@@ -3,9 +3,8 @@
 import asyncio
 import os
 import signal
-from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, contextmanager, suppress
+from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, contextmanager
 from functools import partial
-from pathlib import Path
 
 from sqlalchemy import text
 
@@ -127,7 +126,8 @@ class Stage:
     def broker_frozen(self):
         with ExitStack() as thaw:
             for node in self._servers.nodes("broker"):
-                _freeze(node.pid, thaw)
+                node.freeze()
+                thaw.callback(node.freeze, False)
             yield
 
     async def outbox(self):
@@ -137,19 +137,3 @@ class Stage:
 
     def transaction(self):
         return self._engine.begin()
-
-
-def _freeze(pid, thaw):
-    """Stop a server and its children. PostgreSQL has one for each connection."""
-    _signal(pid, signal.SIGSTOP)
-    thaw.callback(_signal, pid, signal.SIGCONT)
-    for status in Path("/proc").glob("[0-9]*/status"):
-        with suppress(FileNotFoundError, ProcessLookupError):
-            if f"\nPPid:\t{pid}\n" in status.read_text():
-                _freeze(int(status.parent.name), thaw)
-
-
-def _signal(pid, number):
-    assert pid > 0, "only a server that runs as a local process can be frozen"
-    with suppress(ProcessLookupError):
-        os.kill(pid, number)

@@ -2,6 +2,7 @@
 
 import asyncio
 
+import asyncpg
 import pytest
 from sqlalchemy import event, text
 from sqlalchemy.ext.asyncio import async_sessionmaker
@@ -147,6 +148,18 @@ class AbsentInbox:
         self.failures -= 1
         await asyncio.sleep(self.hangs_for)
         raise ConnectionRefusedError("the database is away")
+
+
+@pytest.mark.parametrize("place", ["postgresql"], indirect=True)
+async def test_a_session_that_the_server_has_just_ended_costs_no_attempt(billing, mq):
+    errors = [asyncpg.InternalClientError("cannot switch to state 15; another operation (2) is in progress")]
+
+    async def handle(message, unit):
+        if errors:
+            raise errors.pop()
+
+    async with billing.consume(handle) as consumer:
+        assert await outcome_of_one(mq, consumer) == "acked"
 
 
 async def never_called(message, unit):

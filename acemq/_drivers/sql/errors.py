@@ -86,6 +86,12 @@ _ENDED_BY_SERVER = "another operation (2) is in progress"
 """asyncpg's error on an idle connection that the server ended with an error."""
 
 
+def is_ended_while_idle(error: BaseException) -> bool:
+    """Whether asyncpg has read the server's last error, but not yet the end of the socket. SQLAlchemy misses that."""
+    cause = error.orig if isinstance(error, exc.DBAPIError) else error
+    return "asyncpg" in type(cause).__module__ and _ENDED_BY_SERVER in str(cause)
+
+
 def is_rolled_back(error: BaseException) -> bool:
     """Whether the database rolled back the whole transaction, for a deadlock or a conflict. It may be tried again."""
     return isinstance(error, exc.DBAPIError) and error_code(error.orig) in ("40001", "40P01", "1213", "1020")

@@ -7,12 +7,12 @@ from typing import Any, NoReturn, cast
 
 from django.db import connections, transaction
 
-from acemq._drivers.sql.watch.django import watch_alias
 from acemq.app.program import Program
 from acemq.contrib.django.messages import settings_options, settings_url
 from acemq.contrib.django.project import main_project
 from acemq.contrib.django.service import databases
 from acemq.contrib.django.store import is_testing
+from acemq.contrib.django.watch import watch_alias
 from acemq.core.connection.options import ConnectOptions, check_connect
 from acemq.errors import ConfigurationError
 from acemq.jobs.jobs import Jobs, JobsOptions

@@ -123,7 +123,7 @@ class DjangoJobStore:
         """Only a worker calls this. Its tasks use Django's connections, so these get a watch."""
         store = self._store
         if self.is_in_database and not self.is_on_connection_of_test:
-            from acemq._drivers.sql.watch.django import watch_alias
+            from acemq.contrib.django.watch import watch_alias
 
             watch_alias(self.alias)
         return await store.heartbeat(heartbeat)

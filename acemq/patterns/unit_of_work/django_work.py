@@ -10,8 +10,8 @@ from typing import Any
 
 from django.db import DatabaseError, Error, connections, transaction
 
+from acemq._drivers.django import watches
 from acemq._drivers.sql.borrowed_connection import borrow
-from acemq._drivers.sql.watch.django import watches
 from acemq.errors import AcemqError, HandlerTypeError
 from acemq.patterns.unit_of_work.function import OnceFunction, Stages
 from acemq.patterns.unit_of_work.other_sessions import OtherSessions

@@ -8,7 +8,7 @@ from sqlalchemy import exc
 
 from acemq._drivers import django
 from acemq._drivers.sql.dialects import DIALECTS, MYSQL, POSTGRESQL, ErrorKind
-from acemq._drivers.sql.errors import error_code, is_lock_timeout, is_refused_login, is_rolled_back
+from acemq._drivers.sql.errors import error_code, is_ended_while_idle, is_lock_timeout, is_refused_login, is_rolled_back
 from acemq.core.reasons import flatten_errors
 
 _NOT_ACCEPTING_CONNECTIONS = "55000"
@@ -16,6 +16,8 @@ _NOT_ACCEPTING_CONNECTIONS = "55000"
 
 def is_connection_lost(error: Exception) -> bool:
     """Whether a statement has failed because the connection is lost or the server is read-only."""
+    if any(map(is_ended_while_idle, flatten_errors(error))):
+        return True
     failed = list(_database_errors(error))
     kinds = (dialect.error_kind(each) for each in failed for dialect in DIALECTS.values())
     return any(each.connection_invalidated for each in failed) or ErrorKind.READ_ONLY in kinds

@@ -10,17 +10,13 @@ from weakref import WeakKeyDictionary
 from django.db import connections
 from django.db.backends.signals import connection_created
 
-from acemq._drivers.django import between_runs
-
-from .connections import WatchedConnection
-from .probe import Probe
-from .thread import Watch
+from acemq._drivers.django import watches
+from acemq._drivers.sql.watch.connections import WatchedConnection
+from acemq._drivers.sql.watch.probe import Probe
+from acemq._drivers.sql.watch.thread import Watch
 
 CONNECT_TIMEOUT_SECONDS = 10
 """Django has no hook before a login, so the driver must give up by itself."""
-
-watches: dict[str, DjangoWatch] = {}
-"""The key is the alias of the database."""
 
 
 def watch_alias(alias: str) -> None:
@@ -39,7 +35,6 @@ class DjangoWatch(Watch):
         self._states: WeakKeyDictionary[object, WatchedConnection] = WeakKeyDictionary()
         database.settings_dict["OPTIONS"].setdefault("connect_timeout", CONNECT_TIMEOUT_SECONDS)
         connection_created.connect(self._on_connect)
-        between_runs[alias] = self._between_runs
 
     def state_of(self, raw: object) -> WatchedConnection:
         if (connection := self._states.get(raw)) is None:
@@ -52,7 +47,8 @@ class DjangoWatch(Watch):
         if self.is_worker and connection.alias == self._alias and connection.autocommit:
             self.state_of(connection.connection)
 
-    def _between_runs(self, database: Any) -> None:
+    def between_runs(self, database: Any) -> None:
+        """Let Django replace a connection that the watch has ended, so that it costs the next run no attempt."""
         if not (self.is_worker and database.autocommit):
             return
         connection = self.state_of(database.connection)
