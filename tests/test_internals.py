@@ -30,8 +30,10 @@ DOCUMENTED = {"_asdict", "_exit", "_fields", "_mapping", "_meta", "_replace"}
 OURS = {"_drivers", "_util", "_aio", "_enqueuer", "_runtime"}
 """acemq's own private packages, and its members that other files read through `getattr`."""
 UNSEEN = {
+    "acemq/_drivers/sql/watch/engines.py",
     "acemq/contrib/django/task_copies.py",
     "acemq/contrib/django/task_results.py",
+    "acemq/contrib/django/watch.py",
     "acemq/core/codec/avro/making.py",
     "acemq/patterns/unit_of_work/other_sessions.py",
     "acemq/patterns/unit_of_work/transaction.py",

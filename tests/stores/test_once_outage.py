@@ -122,7 +122,6 @@ async def test_a_connection_to_a_read_only_server_is_not_used_again(billing, mq)
     async with billing.engine.begin() as connection:
         await connection.execute(text("SET default_transaction_read_only = on"))
     opened = []
-    DbIdempotencyStore(billing.engine)  # The probe of the watch keeps the listeners that the engine has now.
     event.listen(billing.engine.sync_engine, "connect", lambda *_: opened.append(1))
 
     async def handle(message, unit):

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncGenerator, Callable, Sequence
-from contextlib import AsyncExitStack, ExitStack, asynccontextmanager
+from collections.abc import Callable, Sequence
+from contextlib import AsyncExitStack, suppress
 from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING
@@ -14,8 +14,8 @@ from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 
 from acemq._drivers.sql.joining import writing_connection, writing_engine
-from acemq._drivers.sql.watch.engines import watch_of
-from acemq._drivers.sql.watch.thread import Watch
+from acemq._drivers.sql.watch.engines import EngineWatch, watch_of
+from acemq._drivers.sql.watch.statements import CLAIMING_WATCH
 from acemq.core.consuming import MAX_STORE_CALL_SECONDS
 from acemq.core.reasons import no_answer
 from acemq.patterns.unit_of_work.function import Stages
@@ -38,6 +38,7 @@ class SessionWork:
         self.others = end.enter_context(OtherSessions(handler, is_lenient=database.is_session_given))
         self._session: AsyncSession | Session | None = None
         self._transaction: ClaimTransaction | None = None
+        self._engine_watch: EngineWatch | None = None
 
     async def choose(self, values: Sequence[object]) -> DbIdempotencyStore:
         session = self._session = self._database.choose_session(self._handler, self._stages, values)
@@ -57,17 +58,34 @@ class SessionWork:
     async def claim(self, key: str, retention: timedelta) -> IdempotencyClaim:
         session = self._session
         assert session is not None
-        with ExitStack() as claiming:
-            if isinstance(session, Session):
-                watch = _begin_claim(session, claiming)
+        with suppress(UnboundExecutionError):  # An inbox of the program's own may need no engine.
+            self._engine_watch = watch_of(
+                writing_engine(session if isinstance(session, Session) else session.sync_session)
+            )
+        watch = self._engine_watch
+        if watch is not None:
+            watch.is_worker = True
+        if isinstance(session, AsyncSession):
+            claim = await self._claim_on_loop(session, key, retention)
+        elif watch is None:
+            claim = self.inbox.claim_within_sync(key, session, retention=retention)
+        else:
+            with watch.claiming(watch.ensure_marked(writing_connection(session).connection)):
                 claim = self.inbox.claim_within_sync(key, session, retention=retention)
-            else:
-                async with _claim_time_limit():
-                    watch = await session.run_sync(_begin_claim, claiming)
-                    claim = await self.inbox.claim_within(key, session, retention=retention)
         if watch is not None and claim.answer == "in_progress":
             watch.note_held_claim()
         return claim
+
+    async def _claim_on_loop(self, session: AsyncSession, key: str, retention: timedelta) -> IdempotencyClaim:
+        """The time limit also ends a wait for the pool, for a file, or for an inbox of the program's own."""
+        token = CLAIMING_WATCH.set(0 if self._engine_watch is None else self._engine_watch.id)
+        try:
+            async with asyncio.timeout(MAX_STORE_CALL_SECONDS):
+                return await self.inbox.claim_within(key, session, retention=retention)
+        except TimeoutError as error:
+            raise TimeoutError(str(error) or no_answer(MAX_STORE_CALL_SECONDS)) from error
+        finally:
+            CLAIMING_WATCH.reset(token)
 
     async def drop_connection(self) -> None:
         await self._in_session(lambda session: session.invalidate())
@@ -81,6 +99,8 @@ class SessionWork:
     def _watch(self, session: Session) -> None:
         self._transaction = ClaimTransaction(session, self._handler)
         self._end.callback(self._transaction.close)
+        if self._engine_watch is not None:
+            self._engine_watch.ensure_marked(self._transaction.connection.connection)
         self.others.begin(self._transaction.connection, session)
 
     def check_open(self) -> None:
@@ -115,24 +135,3 @@ class SessionWork:
             await self._session.run_sync(call)
         elif self._session is not None:
             call(self._session)
-
-
-def _begin_claim(session: Session, claiming: ExitStack) -> Watch | None:
-    """Put the claim under the watch of the session's engine, which may be that of a tenant."""
-    try:
-        watch = watch_of(writing_engine(session))
-    except UnboundExecutionError:  # An inbox of the program's own may need no engine.
-        return None
-    if watch is not None:
-        claiming.enter_context(watch.claiming(watch.for_claim(writing_connection(session).connection)))
-    return watch
-
-
-@asynccontextmanager
-async def _claim_time_limit() -> AsyncGenerator[None]:
-    """Unlike the watch, this also ends a wait for the pool, for a file, or for an inbox of the program's own."""
-    try:
-        async with asyncio.timeout(MAX_STORE_CALL_SECONDS):
-            yield
-    except TimeoutError as error:
-        raise TimeoutError(str(error) or no_answer(MAX_STORE_CALL_SECONDS)) from error

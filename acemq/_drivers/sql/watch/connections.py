@@ -65,7 +65,7 @@ def _identity_of(number: int) -> object:
             return found.st_dev, found.st_ino
         borrowed = socket.socket(fileno=number)
         try:
-            return borrowed.getsockname() or None  # A Unix socket has no name, so it is not watched.
+            return borrowed.getsockname() or os.fstat(number).st_ino  # A Unix socket has no name.
         finally:
             borrowed.detach()
     except (OSError, ValueError):

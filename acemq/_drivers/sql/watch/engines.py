@@ -59,12 +59,11 @@ class EngineWatch(Watch):
         event.listen(engine, "checkout", self._on_checkout, insert=True)
         event.listen(engine, "checkin", self._on_checkin)
 
-    def for_claim(self, pooled: PoolProxiedConnection) -> WatchedConnection:
+    def ensure_marked(self, pooled: PoolProxiedConnection) -> WatchedConnection:
         """Return the state of a connection, which may have left its pool before this process was a worker."""
-        self.is_worker = True
         connection = self._state_of(pooled)
         if connection.is_marked is None:
-            with suppress(Exception):  # A cluster may refuse the lock. The claim reports a lost connection.
+            with suppress(Exception):  # A cluster may refuse the lock. The next statement reports a lost connection.
                 self.mark(connection, pooled)
         return connection
 

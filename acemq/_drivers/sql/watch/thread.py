@@ -32,7 +32,7 @@ class Watch:
         self.inspector = Inspector(self._endpoint, self._open_probe)
         self.is_worker = False
         """Whether this process runs `once`, jobs or a relay on the database. Other processes may then wait for it."""
-        self._id = 1 + secrets.randbelow(2**31 - 1)
+        self.id = 1 + secrets.randbelow(2**31 - 1)
         self._needed_until = 0
         self._is_running = False
         self._lock = threading.Lock()
@@ -49,13 +49,13 @@ class Watch:
         """Let other processes end this session if this one freezes. Raises the error of the driver."""
         connection.is_marked = False
         if connection.session is not None and connection.is_open:
-            connection.is_marked = bool(execute(of_pep_249, self._statements.mark(self._id, connection.session)))
+            connection.is_marked = bool(execute(of_pep_249, self._statements.mark(self.id, connection.session)))
 
     @contextmanager
     def claiming(self, connection: WatchedConnection) -> Generator[None]:
-        """Surround a claim of `once`. It marks its transaction, and it has a time limit, as it waits for no lock."""
+        """Surround a claim in a thread. It marks its transaction, and it has a time limit, as it waits for no lock."""
         connection.deadline = self.inspector.now + MAX_STORE_CALL_SECONDS
-        token = CLAIMING_WATCH.set(self._id if connection in self.inspector.connections else 0)
+        token = CLAIMING_WATCH.set(self.id if connection in self.inspector.connections else 0)
         try:
             yield
         except Exception as error:
@@ -99,4 +99,4 @@ class Watch:
         )
 
     def _open_probe(self) -> Probe:
-        return Probe(self._connect, self._statements, self._id, is_async=self._is_async)
+        return Probe(self._connect, self._statements, self.id, is_async=self._is_async)
