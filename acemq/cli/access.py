@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from datetime import timedelta
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from acemq.cli import options as o
 from acemq.cli.finder import SourceFinder, close_outbox
+from acemq.cli.logs import printable
 from acemq.cli.output import Output
 from acemq.cli.settings import unnamed_database
 from acemq.cli.steps import StepWriter
@@ -20,6 +21,7 @@ from acemq.stores.outbox_names import outbox_names
 
 if TYPE_CHECKING:
     from acemq.jobs import Jobs
+    from acemq.ops.attention.remedies import Remedy
     from acemq.stores.sql.outbox import DbOutboxStore
 
 T = TypeVar("T")
@@ -33,6 +35,15 @@ class Access:
         self.timeout = timeout
         self.steps = StepWriter(finder)
         self.output = Output(as_json=as_json, wide=wide, complete=self.steps.complete)
+
+    def advise(self, remedies: Iterable[Remedy]) -> None:
+        """Print the ways out of a trouble. A command stands in a line of its own, so that it can be pasted."""
+        for text, step in remedies:
+            self.output.line(printable(text if step is None else f"{text}:"))
+            if step is not None:
+                self.output.unbroken(f"  {self.steps.line(step)}")
+        for note in self.steps.notes:
+            self.output.line(note)
 
 
 class BrokerAccess(Access):

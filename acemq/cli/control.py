@@ -23,6 +23,7 @@ from acemq.jobs import Jobs
 from acemq.jobs.lag import LATE_AFTER
 from acemq.mq import AceMQ
 from acemq.ops import control
+from acemq.ops.attention import remedies
 from acemq.ops.control import ANSWER_WAIT, NO_ANSWER_TEXT, ControlResult, Processes
 from acemq.ops.partition_load import busiest_key, handler_time, remedy
 from acemq.patterns.control.messages import HaltStatus, plain
@@ -54,7 +55,7 @@ NEEDS_ALL = 'The processes need control="all", or ACEMQ_CONTROL=all.'
 
 @command(consumers, "ls", example="acemq consumers ls", codes="0, 2, 4", without=["topology", *NO_AUDIT])
 def list_consumers(broker: BrokerAccess, wait: Wait = ANSWER_WAIT) -> None:
-    """List the consumers of each process, with states and counters."""
+    """List the consumers of each process, with states and counters. It also shows their errors."""
     output = broker.output
     found = broker.run(partial(control.read_processes, wait=wait))
     output.json_items("consumers", found.answers, answered=len(found.answers))
@@ -73,6 +74,7 @@ def list_consumers(broker: BrokerAccess, wait: Wait = ANSWER_WAIT) -> None:
         numbers = ("RUNNING", "HELD", "LAG", "ACKED", "RETRIED", "DEAD")
         output.table(("QUEUE", "STATE", *numbers, "PROCESS"), sorted(rows, key=lambda row: str(row[0])), right=numbers)
     output.line(_answered(len(found.answers)))
+    broker.advise(remedies.for_consumers(found))
 
 
 @command(

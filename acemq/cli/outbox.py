@@ -15,9 +15,10 @@ from acemq.cli.exit_codes import ExitCode, confirm
 from acemq.cli.finder import operator
 from acemq.cli.logs import printable
 from acemq.cli.options import By, OldLimit, Yes
-from acemq.cli.output import Output
+from acemq.cli.output import Output, counted
 from acemq.errors import ConfigurationError
 from acemq.ops import outbox as outboxes
+from acemq.ops.attention import remedies
 from acemq.ops.bulk import BulkResult, Pace
 from acemq.ops.dead_letters import check_limit
 from acemq.ops.facts import format_body, record_facts
@@ -51,8 +52,9 @@ def show_status(access: OutboxAccess) -> None:
         output.hint("`acemq outbox retired --failing` shows all such records.")
     if line.is_unattended:
         output.line("No relay publishes from it: none runs, or it has no connection to its broker.")
+        access.advise(remedies.for_missing_relay())
     elif line.needs_attention and not line.retired and failing is None:
-        output.line("A relay is at work, and has not reached the oldest record yet.")
+        output.line("A relay is at work, and has not reached the oldest record yet. Wait, or start more relays.")
     if line.needs_attention:
         raise typer.Exit(ExitCode.ATTENTION)
 
@@ -72,6 +74,7 @@ def show_retired(
         found = access.run(lambda store: outboxes.find(store, id))
         output.json_items("outbox.record", [found])
         _show_record(found, output)
+        access.advise(remedies.for_failed_records(found.id, all_retired=False))
         return
     read = outboxes.list_failing if failing else outboxes.list_retired
     records = access.run(lambda store: read(store, limit=limit))
@@ -94,6 +97,9 @@ def show_retired(
         ],
         right=("ATTEMPTS",),
     )
+    if held_back := access.run(lambda store: outboxes.count_held_back(store, records)):
+        output.line(f"They hold back {counted(held_back, 'later record')} of their keys.")
+    access.advise(remedies.for_failed_records(records[0].id, all_retired=not failing))
 
 
 def _short_error(record: outboxes.RetiredRecord) -> str:

@@ -16,6 +16,7 @@ from acemq.errors import ConfigurationError
 from acemq.jobs import Occurrence
 from acemq.jobs.schedules.planning import cron_of
 from acemq.ops import schedules as ops
+from acemq.ops.attention import remedies
 
 schedules = typer.Typer(
     help="List, trigger and change the schedules of jobs.", no_args_is_help=True, rich_markup_mode=None
@@ -65,6 +66,7 @@ def show(store: StoreAccess, name: Name) -> None:
     call = [("task", record.call.task), ("queue", record.call.queue), ("arguments", record.call.payload)]
     rows = [*call, *((each.replace("_", " "), getattr(record, each)) for each in options), ("next", due)]
     store.output.table(("SCHEDULE", name), rows)
+    store.advise(store.run(lambda jobs: remedies.for_schedule(jobs, record)))
     _end_if_overdue(store.output, [found])
 
 

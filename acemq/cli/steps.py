@@ -44,7 +44,7 @@ class StepWriter:
 
     def _line(self, step: NextStep) -> str:
         if step.command == "run":
-            return self._starting_service(*step.arguments)
+            return self._starting_service(*step.arguments) if step.arguments else self._starting_relay()
         if step.command == "jobs work":
             return self._starting_worker(*step.arguments)
         own = [word for option in step.options.items() for word in option if word is not None]
@@ -145,6 +145,11 @@ class StepWriter:
                 if is_partition or queue in lane_queues_of(each.source):
                     return f"acemq run {shlex.quote(finder.app)}"
         return f"start the service that consumes {queue}"
+
+    def _starting_relay(self) -> str:
+        if self._finder.app and self._finder.own_outboxes:
+            return f"acemq run {shlex.quote(self._finder.app)}"
+        return "start the service that relays this outbox"
 
     def _starting_worker(self, queue: str) -> str:
         """Return the command that starts a worker. It must name the program, which alone has the tasks."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from functools import partial
 from typing import Annotated
 
@@ -32,7 +33,8 @@ def resume_reader(
 ) -> None:
     """Try an entry again, in each reader that has stopped at it."""
     act = partial(control.resume_reader, stream=stream, offset=offset, wait=wait)
-    note = "If the entry fails again, the reader stops again; see `acemq overview`."
+    skip = f"acemq streams skip {shlex.quote(stream)} {offset}"
+    note = f"If the entry fails again, the reader stops again; see `acemq overview`. To pass it: `{skip}`."
     run_act(broker, by, act, f"Resumed {stream} at offset {offset}", _not_stopped(stream, offset), note=note)
 
 

@@ -23,6 +23,7 @@ from acemq.ops.bulk import MAX_EXAMPLES, UNLIMITED, BulkResult, BulkScope, Pace,
 from acemq.ops.dead_letters import MAX_MESSAGES, check_limit
 from acemq.patterns.relay import OLD_RECORD_AGE
 from acemq.stores import OutboxDiagnosing, OutboxKeeper, OutboxRecord
+from acemq.stores.outbox import OutboxCountingKeys
 
 if TYPE_CHECKING:
     from acemq.jobs import Jobs
@@ -100,6 +101,14 @@ async def list_retired(store: OutboxKeeper, *, limit: int = 20) -> list[RetiredR
 async def list_failing(store: OutboxKeeper, *, limit: int = 20) -> list[RetiredRecord]:
     """Return records that have failed and are tried again, the oldest first."""
     return [_retired_record(record) for record in await _failing(store, check_limit(limit))]
+
+
+async def count_held_back(store: OutboxKeeper, failed: Sequence[RetiredRecord]) -> int:
+    """Return how many other records wait behind these, or 0 if the store cannot count them."""
+    if not implements(store, OutboxCountingKeys):
+        return 0
+    keys = [record.key for record in failed if record.key is not None]
+    return max(sum([await store.pending_with_key(key) for key in set(keys)]) - len(keys), 0)
 
 
 async def find(store: OutboxKeeper, id: str) -> RetiredRecord:

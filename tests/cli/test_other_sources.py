@@ -10,6 +10,7 @@ import pytest
 from acemq import App, DbJobStore, DbOutboxStore, Envelope, Jobs, OutboxRecord, Topology
 from acemq.cli.finder import SourceFinder
 from acemq.cli.steps import StepWriter
+from tests.cli.test_overview import release_after
 from tests.jobs.databases import execute, sync_engine
 
 APP = ("--app", "shop:app")
@@ -80,9 +81,9 @@ async def test_stores_of_the_settings_are_read_and_their_steps_do_not_name_the_a
     assert "0 Jobs" in await refusal(run, "jobs breakers --close post")
     assert "leave out one" in await refusal(run, f"jobs breakers --close post --jobs {database}")
     assert "relays no outbox" in await refusal(run, "outbox release --all --yes")
-    release, close = (each["next_step"] for each in await entries(run, "--max-attempts", "1"))
-    assert (release, close) == ("acemq outbox release --all --max-attempts 1", "acemq jobs breakers --close post")
-    assert "1 of 1 released" in (await paste(run, release, "--yes")).out
+    review, close = (each["next_step"] for each in await entries(run, "--max-attempts", "1"))
+    assert (review, close) == ("acemq outbox retired --max-attempts 1", "acemq jobs breakers --close post")
+    assert "1 of 1 released" in (await release_after(run, review)).out
     await paste(run, close)
 
 
@@ -97,7 +98,7 @@ async def test_an_act_needs_the_table_among_several_outboxes(run, app, database,
     assert "relays no outbox 'other'" in await refusal(run, "outbox status --table other")
     steps = [each["next_step"] for each in await entries(run) if each["what"] == "retired"]
     for line, table in zip(steps, ("billing_outbox", "acemq_outbox"), strict=True):
-        done = (await paste(run, line, "--yes", "--json")).json
+        done = (await release_after(run, line, "--json")).json
         assert (done["outbox"], done["affected"]) == (table, 1)
 
 
@@ -113,7 +114,7 @@ async def test_a_step_tells_outboxes_of_one_name_apart_by_their_database(run, ap
     assert "away.db.acemq_outbox" in away["detail"]
     for entry, name in zip(retired, ("shop.db", "other.db"), strict=True):
         assert f"--table {name}.acemq_outbox" in entry["next_step"]
-        assert "1 of 1 released" in (await paste(run, entry["next_step"], "--yes")).out
+        assert "1 of 1 released" in (await release_after(run, entry["next_step"])).out
 
 
 @pytest.mark.parametrize(

@@ -114,6 +114,11 @@ async def paste(run, line, *more):
     return ended
 
 
+async def release_after(run, review, *more):
+    """Look at the retired records, and paste the command that releases them."""
+    return await paste(run, re.search("acemq outbox release .*", (await paste(run, review)).out)[0], "--yes", *more)
+
+
 @pytest.mark.full
 @pytest.mark.parametrize(
     "acemq_url",
@@ -131,7 +136,7 @@ async def test_each_trouble_is_solved_by_the_command_that_is_printed(run, shop, 
         await paste(run, steps[what])
     assert "o-1" in (await paste(run, steps["dead letters"])).out
     await paste(run, steps["dead letters"].replace("dlq show", "replay"), "--yes")
-    await paste(run, steps["retired"], "--yes")
+    await release_after(run, steps["retired"])
     assert {"ledger.0", "acemq_outbox"} <= {each.target for each in (await shop.jobs.audit.page()).rows}
     assert shop.dead in (await paste(run, steps["dead jobs"])).out
 
@@ -271,8 +276,8 @@ async def test_the_steps_of_an_app_start_a_missing_worker_and_repeat_no_url_of_a
 
     options, worker = ("--app", "shop:app", "--timeout", "30s"), "acemq jobs work shop:tasks reports"
     monkeypatch.setenv("ACEMQ_DATABASE_URL", database)
-    release = "acemq outbox release --all --app shop:app"
-    assert await steps_of(run, *options) == {"retired": release, "unserved": worker, "schedule unserved": worker}
+    review = "acemq outbox retired --app shop:app"
+    assert await steps_of(run, *options) == {"retired": review, "unserved": worker, "schedule unserved": worker}
     assert "acemq jobs work MODULE:NAME QUEUE" in (await run("overview")).out
     assert "for an earlier record with key 'amy'" in (await run("explain", "s-2", *options)).out
     outbox.location.engine.dispose()

@@ -35,6 +35,7 @@ from acemq.cli.steps import StepWriter
 from acemq.jobs.stores.memory import MemoryJobStore
 from acemq.ops.attention.entries import NextStep
 from tests.cli.terminal import ROOT
+from tests.cli.test_overview import release_after
 from tests.waiting import LIMIT
 
 APP = ("--app", "shop:app")
@@ -146,7 +147,7 @@ async def test_the_steps_of_an_app_end_its_troubles_and_are_audited(run, shop):
         "acemq ordered resume books 0 --app shop:app",
         "acemq streams resume trail 0 --app shop:app",
         "acemq consumers resume post --app shop:app",
-        "acemq outbox release --all --app shop:app",
+        "acemq outbox retired --app shop:app",
         "acemq jobs resume default --app shop:app",
         "acemq jobs breakers --close post --app shop:app",
     ]
@@ -160,7 +161,7 @@ async def test_the_steps_of_an_app_end_its_troubles_and_are_audited(run, shop):
     shop.failing.clear()
     for step in printed:
         if not step.startswith(("acemq jobs work ", "start ")):
-            await paste(run, step, *["--yes"] * ("release" in step))
+            await (release_after if "outbox retired" in step else paste)(run, step)
     await paste(run, "acemq replay carts.dlq --yes", *APP)
 
     assert set(acts).isdisjoint(await steps())

@@ -151,7 +151,7 @@ async def test_the_commands_and_the_deck_see_messages_and_jobs(bank):
     overview = bank.manage("acemq", "overview", "--wide", "--timeout", "30s", code=1)
     assert "broker (read), job store (read), outbox (read)" in overview
     steps = [line.partition("python manage.py ")[2].strip() for line in overview.splitlines()]
-    assert "acemq outbox release --all" in steps
+    assert "acemq outbox retired" in steps
     of_jobs = next(each for each in steps if each.startswith("acemq jobs"))
     assert "booking.confirm" in bank.manage(*shlex.split(of_jobs), "--wide")
     assert bank.manage("acemq", "tables", "check").count("ready") == 4

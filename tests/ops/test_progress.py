@@ -264,7 +264,7 @@ async def test_a_queue_fails_while_its_retries_wait_and_no_longer(mq):
     await mq.consume("orders", int, call, retry=RetryPolicy.fixed(5, timedelta(minutes=10)).with_jitter(0))
     await send(mq, 6)
     await live(mq, 400)
-    expected = "orders: 6 of the last 6 attempts have failed; the last: the gateway is down"
+    expected = "orders: 6 of the last 6 attempts have failed; the last: ConnectionError: the gateway is down"
     assert [each.detail for each in await entries(mq)] == [expected]
     is_down = False
     await live(mq, 210)
@@ -280,7 +280,7 @@ async def test_dead_letters_have_their_last_error_and_its_age(mq):
     await send(mq, 1)
     await asyncio.sleep(300)
     (entry,) = await entries(mq)
-    assert entry.detail.startswith("orders.dlq has 1 message; the last: no route to amqp://")
+    assert entry.detail.startswith("orders.dlq has 1 message; the last: FatalError: no route to amqp://")
     assert "secret" not in entry.detail
     assert (entry.age // timedelta(minutes=1), entry.next_step.command) == (5, "dlq show")
 

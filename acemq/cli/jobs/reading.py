@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 from typing import Annotated
 
 import typer
+from msgspec.structs import asdict
 
 from acemq.cli.command import command
 from acemq.cli.jobs.access import By, JobId, Limit, StoreAccess, operator
@@ -13,6 +14,8 @@ from acemq.errors import ConfigurationError
 from acemq.jobs.deaths import error_line
 from acemq.jobs.values import Cursor, DeadReason, JobFilter, JobRecord, JobView, Place
 from acemq.ops import jobs as ops
+from acemq.ops.attention import remedies
+from acemq.ops.attention.jobs import step_for_fault
 from acemq.ops.facts import job_facts, state_of
 from acemq.ops.job_search import EVERY_JOB, JobQuery, arguments_text, search_jobs
 from acemq.ops.wording import counted
@@ -81,6 +84,11 @@ def list_jobs(
             right=("ATTEMPT",),
             one_line_each=True,
         )
+        if place is Place.ACTIVE and (queue or task or retrying):
+            store.advise(store.run(lambda jobs: remedies.for_waiting_jobs(jobs, found.rows, queue)))
+        elif (fault or reason) and not arg:  # An act cannot select by --arg, and would take more jobs than are listed.
+            selection = {f"--{name}": str(value) for name, value in asdict(match).items() if value is not None}
+            store.advise(remedies.for_dead_jobs(found.rows, (), selection))
     elif position is None:
         advice = " --done and --dead list those that have ended." if place is Place.ACTIVE and not retrying else ""
         output.line(f"There are no such jobs.{advice}")
@@ -128,6 +136,7 @@ def list_faults(store: StoreAccess, queue: OfQueue = None, task: OfTask = None) 
     )
     output.line()
     output.table(("REASON", "NEXT STEP"), list({each.reason: each.reason.next_step for each in faults}.items()))
+    store.advise([remedies.Remedy("To see the jobs of the first fault", step_for_fault(faults[0]))])
 
 
 @command(commands, "show", example="acemq jobs show 01a2a25e-c449-7186-932a-228ddae5f607")
@@ -150,6 +159,7 @@ def show_job(
     if job.traceback:
         output.line()
         output.line(job.traceback)
+    store.advise(store.run(lambda jobs: remedies.for_job(jobs, job)))
 
 
 @command(commands, "attempts", example="acemq jobs attempts ID")

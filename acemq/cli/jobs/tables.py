@@ -13,6 +13,8 @@ from acemq.cli.options import PREFIX, Prefix, Schema
 from acemq.cli.output import Output
 from acemq.jobs import Jobs
 from acemq.jobs.stores.registry import needing_sql
+from acemq.ops.attention.entries import NextStep
+from acemq.ops.attention.remedies import Remedy
 from acemq.ops.jobs import address_of
 
 commands = typer.Typer()
@@ -57,3 +59,5 @@ def check_tables(store: StoreAccess) -> None:
     name, address = store.run(check)
     store.output.json_items("jobs.check", [{"store": name, "address": address}])
     store.output.line(f"The job store {name}{f' at {address}' if address else ''} is ready.")
+    patient = NextStep("overview", options={"--timeout": "30s"})
+    store.advise([Remedy("If the overview cannot read it in time", patient)])

@@ -29,7 +29,10 @@ class RunHistory:
         self._minutes: dict[int, tuple[int, int]] = {}
 
     def note_failure(self, decision: Decision) -> None:
-        self.last[decision.outcome.copy] = LastRun(self._clock.now(), decision.reason or decision.error_header or "")
+        text = decision.reason or decision.error_header or ""
+        if decision.error is not None and text != (kind := type(decision.error).__name__):
+            text = f"{kind}: {text}"
+        self.last[decision.outcome.copy] = LastRun(self._clock.now(), text)
 
     def sample(self) -> int:
         """Add the runs since the last call to the current minute, and return their number."""

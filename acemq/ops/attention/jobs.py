@@ -128,8 +128,12 @@ async def _fault_entry(
         listed.add((sample.task, fault.error_type or ""))
     task = "" if sample is None else f" in {sample.task}"
     detail = f"{'at least ' if is_cut else ''}{fault.count:,} with {quoted(fault.error_type or fault.reason)}{task}"
-    step = NextStep("jobs ls", options={"--fault": fault.fault} if fault.fault else {"--reason": fault.reason.value})
+    step = step_for_fault(fault)
     return Entry("job store", "dead jobs", fault.fault, detail, step, max(now - fault.last, timedelta()))
+
+
+def step_for_fault(fault: Fault) -> NextStep:
+    return NextStep("jobs ls", options={"--fault": fault.fault} if fault.fault else {"--reason": fault.reason.value})
 
 
 def queue_entries(queue: QueueView, workers: Sequence[WorkerRecord], now: datetime) -> Iterator[Entry]:

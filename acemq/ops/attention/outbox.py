@@ -19,8 +19,8 @@ async def outbox_findings(outbox: NamedOutbox) -> Findings:
     for oldest in await store.retired(1) if summary.retired else ():
         error = quoted(without_code(oldest.last_error or "no error is stored"))
         detail = f"{outbox.name} has {counted(summary.retired, 'retired record')}; the oldest: {error}"
-        release = NextStep("outbox release", (), {"--all": None, **outbox.options})
-        entries.append(Entry("outbox", "retired", outbox.name, detail, release))
+        review = NextStep("outbox retired", (), outbox.options)
+        entries.append(Entry("outbox", "retired", outbox.name, detail, review))
     waiting = summary.pending - summary.retired
     step = NextStep("outbox status", (), outbox.options)
     detail = f"{outbox.name} has {counted(waiting, 'waiting record')}"

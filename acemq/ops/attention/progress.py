@@ -66,7 +66,7 @@ def progress_findings(survey: BrokerSurvey, expected: Expected) -> Findings:
     for name in survey.processes.queues:
         if consumers := [each for each in by_queue[name] if each.queue == name]:
             ready = sum(counts[each].ready or 0 for each in (name, *consumers[0].lanes) if each in counts)
-            entries += _as_reported(name, ordered.get(name, name), consumers, ready)
+            entries += reported_entries(name, ordered.get(name, name), consumers, ready)
     unread = dict(_without_reader(survey, expected))
     without_store = dict(_without_store(survey))
     entries += [*unread.values(), *without_store.values()]
@@ -106,7 +106,7 @@ def _without_store(survey: BrokerSurvey) -> Iterator[tuple[str, Entry]]:
             yield each.name, Entry("broker", "failing", each.name, detail, _CONSUMERS)
 
 
-def _as_reported(name: str, subject: str, consumers: Sequence[ConsumerStatus], ready: int) -> Iterator[Entry]:
+def reported_entries(name: str, subject: str, consumers: Sequence[ConsumerStatus], ready: int) -> Iterator[Entry]:
     working = [each for each in consumers if each.state not in _LISTED_ELSEWHERE]
     activity = activity_of(working)
     runs = sorted(((run, to) for each in working for to, run in each.last_runs.items()), key=lambda pair: pair[0].at)

@@ -76,10 +76,9 @@ def _unserved(found: ScheduleReport, workers: Sequence[WorkerRecord], now: datet
     overdue = found.overdue_since
     if not record.enabled:
         return
-    step = NextStep("jobs workers")
+    step = NextStep("schedules show", (record.name,))
     if record.unreadable is not None:
         cause = quoted(record.unreadable)
-        step = NextStep("schedules show", (record.name,))
     elif not any(call.task in worker.tasks and call.queue in worker.queues for worker in workers):
         cause = f"no live worker has {call.task} and queue {call.queue}"
         if not any(call.queue in worker.queues for worker in workers):
