@@ -11,10 +11,12 @@ import pytest
 import acemq
 from acemq import (
     App,
+    ClaimCheckCodec,
     DbJobStore,
     DbOutboxStore,
     EncryptedCodec,
     FatalError,
+    FilePayloadStore,
     JsonCodec,
     Keyring,
     Topology,
@@ -132,6 +134,20 @@ async def test_a_payload_that_cannot_be_read_is_not_taken_as_clean(run, mq):
     ended = await run(*words)
     assert (ended.code, "1 payload could not be decoded" in ended.out) == (5, True)
     assert (await run("erase", " ", "--yes")).code == 2
+
+
+@pytest.mark.full
+async def test_a_stored_payload_is_searched_and_named(run, mq, acemq_url, tmp_path, monkeypatch):
+    codec = ClaimCheckCodec(JsonCodec(), FilePayloadStore(tmp_path), threshold=1)
+    app = App(acemq_url, codec=codec)
+    app.declare(TOPOLOGY)
+    monkeypatch.setitem(sys.modules, "shop", SimpleNamespace(app=app))
+    async with acemq.connect(acemq_url, codec=codec) as sender:
+        for to in (AMY, OTHER):
+            await dead_letter(sender, to)
+    ended = await run("erase", AMY, "--app", "shop:app", "--yes", "--json", *PATIENT)
+    (key,) = ended.json["found"][1]["ids"]
+    assert (ended.code, ended.json["affected"], (tmp_path / key).read_text()) == (5, 1, f'"{AMY}"')
 
 
 @pytest.mark.full
