@@ -15,6 +15,7 @@ from acemq.cli.output import Output, counted, search_progress
 from acemq.core.message import FailureInfo
 from acemq.errors import ConfigurationError
 from acemq.ops import dead_letters, filters, looks
+from acemq.ops.attention import remedies
 from acemq.ops.bulk import MAX_ITEMS
 from acemq.ops.facts import format_body, message_facts
 from acemq.ops.wording import class_and_text
@@ -81,6 +82,8 @@ def show_dead_letters(
         return
     if limit is None:
         _show_faults(scan.faults, output)
+        broker.advise(remedies.for_first_fault(source, scan.faults[0].fault, where or ()))
+        output.line()
     _show_rows(messages, output)
     if scan.matches > len(messages):
         output.line(f"These are the first {len(messages):,} of {scan.matches:,}.")
@@ -95,7 +98,6 @@ def _show_faults(faults: Sequence[MessageFault], output: Output) -> None:
     if len(listed) < len(faults):
         output.line(f"--wide also lists the {counted(len(faults) - len(listed), 'smaller fault')}.")
     output.line("To show, replay or purge one fault, add --where fault=FAULT.")
-    output.line()
 
 
 def _cause(fault: MessageFault) -> str:

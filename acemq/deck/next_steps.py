@@ -70,9 +70,9 @@ def link_of(step: NextStep) -> StepLink | None:
             return StepLink("See the job", address("jobs", *step.arguments))
         case "dlq show":
             return StepLink("See the message", address("dead", *step.arguments))
-        case "outbox release" if "--table" in step.options:
+        case "outbox retired" if "--table" in step.options:
             return None
-        case "outbox release":
+        case "outbox retired":
             return StepLink("See the record", address("outbox", *step.arguments))
         case "ordered ls":
             return StepLink("See the ordered queues", address("queues"))

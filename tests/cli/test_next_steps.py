@@ -186,6 +186,15 @@ async def test_dead_letters_are_replayed(operator, shop, mq):
     await operator.sees_it_end(done=[1])
 
 
+@follows("broker", "dead letters")
+async def test_dead_letters_without_a_cause_are_purged(operator, shop, mq):
+    await mq.send("orders.dlq", 1)
+    await operator.notices()
+    await operator.follows("dlq show")
+    await operator.follows("dlq purge", "--yes")
+    await operator.sees_it_end()
+
+
 def ledger_of(process):
     return process.app.ordered("ledger", int).partitions(1).keyed_by(str).on_failure(PartitionFailure.STOP)
 

@@ -31,6 +31,13 @@ class Remedy(NamedTuple):
 # Messages
 
 
+def for_first_fault(source: str, fault: str, where: Sequence[str]) -> Iterator[Remedy]:
+    """The steps keep the filters of the list, so that they take no other message."""
+    filters = dict.fromkeys(f"--where={each}" for each in (*where, f"fault={fault}"))
+    yield Remedy("After you have corrected the first fault", NextStep("replay", (source,), filters))
+    yield Remedy("If its messages are not wanted", NextStep("dlq purge", (source,), filters))
+
+
 def for_consumers(processes: Processes) -> Iterator[Remedy]:
     for queue, consumers in sorted(consumers_by_queue(processes).items()):
         own = [each for each in consumers if each.queue == queue]

@@ -60,7 +60,7 @@ def _trace_of(outbox: NamedOutbox, found: Sequence[tuple[OutboxRecord, datetime 
         for event in _events_of_record(record, ended_at, where, is_retired=is_retired):
             events.append(replace(event, message=record.id))
         if is_retired:
-            steps.append(NextStep("outbox release", (record.id,), outbox.options))
+            steps.append(NextStep("outbox retired", (record.id,), outbox.options))
             standings.append(Standing("stopped", f"Retired in {where}", record.created_at))
         elif ended_at is None:
             standings.append(Standing("under way", f"Waiting in {where}", record.created_at))
