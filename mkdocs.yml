@@ -80,6 +80,7 @@ nav:
           - operations/deployment.md
           - operations/monitoring.md
           - operations/security.md
+          - operations/changing.md
           - operations/upgrading.md
           - jobs/operating.md
       - Tools:

@@ -12,7 +12,10 @@ from tests.jobs.simulation import Simulation
 from tests.jobs.workflows.kills import open_world
 
 HOUR = 3_600
-STORES = ["memory", *(pytest.param(each, marks=pytest.mark.full) for each in ("sqlite", "postgresql", "redis"))]
+STORES = [
+    "memory",
+    *(pytest.param(each, marks=pytest.mark.full) for each in ("sqlite", "postgresql", "mariadb", "redis")),
+]
 
 
 @pytest.fixture

@@ -16,6 +16,7 @@ from msgspec.structs import replace
 from tests.bad_day import BadDay
 from tests.services import CannotBeHad
 from tests.soak.results import stored_table
+from tests.soak.rollback import play_with_processes
 from tests.soak.runner import Soak
 from tests.soak.servers import DURABLE_BROKERS, WITHOUT_DISK, start_servers
 from tests.soak.stage import play, play_bad_day
@@ -55,6 +56,7 @@ def passes(broker, options):
         result = asyncio.run(Soak(servers, folder, seed=options.seed, **pace).run())
         if broker != WITHOUT_DISK:
             figures = asyncio.run(play_bad_day(servers, folder, outage_seconds=min(options.minutes, 10) * 60))
+            figures += asyncio.run(play_with_processes(servers, folder, together_seconds=min(options.minutes, 5) * 60))
             result = replace(result, bad_day=tuple(figures))
     print(result, end="\n\n", flush=True)
     if options.store:
