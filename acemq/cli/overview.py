@@ -109,7 +109,7 @@ def explain_id(
     output.line(f"{found.heading.text}.")
     if found.events:
         output.line()
-        rows = [(each.at, each.kind, each.where, each.attempt, each.by, each.detail_for(id)) for each in found.events]
+        rows = [(each.at, each.kind, each.where, each.attempt, each.by, each.detail) for each in found.shown_events()]
         output.table(("TIME", "EVENT", "WHERE", "ATTEMPT", "BY", "DETAIL"), rows, right=("ATTEMPT",))
     else:
         output.line(f"{id!r} must be a whole id, correlation id or key. --wide shows whole ids in lists.")

@@ -11,10 +11,10 @@ import uvicorn
 from axe_playwright_python.async_playwright import Axe
 from playwright.async_api import async_playwright, expect
 
-from acemq.deck import Operator
+from acemq.deck import Operator, long_requests
 from acemq.deck.acts import bulk
 from acemq.jobs import Place
-from acemq.ops import bulk_jobs
+from acemq.ops import bulk_jobs, bulk_messages
 from tests.waiting import until
 
 PATIENT_MS = 60_000
@@ -168,3 +168,15 @@ async def test_in_one_browser(browser, site, shop, monkeypatch):
 @pytest.mark.slow
 async def test_axe_finds_nothing_in_both_themes_at_both_widths(browser, site, shop):
     assert await problems_of(browser, site, shop, lambda _: LOOKS) == []
+
+
+@pytest.mark.full
+async def test_an_act_goes_on_by_itself_after_a_page_of_progress(shop, site, browser, monkeypatch):
+    monkeypatch.setattr(bulk, "SLICE", timedelta.resolution)
+    monkeypatch.setattr(bulk_messages, "MESSAGES_PER_CALL", 2)
+    monkeypatch.setattr(long_requests, "ACT_WAIT_SECONDS", 0)
+    page = await new_page(browser)
+    await page.goto(f"{site}acts/purge-messages?source=orders.dlq&all=1")
+    await page.fill("#confirm", "purge 3")
+    await page.click("button.main-act")
+    await expect(page.locator(".verdict")).to_have_text("3 purged")

@@ -117,7 +117,10 @@ addEventListener("submit", (event) => {
 });
 addEventListener("pageshow", () => all("[aria-busy]").forEach((form) => form.removeAttribute("aria-busy")));
 
+const isInProgress = () => document.querySelector("meta[http-equiv=refresh]") !== null;
+
 function continueAct() {
+  if (isInProgress()) return;  // The result of the slice is still to come.
   const form = document.querySelector("[data-continue]"), sent = sessionStorage.getItem("acemq-act");
   sessionStorage.removeItem("acemq-act");
   if (form && sent === actOf(form)) setTimeout(() => form.requestSubmit(), 300);  // after the numbers are painted
@@ -127,7 +130,7 @@ function continueAct() {
 
 const address = new URL(location.href);
 const passing = ["said", "ticket", "ticket_until"].filter((name) => address.searchParams.has(name));
-if (passing.length && !document.querySelector("meta[http-equiv=refresh]")) {  // a result is no part of a link for a colleague
+if (passing.length && !isInProgress()) {  // a result is no part of a link for a colleague
   passing.forEach((name) => address.searchParams.delete(name));
   history.replaceState(null, "", address);
 }

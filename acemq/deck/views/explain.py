@@ -27,5 +27,5 @@ async def show_explanation(visit: Visit, id: str) -> Response:
     async with visit.readings.turn("fetch"):
         found = await explain(replace(visit.sources, answer_wait=QUICK_ANSWER_WAIT), id)
     steps = [link for trace in found.traces for step in trace.next_steps if (link := link_of(step))]
-    events = [replace(each, detail=each.detail_for(id)) for each in found.events[-EVENTS_SHOWN:]]
+    events = found.shown_events()[-EVENTS_SHOWN:]
     return visit.page("explain.html", found=found, events=events, steps=steps)

@@ -6,6 +6,7 @@ from datetime import datetime
 from typing import Literal
 
 import msgspec
+from msgspec.structs import replace
 
 from acemq.ops.attention.entries import NextStep
 from acemq.ops.sources import SourceName, SourceStatus
@@ -27,12 +28,6 @@ class Event(msgspec.Struct, frozen=True):
     attempt: int | None = None
     message: str | None = None
     """The id of the message, if the event is not about a job."""
-
-    def detail_for(self, searched: str) -> str:
-        """Return the detail. It names the message if that has another id than the searched one."""
-        if self.message in (None, searched):
-            return self.detail
-        return f"message {self.message}: {self.detail}".removesuffix(": ")
 
 
 class Standing(msgspec.Struct, frozen=True):
@@ -79,3 +74,15 @@ class Explanation(msgspec.Struct, frozen=True):
     gaps: tuple[str, ...]
     traces: tuple[Trace, ...]
     sources: tuple[SourceStatus, ...]
+
+    def shown_events(self) -> list[Event]:
+        """Return the events. One about another message than the event before it names that message in its detail."""
+        shown = list[Event]()
+        named = self.id
+        for event in self.events:
+            detail = event.detail
+            if event.message is not None and event.message != named:
+                named = event.message
+                detail = f"message {named}: {detail}" if detail else f"message {named}"
+            shown.append(replace(event, detail=detail))
+        return shown
