@@ -44,6 +44,7 @@ async def test_an_act_has_all_filters_of_its_view(mq):
     preview = await amy.press(found, "Purge them")
     assert "&<b>" not in found.html + preview.html
     assert "1 purged" in (await amy.press(preview, "Purge 1", confirm="purge 1")).text
+    assert {each.payload for each in await mq.pull_many(DEAD, int, most=20)} == set(range(19))
 
 
 @pytest.mark.parametrize(

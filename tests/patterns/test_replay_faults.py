@@ -10,6 +10,8 @@ from acemq import ConfigurationError, RetryPolicy, Topology
 from acemq.core import headers as h
 from acemq.core.faults import fault_id
 from acemq.core.message import failure_of
+from acemq.core.publishing.producer import Producer
+from acemq.core.transport import MessageTooLarge, Published, PublishResult
 from acemq.ops import filters
 from acemq.patterns.replay import faults, run
 from tests.waiting import until
@@ -116,6 +118,17 @@ async def test_a_long_traceback_keeps_its_first_and_last_frames():
     traceback = (await letter_of(descend)).failure.traceback
     assert len(traceback.encode()) <= 4_000
     assert all(each in traceback for each in ("in descend", "[...]", "in address_of"))
+
+
+async def test_a_copy_that_is_too_large_loses_only_its_traceback(monkeypatch):
+    async def refuse_tracebacks(producer, copy, publish=Producer.publish_copy):
+        if h.FAILED_TRACE in copy.headers:
+            return PublishResult(outcome=Published.REFUSED, error=MessageTooLarge("too large", size=2, limit=1))
+        return await publish(producer, copy)
+
+    monkeypatch.setattr(Producer, "publish_copy", refuse_tracebacks)
+    failure = (await letter_of()).failure
+    assert (failure.reason, failure.traceback) == ("'postcode'", None)
 
 
 async def test_a_traceback_of_an_earlier_failure_is_not_shown():
