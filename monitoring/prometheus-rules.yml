@@ -37,13 +37,18 @@ groups:
           summary: "Messages of {{ $labels.queue }} have waited for over a minute."
           runbook: docs/operations/troubleshooting.md#messages-stay-in-the-queue
 
+      - record: queue:acemq_dead_letters:increase2m
+        expr: |
+          sum by (queue) (
+            (acemq_dead_letters_total unless last_over_time(acemq_dead_letters_total[1h] offset 2m))
+            or increase(acemq_dead_letters_total[2m])
+          )
+
       # The outcome `rejected` includes `Ack.release()`, which is no failure. So the dead letters are counted instead.
       - record: queue:acemq_failures:increase2m
         expr: |
           sum by (queue) (
-            queue_outcome:acemq_consume:increase2m{outcome="retried"}
-            or (acemq_dead_letters_total unless last_over_time(acemq_dead_letters_total[1h] offset 2m))
-            or increase(acemq_dead_letters_total[2m])
+            queue_outcome:acemq_consume:increase2m{outcome="retried"} or queue:acemq_dead_letters:increase2m
           )
 
       - alert: AcemqFailing

@@ -62,7 +62,9 @@ class Shop:
     def build(self, **options):
         app, jobs = App(self.url, control="all", close_timeout=1), Jobs(DbJobStore(self.database, **options), **options)
         app.declare(Topology().queue("orders", dead_letter=True))
-        app.relay(DbOutboxStore(self.engine, max_attempts=2), interval=MOMENT)
+        engine = sync_engine(self.database)  # A command disposes of the engine of its `App`.
+        self.processes.callback(engine.dispose)
+        app.relay(DbOutboxStore(engine, max_attempts=2), interval=MOMENT)
         app.work(jobs, "default", concurrency=1, poll=MOMENT, drain=1, stop_grace=MOMENT)
         process = SimpleNamespace(app=app, jobs=jobs, refuse=jobs.task("refuse")(self.refuse))
         process.parts = [part(process) for part in self.parts]
