@@ -220,4 +220,4 @@ class Databases(TestCase):
         with override_settings(ACEMQ_APP="bank.messages"), self.assertRaisesMessage(ConfigurationError, "names no App"):
             TaskHarness().__enter__()
         with override_settings(ACEMQ_APP="bank.mesages.app"):
-            self.assertIn("acemq.E003", [each.id for each in checks.run_checks()])
+            assert "acemq.E003" in [each.id for each in checks.run_checks()]
