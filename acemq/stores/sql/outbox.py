@@ -279,7 +279,7 @@ class DbOutboxStore:
         return None if marked is None else from_millis(marked - DELAYED)
 
     async def published(self, ids: Sequence[str], token: int, /) -> int:
-        statement = self._statements.published if self._keep else self._statements.delete_published
+        statement = self._statements.published if self._keep else self._statements.delete_leased
         return await self._execute(statement, ids=[self._text_parameter(id) for id in ids], token=token)
 
     async def failed(self, id: str, error: str, token: int, /) -> bool:

@@ -205,7 +205,7 @@ class OutboxStatements:
         still = f"lease_token = :token AND {is_pending}"
         held = f"{has_ids} AND {still}"
         self.published = sql(f"UPDATE {t} SET published_at = {now}, leased_until = NULL WHERE {held}")
-        self.delete_published = sql(f"DELETE FROM {t} WHERE {held}")
+        self.delete_leased = sql(f"DELETE FROM {t} WHERE {held}")
         self.give_back = sql(f"UPDATE {t} SET leased_until = NULL WHERE {held}")
         self.postpone = sql(f"UPDATE {t} SET leased_until = {now} + :lease WHERE {held}")
         wait = ":backoff * (1 << (attempts * :doublings))"
