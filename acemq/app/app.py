@@ -429,9 +429,7 @@ class App:
             part = HandlerPart(added, lambda mq: opening(mq, handler), own)
             self._program.add(part, f"handler {callable_name(handler)!r}")
             # A codec of the handler may read what the sender's codec cannot.
-            self._program.queue_classes[source] = (
-                DeclaredClasses(payload) if codec is None else DeclaredClasses(payload, refuses=())
-            )
+            self._program.queue_classes[source] = DeclaredClasses(payload, refuses=() if codec else ("unreadable",))
             return handler
 
         return decorate

@@ -59,6 +59,8 @@ class _Part(NamedTuple):
     is_in_model: bool = False
     is_converted: bool = False
     """The caller has given data for a record in another form, such as a dict. Its values are meant to be converted."""
+    is_private: bool = False
+    """A private attribute of a model is never sent, so it can be lost but not garbled."""
 
 
 def are_equal(given: object, decoded: object) -> bool:
@@ -117,6 +119,8 @@ def warn_of_changes(subject: str, changes: Iterable[Change]) -> None:
 
 
 def _wrong_class(part: _Part) -> Change | None:
+    if part.is_private:
+        return None
     if _is_base64(part.given, part.arrived):
         return Change("garbled", f"`{part.place}` is bytes, and would arrive as base64 text", part.field)
     if _is_base64(part.arrived, part.given):
@@ -217,7 +221,8 @@ def _field_parts(part: _Part) -> Iterator[_Part]:
     for name, value in _fields(part.given).items():
         other = arrived.get(name)
         if value.__class__ not in _SCALARS or not are_equal(value, other):
-            yield _Part(f"{part.place}.{name}", value, other, (kind, name), True, is_in_model, is_converted)
+            is_private = part.is_private or (is_model(kind) and name.startswith("_"))
+            yield _Part(f"{part.place}.{name}", value, other, (kind, name), True, is_in_model, is_converted, is_private)
 
 
 def _fields(value: Any) -> dict[Any, object]:

@@ -66,7 +66,8 @@ def _omit(model: Any, layout: Layout, dumped: dict[str, Any]) -> None:
     unset = unset_names(model)
     fields = model_fields(model.__class__)
     for name, key in layout.optional:
-        if name in unset and key in dumped and msgspec.json.encode(dumped[key]) in fields[name].default:
+        field = fields[name]
+        if name in unset and not field.tags and key in dumped and msgspec.json.encode(dumped[key]) in field.default:
             del dumped[key]
 
 
@@ -83,10 +84,10 @@ def _lose(model: Any, layout: Layout, dumped: dict[str, Any]) -> None:
 
 
 def unset_names(model: Any) -> set[str]:
-    """Return the unset fields of a model, except the tags, which each body needs."""
+    """Return the unset fields of a model, except a `Literal` with one value, which names the class."""
     given = model.__pydantic_fields_set__
     fields = model_fields(model.__class__).items()
-    return {name for name, field in fields if name not in given and not field.is_required and not field.tags}
+    return {name for name, field in fields if name not in given and not field.is_required and len(field.tags) != 1}
 
 
 def warn_of_unset(kind: type, names: Collection[str]) -> None:

@@ -22,8 +22,8 @@ class Publisher(Generic[T_contra]):
         self, outbound: Producer, exchange: str, routing_key: str, options: PublishOptions, payload: object = object
     ) -> None:
         self._producer, self._exchange, self._routing_key, self._options = outbound, exchange, routing_key, options
-        # Each queue of an exchange may read another class than the publisher's, such as one of its subclasses.
-        self._declared = DeclaredClasses(payload, refuses=()) if exchange else DeclaredClasses(payload)
+        # A consumer may read another class than the publisher's, such as one of its subclasses.
+        self._declared = DeclaredClasses(payload, refuses=())
 
     async def publish(
         self, payload: T_contra, *, routing_key: str | None = None, **options: Unpack[PublishOptions]

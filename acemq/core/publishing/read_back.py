@@ -6,7 +6,7 @@ class until one has passed.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Mapping
+from collections.abc import Hashable, Iterable, Mapping
 from typing import Any, get_args, get_origin
 
 import msgspec
@@ -16,7 +16,7 @@ from acemq.core.codec import MAX_CACHED_CLASSES, Codecs, PayloadType, Reader
 from acemq.core.codec.changes import Change, ChangeKind, find_changes, warn_of_changes
 from acemq.core.codec.class_parts import field_types, is_model, is_record, parts_of, union_members
 from acemq.core.codec.codecs import without_io
-from acemq.core.codec.formats import JsonCodec, as_bytes
+from acemq.core.codec.formats import Codec, JsonCodec, as_bytes
 from acemq.core.publishing.delay_queues import SCHEDULED_TYPE
 from acemq.errors import DecodeError, EncodeError, HandlerTypeError
 
@@ -42,6 +42,15 @@ class DeclaredClasses:
         self.refuses = refuses
         self.records = frozenset(filter(is_record, (get_origin(each) or each for each in union_members(self.into))))
 
+    def refuse_subclasses(self, payloads: Iterable[object], codecs: Codecs) -> None:
+        """Raise `EncodeError` for an undeclared subclass in a batch, before any of its payloads is sent."""
+        codec = without_io(codecs.writer_of(codecs.content_type)) or _JSON
+        if not _hides_subclasses(self.into):
+            payloads = {type(each): each for each in payloads if type(each) not in self.records}.values()
+        for payload in payloads:
+            into = self.names.get(self.type_for(payload, ""), self.into)
+            _report(payload, _subclasses_in(payload, into, codec), self.refuses)
+
     def type_for(self, payload: object, default: str) -> str:
         """Return the message type that selects a payload's class. It is `default` if that fits, or if none does."""
         for kind in type(payload).__mro__:
@@ -58,7 +67,7 @@ class _Reading(msgspec.Struct):
     is_possible: bool
     """Whether this process can build a decoder."""
     hides_subclasses: bool
-    """Whether a field may hold an object of a subclass, so that the first value says too little about the others."""
+    """Whether a field may hold a subclass that must be refused, so that the first value says too little."""
     has_passed: bool = False
 
 
@@ -127,7 +136,8 @@ class ReadBack:
         if reading is None:
             if len(self._readings) >= MAX_CACHED_CLASSES:
                 self._readings.clear()
-            reading = self._readings[key] = _Reading(into, _has_decoder(codecs, into), _hides_subclasses(into))
+            hides_subclasses = "subclass" in refuses and _hides_subclasses(into)
+            reading = self._readings[key] = _Reading(into, _has_decoder(codecs, into), hides_subclasses)
         if reading.is_possible and (always or reading.hides_subclasses or not reading.has_passed):
             _report(payload, self._changes_of(payload, encoded, codecs, into), refuses)
             reading.has_passed = True
@@ -138,7 +148,7 @@ class ReadBack:
         writer = codecs.writer_of(content_type)
         codec = without_io(writer)
         if codec is None:
-            return _subclasses_in(payload, into)
+            return _subclasses_in(payload, into, _JSON)  # JSON stands in for the codec, as neither writes classes.
         try:
             decoded = codec.decode(body if codec is writer else Codecs.of(codec).write(payload)[0], into)
         except Exception as error:  # A validator or a codec may raise anything.
@@ -150,12 +160,15 @@ class ReadBack:
         return find_changes(kind.__name__, payload, decoded, (kind, type(codec)))
 
 
-def _subclasses_in(payload: object, into: Any) -> list[Change]:
-    """Find only the subclasses for a codec that needs I/O. JSON stands in for it, as neither writes classes."""
+def _subclasses_in(payload: object, into: Any, codec: Codec) -> list[Change]:
+    """Find only the objects that would not arrive because they are of a subclass."""
     try:
-        decoded = _JSON.decode(_JSON.encode(payload), into)
-    except (EncodeError, DecodeError, TypeError):
-        return []
+        decoded = codec.decode(codec.encode(payload), into)
+    except Exception:  # A validator or a codec may raise anything.
+        kind = type(payload)
+        members = [*filter(is_record, union_members(into))]
+        is_subclass = kind not in members and any(base in members for base in kind.__mro__)
+        return [Change("subclass", f"it cannot be read as {type_name(into)}", kind)] if is_subclass else []
     changes = find_changes(type(payload).__name__, payload, decoded, type(payload))
     return [change for change in changes if change.kind == "subclass"]
 

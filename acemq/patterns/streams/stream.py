@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from datetime import timedelta
 from functools import partial
 from typing import Generic, TypedDict, TypeVar, Unpack
@@ -11,7 +11,7 @@ from acemq._util.aio import Opening
 from acemq._util.checks import check_count, check_option_names
 from acemq._util.inspection import implements
 from acemq.core.clock import Duration, check_duration
-from acemq.core.codec import AnyCodec, Payload
+from acemq.core.codec import AnyCodec, Codecs, Payload
 from acemq.core.connection import Runtime
 from acemq.core.consuming import ConsumeOptions, adapt_handler
 from acemq.core.idempotency import queue_and_id
@@ -99,6 +99,8 @@ class Stream(Generic[T]):
 
     async def publish_many(self, payloads: Iterable[T], **options: Unpack[PublishOptions]) -> list[Receipt]:
         """Append many entries, in order. Returns and raises as `Connection.send_many` does."""
+        if isinstance(payloads, Collection):  # An iterator can be read only once.
+            self._declared.refuse_subclasses(payloads, Codecs.of(options.get("codec") or self._runtime.codecs))
         return await self._runtime.producer.publish_many(
             "", self.name, payloads, _for_stream(options), declared=self._declared
         )

@@ -14,6 +14,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from acemq import (
+    DecodeError,
     EncodeError,
     JobRefusedError,
     Jobs,
@@ -139,6 +140,9 @@ def test_a_value_arrives_equal_or_the_call_says_so(count, caplog):
         try:
             arrived = asyncio.run(send(kind, value, codec))
         except (EncodeError, JobRefusedError):
+            return
+        except DecodeError:
+            assert "cannot be read" in caplog.text
             return
         assert (arrived == value) != ("does not arrive as it was sent" in caplog.text)
         if arrived == value and isinstance(value, pydantic.BaseModel):

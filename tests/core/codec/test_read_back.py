@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass
 from datetime import date
+from typing import Literal
 
 import pytest
 from pydantic import AliasChoices, BaseModel, ConfigDict, Field, computed_field, create_model, field_validator
@@ -19,6 +20,7 @@ from acemq import (
     MemoryOutboxStore,
     MemoryPayloadStore,
     Message,
+    MsgpackCodec,
     Routes,
     Topology,
     connect,
@@ -87,10 +89,13 @@ WAYS = {
 async def test_each_way_writes_the_type_and_refuses_what_would_not_arrive(way):
     shop = Shop()
     async with MessageHarness(shop.app) as harness:
-        for wrong, text in ((Placed(None), r"Expected `int`.*\$.order"), (Gift(1), "would arrive as Placed")):
-            with pytest.raises((EncodeError, BatchPublishError), match=text):
-                await WAYS[way](shop, wrong)
-        for each in (Placed(1), Cancelled(1)):
+        with pytest.raises((EncodeError, BatchPublishError), match=r"Expected `int`.*\$.order"):
+            await WAYS[way](shop, Placed(None))
+        takes_subclasses = way.endswith(("name", "draft"))
+        if not takes_subclasses:
+            with pytest.raises((EncodeError, BatchPublishError), match="would arrive as Placed"):
+                await WAYS[way](shop, Gift(1))
+        for each in (Gift(1) if takes_subclasses else Placed(1), Cancelled(1)):
             await WAYS[way](shop, each)
         await harness.advance(1)
     assert shop.seen == [("placed", Placed(1)), ("cancelled", Cancelled(1))]
@@ -107,9 +112,11 @@ async def test_a_given_type_must_select_the_class(mq):
     publisher = mq.publisher("", "q", CHANGES)
     await publisher.publish_many([Placed(1), Cancelled(1)])
     await publisher.publish({"order": 2}, type="cancelled")
-    for payload, options in ((Placed(1), {"type": "cancelled"}), (Placed(1), {"type": "x"}), ({"order": 1}, {})):
-        with pytest.raises(EncodeError, match="right type="):
-            await publisher.publish(payload, **options)
+    shop = Shop()
+    async with MessageHarness(shop.app):
+        for payload, options in ((Placed(1), {"type": "cancelled"}), (Placed(1), {"type": "x"}), ({"order": 1}, {})):
+            with pytest.raises(EncodeError, match="right type="):
+                await shop.stream.publish(payload, **options)
     assert [each.payload for each in await mq.pull_many("q", CHANGES, most=9)] == [
         Placed(1),
         Cancelled(1),
@@ -124,10 +131,11 @@ async def test_a_delay_that_would_lose_the_type_is_refused():
             await shop.app.mq.send("plain", Placed(1), delay=60)
 
 
-async def test_a_publisher_for_an_exchange_only_warns_because_consumers_may_read_the_subclass(mq, caplog):
+@pytest.mark.parametrize("exchange", ["events", ""])
+async def test_a_publisher_only_warns_because_consumers_may_read_the_subclass(mq, exchange, caplog):
     class Urgent(Placed): ...
 
-    await mq.publisher("events", "urgent", Placed).publish(Urgent(1), mandatory=False)
+    await mq.publisher(exchange, "urgent", Placed).publish(Urgent(1), mandatory=False)
     assert "is of class Urgent, and would arrive as Placed" in caplog.text
 
 
@@ -219,6 +227,38 @@ async def test_a_field_that_its_own_class_would_not_read_is_warned_of_once(mq, n
         await mq.send("q", sent)
         assert (await mq.pull("q", bill)).payload.fees[0].cents == (0 if is_lost else 4)
     assert caplog.text.count("`Bill.fees[…].cents` would arrive") == is_lost
+
+
+async def test_a_bus_only_warns_of_a_subclass_in_a_field(mq, caplog):
+    @dataclass
+    class Ship:
+        placed: Placed
+
+    await mq.bus(Routes().command(Ship)).send(Ship(Gift(1)))
+    assert "`Ship.placed` is of class Gift" in caplog.text
+
+
+def test_a_private_attribute_is_no_reason_to_refuse_a_model(caplog):
+    class Cart(BaseModel):
+        _last: Placed = Placed(0)
+
+        def add(self, placed):
+            self._last = placed
+
+    @Jobs(MemoryJobStore()).task("pay")
+    def pay(cart: Cart): ...
+
+    cart = Cart()
+    cart.add(Gift(1))
+    pay.call(cart)
+    assert "`cart._last` is of class Gift" in caplog.text
+
+
+@pytest.mark.parametrize("excludes", [False, True])
+def test_an_unset_choice_that_arrives_as_set_is_warned_of(excludes, caplog):
+    patch = create_model("Patch", kind=(Literal["patch"], "patch"), status=(Literal["new", "paid"], "new"))
+    MsgpackCodec(exclude_unset=excludes).encode(patch())
+    assert "arrive as set: status." in caplog.text
 
 
 async def test_any_codec_that_loses_unset_fields_is_warned_of(mq, caplog):

@@ -1,6 +1,7 @@
 """A sender that knows the class of its consumers refuses an object that would arrive as its base class."""
 
 import pickle
+from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from typing import Annotated, Any, Generic, TypedDict, TypeVar
 
@@ -8,7 +9,8 @@ import msgspec
 import pydantic
 import pytest
 
-from acemq import App, BatchPublishError, EncodeError, JsonCodec, MemoryOutboxStore, connect, one_of
+from acemq import App, BatchPublishError, EncodeError, JsonCodec, MemoryOutboxStore, Topology, connect, one_of
+from acemq.testing import MessageHarness
 
 T = TypeVar("T")
 
@@ -50,10 +52,18 @@ class Page(pydantic.BaseModel, Generic[T]):
 PARTIAL = PartialRefund("o-7", 500)
 
 
+@asynccontextmanager
+async def stream_of(into):
+    app = App(name="shop")
+    app.declare(Topology().stream("log"))
+    async with MessageHarness(app):
+        yield app.mq.stream("log", into)
+
+
 async def send(into, *payloads, **options):
-    async with connect("memory://") as mq:
+    async with stream_of(into) as stream:
         for payload in payloads:
-            await mq.publisher("", "q", into).publish(payload, mandatory=False, **options)
+            await stream.publish(payload, **options)
 
 
 @pytest.mark.parametrize(
@@ -95,6 +105,15 @@ async def test_any_other_payload_passes(into, payload):
 async def test_a_subclass_in_a_field_is_refused_also_after_a_value_has_passed():
     with pytest.raises(EncodeError, match="would arrive as Refund"):
         await send(Batch, Batch({}), Batch({"a": [PARTIAL]}))
+
+
+@pytest.mark.parametrize(
+    ("good", "bad"), [(Refund("o-1"), PARTIAL), (Batch({}), Batch({"a": [PARTIAL]})), (Event(), Paid())]
+)
+async def test_a_stream_appends_nothing_of_a_list_with_a_subclass(good, bad):
+    async with stream_of(type(good)) as stream:
+        with pytest.raises(EncodeError, match="send the class that is declared"):
+            await stream.publish_many([good, bad, good])
 
 
 async def test_a_codec_that_keeps_classes_may_send_a_subclass():
