@@ -45,7 +45,7 @@ class DeclaredClasses:
     def refuse_subclasses(self, payloads: Iterable[object], codecs: Codecs) -> None:
         """Raise `EncodeError` for an undeclared subclass in a batch, before any of its payloads is sent."""
         codec = without_io(codecs.writer_of(codecs.content_type)) or _JSON
-        if not _hides_subclasses(self.into):
+        if not _have_subclasses(_inner_records(self.into)):
             payloads = {type(each): each for each in payloads if type(each) not in self.records}.values()
         for payload in payloads:
             into = self.names.get(self.type_for(payload, ""), self.into)
@@ -66,8 +66,8 @@ class _Reading(msgspec.Struct):
     into: Any
     is_possible: bool
     """Whether this process can build a decoder."""
-    hides_subclasses: bool
-    """Whether a field may hold a subclass that must be refused, so that the first value says too little."""
+    inner_records: frozenset[type]
+    """The classes of fields whose subclasses are refused. If there is such a subclass, each value is checked."""
     has_passed: bool = False
 
 
@@ -136,9 +136,9 @@ class ReadBack:
         if reading is None:
             if len(self._readings) >= MAX_CACHED_CLASSES:
                 self._readings.clear()
-            hides_subclasses = "subclass" in refuses and _hides_subclasses(into)
-            reading = self._readings[key] = _Reading(into, _has_decoder(codecs, into), hides_subclasses)
-        if reading.is_possible and (always or reading.hides_subclasses or not reading.has_passed):
+            inner_records = _inner_records(into) if "subclass" in refuses else frozenset[type]()
+            reading = self._readings[key] = _Reading(into, _has_decoder(codecs, into), inner_records)
+        if reading.is_possible and (always or not reading.has_passed or _have_subclasses(reading.inner_records)):
             _report(payload, self._changes_of(payload, encoded, codecs, into), refuses)
             reading.has_passed = True
 
@@ -198,9 +198,16 @@ def _has_decoder(codecs: Codecs, into: Any) -> bool:
     return True
 
 
-def _hides_subclasses(into: Any) -> bool:
-    for member in union_members(into):
-        for inner in (*get_args(member), *field_types(get_origin(member) or member).values()):
-            if any(is_record(part) and part.__subclasses__() for part in parts_of(inner)):
-                return True
-    return False
+def _inner_records(into: Any) -> frozenset[type]:
+    return frozenset(
+        part
+        for member in union_members(into)
+        for inner in (*get_args(member), *field_types(get_origin(member) or member).values())
+        for part in parts_of(inner)
+        if is_record(part)
+    )
+
+
+def _have_subclasses(records: Iterable[type]) -> bool:
+    """The answer is not kept, because a later import may add a subclass."""
+    return any(map(type.__subclasses__, records))

@@ -161,3 +161,16 @@ async def test_an_outbox_refuses_a_subclass_for_an_ordered_queue_and_a_stream():
         for destination in (ordered, app.stream("log", Refund)):
             with pytest.raises(EncodeError, match="would arrive as Refund"):
                 await mq.outbox(store).bind(None).send(destination, PARTIAL)
+
+
+async def test_a_subclass_that_is_defined_after_the_first_send_is_refused():
+    @dataclass
+    class Line: ...
+
+    async with stream_of(list[Line]) as stream:
+        await stream.publish([Line()])
+
+        class Discount(Line): ...
+
+        with pytest.raises(EncodeError, match="would arrive as Line"):
+            await stream.publish([Discount()])
