@@ -15,7 +15,7 @@ from tests.transports.sql.engines import explain_on
 
 LARGE = ("acemq_jobs", "acemq_jobs_done", "acemq_jobs_dead")
 ANY_LARGE = r"acemq_jobs(_done|_dead)?\b"
-HOURLY_REPAIR = "SELECT DISTINCT acemq_jobs.queue, acemq_jobs.task"
+HOURLY_REPAIR = r"SELECT DISTINCT (\w+\.)?acemq_jobs\.queue, (\w+\.)?acemq_jobs\.task"
 """It looks for jobs that no sub-queue leads to, and so reads all."""
 
 
@@ -96,7 +96,7 @@ async def test_no_step_reads_a_whole_table_of_100_000_jobs(request, database):
             fill(connection, table)
 
     def note(connection, cursor, statement, values, context, is_many):
-        if re.search(ANY_LARGE, statement) and not statement.startswith(HOURLY_REPAIR):
+        if re.search(ANY_LARGE, statement) and not re.match(HOURLY_REPAIR, statement):
             statements[statement] = values[0] if is_many else values
 
     sa.event.listen(sa.Engine, "before_cursor_execute", note)
@@ -108,5 +108,5 @@ async def test_no_step_reads_a_whole_table_of_100_000_jobs(request, database):
     with engine.connect() as connection:
         assert scans(connection, "SELECT id FROM acemq_jobs WHERE payload = 'x'", ())
         assert len(statements) > 30
-        found = [each[each.find("FROM") :] for each, values in statements.items() if scans(connection, each, values)]
+        found = [each for each, values in statements.items() if scans(connection, each, values)]
     assert not found, "\n".join(found)
