@@ -47,7 +47,8 @@ def show_status(access: OutboxAccess) -> None:
     if line.retired:
         output.hint("Retired records are not tried again; `acemq outbox retired` shows them with their errors.")
     if (failing := line.failing) is not None:
-        output.line(printable(f"Record {failing.id} failed at attempt {failing.attempts}: {failing.error}"))
+        state = f"failed at attempt {failing.attempts}" if failing.attempts else "is tried again"
+        output.line(printable(f"Record {failing.id} {state}: {failing.error}"))
         output.line(f"It is tried again, up to attempt {access.store.max_attempts} (--max-attempts).")
         output.hint("`acemq outbox retired --failing` shows all such records.")
     if line.is_unattended:

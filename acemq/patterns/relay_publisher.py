@@ -4,7 +4,7 @@ A fetch (`OutboxStore.claim`) leases the records. The result of its publish then
 
 - The broker has confirmed it: the record is published.
 - The broker is away or blocked, or has not answered in time: the record is given back, and uses no attempt.
-  `relay_outages.py` says when it can be fetched again, and `relay_suspects.py` when a timeout is its own failure.
+  `relay_outages.py` says when it can be fetched again, and `relay_suspects.py` when it is sent alone.
 - The broker can never accept its content (`MessageRefused`): the record is retired at once, if the store can do that.
 - It has failed otherwise, such as by a missing queue or a negative confirm: the record uses one attempt. The store
   offers it again, after a backoff if it has one. When the attempts reach the store's `max_attempts`, it is retired.
@@ -130,7 +130,7 @@ class OutboxPublisher:
         self.outages = RelayOutages(runtime)
         self._suspects = RelaySuspects()
         self.holds = TaskSet()
-        """Tasks that keep the leases of records whose publish may still be under way. Only a suspect keeps its body."""
+        """Tasks that keep the leases of records whose publish may still be under way."""
 
     async def sweep(self, most: int) -> RelaySweep:
         """Make passes until one publishes nothing, since each has one record of a key. No record is tried twice."""
@@ -249,11 +249,12 @@ class OutboxPublisher:
     async def _mark(self, batch: OutboxBatch, results: Sequence[PublishResult], marking: _Marking) -> RelaySweep:
         """Write the result of each record to the store. The records beyond the last result were not tried."""
         is_alone = len(batch.records) == len(results) == 1
-        is_at_fault = is_alone and self._suspects.is_at_fault(batch.records[0], results[0])
+        fails_alone = is_alone and self._suspects.fails_alone(batch.records[0], results[0])
         self._suspects.note(batch.records, results)
-        if is_at_fault:
-            self.holds.start(self._hold_and_fail(batch.records[0], results[0], marking))
-            return RelaySweep(failed=1)
+        if fails_alone:
+            (suspect,) = batch.records
+            self.holds.start(self._hold_suspect(suspect.id, self._suspects.pause_of(suspect), marking))
+            return RelaySweep(given_back=1)
 
         published, failed, unanswered = _group_by_result(batch.records, results)
         untried = [record.id for record in batch.records[len(results) :]]
@@ -328,7 +329,8 @@ class OutboxPublisher:
         """Give back the records of one destination. Its first outage needs no pause, as it may be over already."""
         ids = list(results)
         release = partial(self._postpone, destination) if self.outages.has(destination) else self._give_back
-        self.outages.begin(destination, results[ids[0]].error)
+        error = results[ids[0]].error
+        self.outages.begin(destination, error)
 
         async def hold() -> None:
             with self.outages.trying({destination}):
@@ -337,12 +339,19 @@ class OutboxPublisher:
 
         if any(result.outcome is Published.FAILED for result in results.values()):
             self.holds.start(hold())
+            await self._note_unconfirmed(ids, error, marking)
         else:
             await release(ids, marking)
 
-    async def _hold_and_fail(self, suspect: OutboxRecord, result: PublishResult, marking: _Marking) -> None:
-        await self._wait_for_copies([suspect.id], marking)
-        await self._retire_or_retry(await self._explain([(suspect, result)]), marking)
+    async def _note_unconfirmed(self, ids: Sequence[str], error: BaseException | None, marking: _Marking) -> None:
+        """Let an operator see why these records wait, and discard one that never gets through."""
+        if self._postponing is not None:
+            with suppress(Exception):  # The relay's loop reports a store that fails.
+                await call_store(self._postponing.note_unconfirmed(ids, str(error), marking.token))
+
+    async def _hold_suspect(self, id: str, pause: timedelta, marking: _Marking) -> None:
+        await self._wait_for_copies([id], marking)
+        await self._give_back([id], marking, after=pause)
 
     async def _wait_for_copies(self, ids: Sequence[str], marking: _Marking) -> None:
         """Keep the leases of these records until their first copies have arrived or are stopped."""
@@ -354,20 +363,22 @@ class OutboxPublisher:
 
         await self.outages.wait_for_late_publishes(renew, every=marking.lease / 3)
 
-    async def _give_back(self, ids: Sequence[str], marking: _Marking) -> None:
-        """End the lease of these records without counting an attempt."""
-        if ids:
-            changed = await self._write(partial(self._store.give_back, ids), len(ids), marking)
-            self.counters.given_back += changed
+    async def _give_back(self, ids: Sequence[str], marking: _Marking, *, after: timedelta | None = None) -> None:
+        """End the lease of these records without counting an attempt. A store that cannot postpone ends it now."""
+        if not ids:
+            return
+        if after is None or self._postponing is None:
+            mark = partial(self._store.give_back, ids)
+        else:
+            mark = partial(self._postponing.postpone, ids, by=after)
+        changed = await self._write(mark, len(ids), marking)
+        self.counters.given_back += changed
 
     async def _postpone(self, destination: str, ids: Sequence[str], marking: _Marking) -> None:
         """Give back records after `OUTAGE_PAUSE`, or when their destination answers."""
-        if self._postponing is None:
-            await self._give_back(ids, marking)
-            return
-        changed = await self._write(partial(self._postponing.postpone, ids, by=OUTAGE_PAUSE), len(ids), marking)
-        self.counters.given_back += changed
-        self.outages.note_postponed(destination, ids, marking.token)
+        await self._give_back(ids, marking, after=OUTAGE_PAUSE)
+        if self._postponing is not None:
+            self.outages.note_postponed(destination, ids, marking.token)
 
     async def _write(self, mark: Callable[[int], Awaitable[int]], count: int, marking: _Marking) -> int:
         """Call `mark` with the fencing token, and return how many of its `count` records the store has changed.

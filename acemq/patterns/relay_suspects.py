@@ -1,22 +1,25 @@
-"""Finds an outbox record that causes its own timeouts, such as one that is too large for a slow link.
+"""Finds an outbox record that may cause its own timeouts, such as one that is too large for a slow link.
 
 One timeout says nothing about a record. It becomes a *suspect* when it has timed out twice, and the broker has
 confirmed others on the same route after each time. The relay sends a suspect alone, so that no other fails with it.
 
-The timeout of a suspect uses an attempt, but only if others were confirmed since its last one. In an outage, none are.
+While others keep passing a suspect, its timeouts are no outage of the destination, and its pauses grow. It uses no
+attempt, because an unreliable broker also makes suspects of healthy records. Only an operator gives it up.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from datetime import timedelta
 
 from acemq._util.dicts import drop_oldest
 from acemq.core.transport import Published, PublishResult
-from acemq.patterns.relay_outages import is_outage
+from acemq.patterns.relay_outages import OUTAGE_PAUSE, is_outage
 from acemq.stores import OutboxRecord
 
 TIMES_PASSED_UNTIL_SUSPECT = 2
+MAX_DOUBLINGS = 5
 MAX_REMEMBERED_RECORDS = 1_000
 
 
@@ -33,9 +36,13 @@ class RelaySuspects:
             return []
         return [record for record in records if self._times_passed[record.id] >= TIMES_PASSED_UNTIL_SUSPECT]
 
-    def is_at_fault(self, record: OutboxRecord, result: PublishResult) -> bool:
-        """Whether a publish without an answer counts against its record. Ask before `note` gets that result."""
+    def fails_alone(self, record: OutboxRecord, result: PublishResult) -> bool:
+        """Whether a suspect has no answer, though others had one since its last try. Ask before you call `note`."""
         return _is_unanswered(result) and bool(self.among([record])) and record.id not in self._unanswered
+
+    def pause_of(self, suspect: OutboxRecord) -> timedelta:
+        doublings = self._times_passed[suspect.id] - TIMES_PASSED_UNTIL_SUSPECT
+        return OUTAGE_PAUSE * 2 ** min(doublings, MAX_DOUBLINGS)
 
     def note(self, records: Sequence[OutboxRecord], results: Sequence[PublishResult]) -> None:
         tried = list(zip(records, results, strict=False))

@@ -21,6 +21,8 @@ MAX_ATTEMPTS = 10
 RELAY_LEASE = timedelta(seconds=30)
 ERROR_LIMIT = 1_000
 """Characters of an error that a store keeps with a record."""
+UNCONFIRMED = "unconfirmed: "
+"""The last error of a record begins with this text if the broker has not answered its publish."""
 
 
 class OutboxRecord(msgspec.Struct, frozen=True, kw_only=True):
@@ -128,6 +130,10 @@ def id_taken_error(record: OutboxRecord) -> ConfigurationError:
         f"message {record.id} to {target} is not written: the outbox has this id with another destination or key, and "
         "keeps each id once. Give each message an id of its own, or publish one message to an exchange"
     )
+
+
+def is_unconfirmed(record: OutboxRecord) -> bool:
+    return (record.last_error or "").startswith(UNCONFIRMED)
 
 
 def describe_target(exchange: str, routing_key: str) -> str:
@@ -250,7 +256,8 @@ class OutboxKeeper(Protocol):
 
     async def discard(self, id: str, reason: str, /) -> bool:
         """Give up a retired record: keep it like a published one, with the reason. Returns False if it is not
-        retired. An `OutboxDiagnosing` store also gives up a failing record, unless a relay has leased it."""
+        retired. An `OutboxDiagnosing` store also gives up a failing record, unless a relay has leased it. An
+        unconfirmed record is nearly always leased, so its lease does not protect it."""
         ...
 
     async def purge(self, *, before: datetime | None = ..., batch: int = ...) -> int:
@@ -294,10 +301,14 @@ class OutboxFailingMany(Protocol):
 
 @runtime_checkable
 class OutboxPostponing(Protocol):
-    """A store that lets a relay change the end of a lease."""
+    """A store that lets a relay keep records through an outage of the broker."""
 
     async def postpone(self, ids: Sequence[str], token: int, /, *, by: timedelta) -> int:
         """End the lease this long from now, without counting an attempt. Returns the number of changed rows."""
+        ...
+
+    async def note_unconfirmed(self, ids: Sequence[str], error: str, token: int, /) -> None:
+        """Keep the error of a publish whose outcome is unknown. The attempts and the lease do not change."""
         ...
 
 
@@ -306,7 +317,7 @@ class OutboxDiagnosing(Protocol):
     """A store that tells an operator why its records wait."""
 
     async def failing(self, most: int = ..., /) -> list[OutboxRecord]:
-        """Return records that have failed and are tried again, oldest first."""
+        """Return records that have failed or are unconfirmed, and are tried again, oldest first."""
         ...
 
     async def is_unattended(self, since: timedelta, /) -> bool:

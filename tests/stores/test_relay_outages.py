@@ -1,6 +1,7 @@
 """An outage costs an outbox record no attempt, holds up no other destination, and lets no old copy come last."""
 
 import asyncio
+import random
 from contextlib import asynccontextmanager
 from datetime import timedelta
 from urllib.parse import urlsplit
@@ -63,7 +64,7 @@ async def test_the_backlog_of_a_silent_queue_holds_up_no_other(mq, name):
 
 
 @pytest.mark.virtual_time
-async def test_a_record_that_times_out_while_others_pass_is_retired_and_takes_no_other_with_it(mq, name):
+async def test_a_record_that_times_out_while_others_pass_takes_no_other_with_it(mq, name):
     await mq.declare(Topology().queue("q"))
     never = delay(timedelta(days=1))
     MemoryBroker.named(name).faults.next("publish", never, times=10**6, match=lambda each: each.message_id == "huge")
@@ -72,9 +73,47 @@ async def test_a_record_that_times_out_while_others_pass_is_retired_and_takes_no
         for number in range(40):
             await store.add(record(f"m-{number}"))
             await asyncio.sleep(3)
-        assert [each.id for each in await store.retired()] == ["huge"]
+        assert [(each.id, each.attempts) for each in await store.failing()] == [("huge", 0)]
         assert await store.discard("huge", "too large")
         assert await store.pending_count() == 0
+
+
+@pytest.mark.virtual_time
+async def test_an_operator_can_discard_a_record_that_times_out_without_other_traffic(mq, name):
+    await mq.declare(Topology().queue("q"))
+    never = delay(timedelta(days=1))
+    MemoryBroker.named(name).faults.next("publish", never, times=10**6, match=lambda each: each.message_id == "m-0")
+    store = await store_with(*of_one_key())
+    async with mq.outbox(store).relay():
+        await asyncio.sleep(100)
+        assert "record m-0" in (await mq.health()).parts[-1].detail
+        assert await store.discard("m-0", "too large")
+        await drained(store)
+    assert await payloads_in(mq) == [1, 2]
+
+
+@EACH
+async def test_an_unconfirmed_record_is_listed_and_can_be_discarded_during_its_lease(place):
+    store = await place.outbox()
+    await place.add(store, record("a"), record("b"))
+    token = (await store.claim(2)).token
+    await store.note_unconfirmed(["a"], "no answer", token)
+    await store.note_unconfirmed(["b"], "no answer", token + 1)
+    (listed,) = await store.failing()
+    assert (listed.id, listed.attempts, listed.last_error) == ("a", 0, "unconfirmed: no answer")
+    assert [await store.discard(id, "too large") for id in "ab"] == [True, False]
+
+
+@pytest.mark.virtual_time
+async def test_a_broker_that_loses_half_of_its_answers_costs_no_attempt(mq, name):
+    await mq.declare(Topology().queue("q"))
+    chance, store = random.Random(0), await store_with()
+    MemoryBroker.named(name).faults.next("publish", "lose_answer", times=10**6, match=lambda _: chance.random() < 0.5)
+    async with mq.outbox(store).relay():
+        for number in range(60):
+            await store.add(record(f"m-{number}"))
+            await asyncio.sleep(3)
+        assert [each.id for each in await store.retired()] == []
 
 
 @pytest.mark.virtual_time

@@ -18,7 +18,7 @@ from acemq.ops.sources import (
 )
 from acemq.ops.wording import counted
 from acemq.stores import OutboxFinding, OutboxRecord
-from acemq.stores.outbox import OutboxSearching, describe_target
+from acemq.stores.outbox import OutboxSearching, describe_target, is_unconfirmed
 
 
 async def trace_of_record(outbox: NamedOutbox, id: str) -> Trace:
@@ -82,7 +82,9 @@ def _events_of_record(
     yield Event(record.created_at, "written", where, f"for {describe_target(record.exchange, record.routing_key)}")
     error = record.last_error or ""
     failures = counted(record.attempts, "failed attempt")
-    if ended_at is None:
+    if ended_at is None and is_unconfirmed(record):
+        yield Event(None, "now", where, error)
+    elif ended_at is None:
         behind = f" or for an earlier record with key {record.key!r}" if record.key and not record.attempts else ""
         state = "retired" if is_retired else f"waits for a relay{behind}"
         yield Event(None, "now", where, f"{state}, after {failures}: {error}" if record.attempts else state)

@@ -20,7 +20,7 @@ from acemq.stores import (
     OutboxRecord,
     OutboxStatus,
 )
-from acemq.stores.outbox import check_max_attempts, id_taken_error
+from acemq.stores.outbox import UNCONFIRMED, check_max_attempts, id_taken_error, is_unconfirmed
 
 
 class _OutboxRow(msgspec.Struct):
@@ -134,6 +134,10 @@ class MemoryOutboxStore:
             row.leased_until = self._clock.now() + by
         return len(held)
 
+    async def note_unconfirmed(self, ids: Sequence[str], error: str, token: int, /) -> None:
+        for row in self._leased_rows(ids, token):
+            row.record = replace(row.record, last_error=f"{UNCONFIRMED}{error}"[:ERROR_LIMIT])
+
     async def pending_count(self) -> int:
         return len(self._pending())
 
@@ -155,7 +159,8 @@ class MemoryOutboxStore:
 
     async def failing(self, most: int = 100, /) -> list[OutboxRecord]:
         rows = sorted(self._pending(), key=_by_age)
-        return [row.record for row in rows if row.record.attempts and not self._is_retired(row)][:most]
+        records = (row.record for row in rows if not self._is_retired(row))
+        return [record for record in records if record.attempts or is_unconfirmed(record)][:most]
 
     async def is_unattended(self, since: timedelta, /) -> bool:
         start = self._clock.now() - since
@@ -186,7 +191,9 @@ class MemoryOutboxStore:
 
     async def discard(self, id: str, reason: str, /) -> bool:
         row = self._rows.get(id)
-        if row is None or row.published_at is not None or not row.record.attempts or self._is_leased(row):
+        if row is None or row.published_at is not None:
+            return False
+        if not is_unconfirmed(row.record) and (not row.record.attempts or self._is_leased(row)):
             return False
         row.published_at = self._clock.now()
         row.record = replace(row.record, last_error=f"discarded: {reason}"[:ERROR_LIMIT])

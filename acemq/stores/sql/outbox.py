@@ -40,7 +40,7 @@ from acemq.stores import (
     check_id,
     check_target,
 )
-from acemq.stores.outbox import check_max_attempts
+from acemq.stores.outbox import UNCONFIRMED, check_max_attempts
 from acemq.stores.sql.outbox_headers import encode_headers
 from acemq.stores.sql.outbox_inserts import OutboxInserts
 from acemq.stores.sql.outbox_leases import RowLeases
@@ -311,6 +311,10 @@ class DbOutboxStore:
         held = [self._text_parameter(id) for id in ids]
         return await self._execute(self._statements.postpone, ids=held, token=token, lease=by // _MILLISECOND)
 
+    async def note_unconfirmed(self, ids: Sequence[str], error: str, token: int, /) -> None:
+        given = {"ids": [self._text_parameter(id) for id in ids], "token": token}
+        await self._record_errors({"error": f"{UNCONFIRMED}{error}"}, self._statements.note_error, **given)
+
     async def listen(self, wake: Callable[[], None], /) -> None:
         """Call `wake` after commits: on PostgreSQL those of all processes, through a connection of its own; elsewhere
         those of this process."""
@@ -403,7 +407,7 @@ class DbOutboxStore:
         """Give up a record that has failed, so that records behind it can be published.
 
         It is kept like a published one, with the reason as its last error. Returns False if it has not failed, or if a
-        relay is trying it now.
+        relay is trying it now. A record that the broker has left unconfirmed can always be discarded, but may arrive.
         """
         error = {"error": f"discarded: {reason}"}
         discarded = await self._record_errors(error, self._statements.discard, id=self._text_parameter(id))

@@ -37,6 +37,7 @@ from sqlalchemy.types import TypeEngine
 from acemq._drivers.sql.dialects import DatabaseKind
 from acemq._drivers.sql.plans import TableSize
 from acemq.core.envelope import MAX_EPOCH_MS
+from acemq.stores.outbox import UNCONFIRMED
 from acemq.stores.sql.store_engine import NOW_MILLISECONDS, quoted_name
 from acemq.stores.sql.tables import LEGACY_SLOTS, SLOTS
 
@@ -208,6 +209,7 @@ class OutboxStatements:
         self.delete_leased = sql(f"DELETE FROM {t} WHERE {held}")
         self.give_back = sql(f"UPDATE {t} SET leased_until = NULL WHERE {held}")
         self.postpone = sql(f"UPDATE {t} SET leased_until = {now} + :lease WHERE {held}")
+        self.note_error = sql(f"UPDATE {t} SET last_error = :error WHERE {held}")
         wait = ":backoff * (1 << (attempts * :doublings))"
         is_long = f"attempts * :doublings > 20 OR {wait} > {MAX_BACKOFF_MILLISECONDS}"
 
@@ -257,12 +259,13 @@ class OutboxStatements:
             f"count(CASE WHEN attempts < :ceiling AND created_at > :until THEN 1 END) "
             f"FROM {t} WHERE published_at IS NULL"
         )
+        is_unconfirmed = f"SUBSTR(last_error, 1, {len(UNCONFIRMED)}) = '{UNCONFIRMED}'"
         self.retired, self.failing = (
             sql(
                 f"SELECT {columns}, lease_token FROM {t} WHERE published_at IS NULL AND {attempts} "
                 f"ORDER BY created_at, id LIMIT :most"
             )
-            for attempts in ("attempts >= :ceiling", "attempts > 0 AND attempts < :ceiling")
+            for attempts in ("attempts >= :ceiling", f"(attempts > 0 OR {is_unconfirmed}) AND attempts < :ceiling")
         )
         self.find = sql(f"SELECT {columns}, published_at FROM {t} WHERE id = :id")
         self.records_after = sql(f"SELECT {columns}, published_at FROM {t} WHERE seq > :after ORDER BY seq LIMIT :most")
@@ -284,7 +287,8 @@ class OutboxStatements:
         self.release = sql(f"UPDATE {t} SET attempts = 0, not_before = NULL WHERE id = :id AND {is_pending}")
         self.discard = sql(
             f"UPDATE {t} SET published_at = {now}, leased_until = NULL, last_error = :error "
-            f"WHERE id = :id AND {is_pending} AND attempts > 0 AND COALESCE(leased_until, 0) <= {now}"
+            f"WHERE id = :id AND {is_pending} "
+            f"AND ({is_unconfirmed} OR (attempts > 0 AND COALESCE(leased_until, 0) <= {now}))"
         )
         old = "published_at < :before ORDER BY published_at LIMIT :most"
         skipping = " FOR UPDATE SKIP LOCKED" if kind == "postgresql" else ""
