@@ -12,12 +12,13 @@ from acemq.cli import bulk
 from acemq.cli.command import command
 from acemq.cli.exit_codes import ExitCode
 from acemq.cli.finder import operator
+from acemq.cli.logs import printable
 from acemq.cli.options import By, Yes
 from acemq.cli.output import Output, counted, progress_bar
 from acemq.cli.overview import check_any_source
 from acemq.cli.sources import SourcesAccess
 from acemq.ops.attention.progress import listed
-from acemq.ops.erasure import Erasure, Holding
+from acemq.ops.erasure import STORED_PAYLOADS, Erasure, Holding
 
 commands = typer.Typer()
 
@@ -60,7 +61,8 @@ def erase(
         for each in holdings
     ]
     facts = {"found": found, "looked": erasure.looked, "gaps": erasure.gaps, "left": left, "dry": dry_run}
-    output.json_result(affected, skipped={}, took=timedelta(seconds=time.monotonic() - began), **facts)
+    took = timedelta(seconds=time.monotonic() - began)
+    output.json_result(affected, skipped={}, took=took, similar=erasure.similar, **facts)
     if left or erasure.gaps:
         output.line("This is not all. Deal with the rest as advised above, then repeat the command.")
         raise typer.Exit(ExitCode.PARTLY)
@@ -74,9 +76,16 @@ def _show(erasure: Erasure, output: Output) -> None:
     if rows:
         output.table(("PLACE", "FOUND", "IN FIELDS", "IDS", "ACTION"), rows, right=("FOUND",))
     else:
-        output.line("The value was not found.")
+        output.line("The value was not found as a whole word.")
+    for place, ids in erasure.similar.items():
+        output.line(printable(f"Check these in {place}, which have it inside a longer word and stay: {listed(ids)}"))
+    if stored := erasure.holdings.get(STORED_PAYLOADS):
+        output.line("Note the keys of the stored payloads, because no search finds them after their messages are gone:")
+        for key in dict.fromkeys(stored.ids):
+            output.unbroken(printable(f"  {key}"))
     output.line()
-    output.line(f"Looked in: {', '.join(erasure.looked) or 'nothing'}. Waiting messages and streams are not searched.")
+    output.line(f"Looked in: {', '.join(erasure.looked) or 'nothing'}.")
+    output.line("Waiting messages, streams, and idempotency and dedupe keys are not searched.")
     for gap in erasure.gaps:
         output.line(gap)
 

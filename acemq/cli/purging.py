@@ -34,7 +34,11 @@ def purge_messages(
     where: Where = None,
     older_than: Annotated[
         timedelta | None,
-        typer.Option(parser=duration, metavar="TIME", help="Only messages that have failed longer ago than this."),
+        typer.Option(
+            parser=duration,
+            metavar="TIME",
+            help="Only messages that have failed longer ago than this. If that time is unknown, the sending counts.",
+        ),
     ] = None,
     dry_run: DryRun = False,
     yes: Yes = False,

@@ -13,6 +13,7 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq.core.connection import runtime_of
+from acemq.core.topology.names import DEAD_LETTER_SUFFIXES, dead_letter_queue_of, parked_queue_of
 from acemq.core.transport import QueueUnavailable, TimedOut, TransportError
 from acemq.errors import AcemqError, AuthenticationError, ClosedError, ConnectionFailedError
 from acemq.jobs.lag import LATE_AFTER
@@ -83,6 +84,24 @@ async def survey_broker(
         if not survey.has_answer:
             raise
     return survey.result()
+
+
+def dead_letter_depths(survey: BrokerSurvey, sources: Sources) -> dict[str, int | None]:
+    """Return the queues in which failed messages may lie, with their depths. Those of `unread` queues are left out.
+
+    `None`: the survey has not asked whether it exists, because it is shared or its own queue is gone.
+    """
+    declared = () if sources.topology is None else (each.name for each in sources.topology.queues)
+    names = [name for name in declared if name.endswith(DEAD_LETTER_SUFFIXES)]
+    for queue in (*consumed_queues(sources.topology), *sources.queues, *survey.processes.queues):
+        if queue not in survey.unread:
+            names += (dead_letter_queue_of(queue), parked_queue_of(queue))
+    asked = dict[str, int | None]()
+    for each in survey.queues:
+        if each.ready is not None:
+            asked |= {dead_letter_queue_of(each.queue): each.dead, parked_queue_of(each.queue): each.parked}
+    existing = {name: depth for name, depth in asked.items() if depth is not None}
+    return {**existing, **{name: None for name in names if name not in asked}}
 
 
 class _Survey:

@@ -12,6 +12,7 @@ from msgspec.structs import force_setattr
 
 from acemq.core.connection import runtime_of
 from acemq.core.envelope import message_id_in
+from acemq.core.headers import without_broker_headers
 from acemq.core.message import Message
 from acemq.errors import ConfigurationError
 from acemq.jobs.limits import optional_span
@@ -48,7 +49,7 @@ class MessageSelection(msgspec.Struct, frozen=True):
     ids: frozenset[str] = frozenset()
     """Ticked rows. Empty: any id."""
     older_than: timedelta | None = None
-    """Counts from the last failure. A message whose headers have no time is not selected."""
+    """Counts from the last failure, or else from the sending. A message whose headers have no time is not selected."""
 
     def __post_init__(self) -> None:
         force_setattr(self, "older_than", optional_span("--older-than", self.older_than))
@@ -77,9 +78,10 @@ class MessageSelection(msgspec.Struct, frozen=True):
 
 
 def hash_of(message: Message[bytes]) -> int:
-    """Hash id, body and failure: another library may send no id, and a message can fail in several queues."""
+    """Hash what a look leaves unchanged. Another library may send no id, and a message can fail in several queues."""
     id = message_id_in(message.wire_headers, message.delivery.message_id)
-    return hash((id, message.body, message.failure and (message.failure.queue, message.failure.at)))
+    headers = repr(sorted(without_broker_headers(message.headers).items()))
+    return hash((id, message.body, headers, message.failure))
 
 
 async def preview(

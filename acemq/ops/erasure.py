@@ -16,7 +16,6 @@ from acemq._util.inspection import implements
 from acemq.core.codec import ClaimCheckCodec, Codecs
 from acemq.core.connection import runtime_of
 from acemq.core.message import Message
-from acemq.core.topology import dead_letter_queue_of, parked_queue_of
 from acemq.jobs import Acted, Actor, JobFilter, JobRecord, Jobs, Place
 from acemq.jobs.jobs import opened_store
 from acemq.jobs.jobs import runtime_of as job_runtime_of
@@ -25,7 +24,7 @@ from acemq.jobs.stores.half_done import HALF_DONE_FAULT
 from acemq.mq import AceMQ
 from acemq.ops import bulk_jobs, bulk_messages, looks
 from acemq.ops.audit import audit_act
-from acemq.ops.broker_survey import survey_broker
+from acemq.ops.broker_survey import dead_letter_depths, survey_broker
 from acemq.ops.bulk import MAX_ITEMS, BulkScope
 from acemq.ops.mentions import Mention, PayloadReader
 from acemq.ops.sources import NamedOutbox, Sources, SourceStatus, read_each, read_outboxes, reason_of
@@ -36,6 +35,7 @@ T = TypeVar("T")
 
 ITEMS_PER_CALL = 50
 CALL_SECONDS = 30
+STORED_PAYLOADS = "stored payloads"
 _JOB_ID = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 
 Delete: TypeAlias = Callable[[Sources, Sequence[str], Actor], Awaitable[int]]
@@ -63,6 +63,8 @@ class Erasure:
         self._progress: Callable[[int], None] = lambda searched: None
         self._searched = 0
         self.holdings: dict[str, Holding] = {}
+        self.similar: dict[str, list[str]] = {}
+        """By place, the ids of items that have the value only inside a longer word. They may be another person's."""
         self.looked: list[str] = []
         self.gaps: list[str] = []
         """Notes on the parts that were not searched, or not deleted."""
@@ -112,7 +114,10 @@ class Erasure:
     def _examine(self, place: str, remedy: Delete | str, id: str, fields: dict[str, object]) -> bool:
         self._searched += 1
         self._progress(self._searched)
+        if not self._mention.is_part_of(fields):
+            return False
         if (field := self._mention.field_in(fields)) is None:
+            self.similar.setdefault(place, []).append(id)
             return False
         holding = self.holdings.setdefault(place, Holding(place, remedy))
         holding.ids.append(id)
@@ -122,7 +127,7 @@ class Erasure:
     def _note_stored_payload(self, body: bytes) -> None:
         """The payload of a claim check stays, because a copy of the message may still wait in another queue."""
         if (key := ClaimCheckCodec.key_of(body)) is not None:
-            stored = Holding("stored payloads", "delete them from your payload store")
+            stored = Holding(STORED_PAYLOADS, "delete them from your payload store")
             self.holdings.setdefault(stored.place, stored).ids.append(key)
 
     def _note_searched(self, place: str, payloads: PayloadReader) -> None:
@@ -168,25 +173,28 @@ class Erasure:
             self.gaps.append("The queues of a stopped service are unknown; name them by --app or --topology.")
         if survey.unread:
             self.gaps.append(f"The dead letters of these queues were not read: {', '.join(survey.unread)}.")
-        for each in survey.queues:
-            counts = {dead_letter_queue_of(each.queue): each.dead, parked_queue_of(each.queue): each.parked}
-            for source, count in counts.items():
-                if count is not None:
-                    await self._search_queue(mq, source)
+        for source, depth in dead_letter_depths(survey, sources).items():
+            with self._noting_failure(f"{source} was searched only in part"):
+                if depth is not None or await mq.exists(source):
+                    await self._search_queue(mq, source, depth or 0)
 
-    async def _search_queue(self, mq: AceMQ, source: str) -> None:
+    async def _search_queue(self, mq: AceMQ, source: str, depth: int) -> None:
         covered = set[int]()
         delete = partial(_delete_messages, source, covered)
         payloads = PayloadReader(runtime_of(mq).codecs)
 
         async def see(place: int, message: Message[bytes]) -> None:
-            body = await payloads.read(message.body, message.delivery.content_type)
-            fields: dict[str, object] = {"body": body, "headers": message.wire_headers, "id": message.id}
+            fields: dict[str, object] = {
+                "body": await payloads.read(message.body, message.delivery.content_type),
+                "headers": message.wire_headers,
+                "id": message.id,
+                "key": message.delivery.ordering_key,
+            }
             if self._examine(source, delete, message.id, fields):
                 covered.add(bulk_messages.hash_of(message))
                 self._note_stored_payload(message.body)
 
-        extent = await looks.look(mq, source, see)
+        extent = await looks.look(mq, source, see, known=depth)
         if extent.unread:
             self.gaps.append(f"Only {extent.read:,} of the {extent.total:,} messages of {source} were searched.")
         self._note_searched(source, payloads)
@@ -244,6 +252,7 @@ async def _jobs_with_fields(
                     name: await payloads.read_stored(each.payload, each.content_type) for name, each in steps.items()
                 },
                 "error": [job.last_error, *(run.text for run in runs)],
+                "traceback": [job.traceback, *(run.traceback for run in runs)],
                 "headers": job.headers,
                 "keys": (*job.tags, job.lock, job.dedupe_key),
                 "notes": (job.note, job.progress_note, job.cancel_note, job.created_by),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import cast
 
@@ -12,6 +12,7 @@ from acemq.errors import ConfigurationError, DecodeError
 from acemq.jobs.arguments import from_stored
 
 MIN_CHARACTERS = 4
+MIN_DIGITS = 8
 
 
 class Mention:
@@ -24,24 +25,37 @@ class Mention:
                 f"a value of fewer than {MIN_CHARACTERS} characters would match the data of others; "
                 "give one that names only this person, such as an address"
             )
-        self._pattern = re.compile(rf"(?<!\w)(?<!\w[-+.@']){re.escape(value.casefold())}(?![-+.@]?\w)")
+        if value.isdecimal() and len(value) < MIN_DIGITS:
+            raise ConfigurationError(
+                f"a number of fewer than {MIN_DIGITS} digits would match the amounts and ids of others; "
+                "give an address, or select with `acemq dlq purge --where` and `acemq jobs ls --arg`"
+            )
+        self._value = value.casefold()
+        self._pattern = re.compile(rf"(?<!\w)(?<!\w[-+.@']){re.escape(self._value)}(?![-+.@]?\w)")
 
     def field_in(self, fields: Mapping[str, object]) -> str | None:
         """Return the path of the first field that has the value, such as `body.customer.email`."""
-        left = list(fields.items())[::-1]
-        while left:
-            path, value = left.pop()
-            if isinstance(value, Mapping):
-                members = cast("Mapping[object, object]", value)
-                left += ((f"{path}.{name}", each) for name, each in members.items())
-                left += ((path, name) for name in members)
-            elif isinstance(value, list | tuple):
-                left += ((path, each) for each in cast("Sequence[object]", value))
-            elif value is not None:
-                text = value.decode(errors="replace") if isinstance(value, bytes) else str(value)
-                if self._pattern.search(text.casefold()):
-                    return path
-        return None
+        return next((path for path, text in _texts_in(fields) if self._pattern.search(text)), None)
+
+    def is_part_of(self, fields: Mapping[str, object]) -> bool:
+        """Whether a field has the value at all, even inside a longer word."""
+        return any(self._value in text for _, text in _texts_in(fields))
+
+
+def _texts_in(fields: Mapping[str, object]) -> Iterator[tuple[str, str]]:
+    """Yield the path of each name and value, and its text in small letters."""
+    left = list(fields.items())[::-1]
+    while left:
+        path, value = left.pop()
+        if isinstance(value, Mapping):
+            members = cast("Mapping[object, object]", value)
+            left += ((f"{path}.{name}", each) for name, each in members.items())
+            left += ((path, name) for name in members)
+        elif isinstance(value, list | tuple):
+            left += ((path, each) for each in cast("Sequence[object]", value))
+        elif value is not None:
+            text = value.decode(errors="replace") if isinstance(value, bytes) else str(value)
+            yield path, text.casefold()
 
 
 class PayloadReader:

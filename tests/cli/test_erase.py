@@ -31,6 +31,7 @@ from tests.waiting import LIMIT
 
 AMY, OTHER = "amy@example.org", "t.amy@example.org"
 TOPOLOGY = Topology().queue("orders", dead_letter=True)
+WITH_SHARED_QUEUE = TOPOLOGY.queue("shop.dead")
 CODEC = EncryptedCodec(JsonCodec(), Keyring({"a": bytes(32)}, current="a"))
 PATIENT = "--timeout", "30s"
 
@@ -143,11 +144,61 @@ async def test_a_stored_payload_is_searched_and_named(run, mq, acemq_url, tmp_pa
     app.declare(TOPOLOGY)
     monkeypatch.setitem(sys.modules, "shop", SimpleNamespace(app=app))
     async with acemq.connect(acemq_url, codec=codec) as sender:
-        for to in (AMY, OTHER):
-            await dead_letter(sender, to)
-    ended = await run("erase", AMY, "--app", "shop:app", "--yes", "--json", *PATIENT)
-    (key,) = ended.json["found"][1]["ids"]
-    assert (ended.code, ended.json["affected"], (tmp_path / key).read_text()) == (5, 1, f'"{AMY}"')
+        for number, to in enumerate((OTHER, *[AMY] * 5)):
+            await dead_letter(sender, [to, number])
+    ended = await run("erase", AMY, "--app", "shop:app", "--yes", *PATIENT)
+    assert (ended.code, "5 of 5 deleted" in ended.out) == (5, True)
+    named = [each.read_text() for each in tmp_path.iterdir() if each.name in ended.out]
+    assert sorted(named) == [f'["{AMY}",{number}]' for number in range(1, 6)]
+
+
+@pytest.mark.full
+async def test_a_shared_dead_letter_queue_is_searched_and_that_of_a_deleted_queue(run, mq):
+    for source in ("shop.dead", "orders.dlq"):
+        await mq.declare(Topology().queue(source))
+    await mq.send("shop.dead", "unpaid", correlation_id=AMY)
+    await mq.send("orders.dlq", "unpaid", ordering_key=AMY)
+    words = AMY, "--topology", f"{__name__}:WITH_SHARED_QUEUE", "--json", *PATIENT
+    assert len((await run("explain", *words)).json["next_steps"]) == 2
+    ended = await run("erase", *words, "--yes")
+    assert (ended.code, ended.json["affected"]) == (0, 2)
+
+
+@pytest.mark.full
+async def test_of_two_messages_that_differ_only_in_a_header_the_right_one_is_deleted(run, mq):
+    message = partial(Outgoing, exchange="", routing_key="orders.dlq", body=b"{}", content_type=None, message_id="")
+    await mq.declare(TOPOLOGY)
+    await runtime_of(mq).transport.publish([message(headers={"user": each}) for each in (OTHER, AMY)], within=LIMIT)
+    await run("erase", AMY, "--topology", f"{__name__}:TOPOLOGY", "--yes", *PATIENT)
+    assert [each.headers for each in await mq.pull_many("orders.dlq", bytes, most=2)] == [{"user": OTHER}]
+
+
+@pytest.mark.full
+async def test_a_value_inside_a_longer_word_is_named_and_kept(run, mq):
+    await dead_letter(mq, {"file": f"invoice-{AMY}.pdf"}, message_id="m-1")
+    ended = await run("erase", AMY, "--topology", f"{__name__}:TOPOLOGY", "--yes", *PATIENT)
+    assert "m-1" in ended.out
+    assert (await mq.depth("orders.dlq")).ready == 1
+
+
+def test_a_short_number_is_refused_as_it_may_be_the_amount_of_another_order():
+    with pytest.raises(acemq.ConfigurationError, match="amounts"):
+        Mention("4999")
+
+
+@pytest.mark.full
+async def test_the_cause_in_the_traceback_of_a_job_is_searched(run, tmp_path, monkeypatch):
+    monkeypatch.setenv("ACEMQ_JOBS_URL", url := f"sqlite:///{tmp_path}/jobs.db")
+    async with Jobs(url) as jobs:
+
+        @jobs.task("mail")
+        async def mail():
+            raise FatalError("not sent") from KeyError(AMY)
+
+        job = await mail.enqueue()
+        await jobs.run("default", until_idle=True)
+        await run("erase", AMY, "--yes", *PATIENT)
+        assert await jobs.get(job.id) is None
 
 
 @pytest.mark.full

@@ -87,8 +87,10 @@ def test_only_numbers_ids_and_addresses_are_ignored(one, other, is_same):
 async def test_messages_beyond_the_most_faults_are_still_counted(monkeypatch):
     monkeypatch.setattr(faults, "MAX_FAULTS", 1)
     async with failed(10) as mq:
-        found = await mq.replay("orders.dlq").faults()
-    assert [(each.count, bool(each.fault)) for each in found] == [(6, True), (4, False)]
+        replay = mq.replay("orders.dlq")
+        await replay.run(5)
+        found = await replay.faults()
+    assert [(each.count, bool(each.fault)) for each in found] == [(1, True), (4, False)]
 
 
 @pytest.mark.parametrize("error_text", [True, False])

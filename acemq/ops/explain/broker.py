@@ -10,34 +10,31 @@ from acemq.core import headers as h
 from acemq.core.connection import Connection
 from acemq.core.message import Message
 from acemq.core.routes import RoutingSlip, readable_slip
-from acemq.core.topology import dead_letter_queue_of, parked_queue_of
 from acemq.errors import AcemqError
 from acemq.ops.attention.broker import step_for
 from acemq.ops.attention.entries import NextStep
-from acemq.ops.broker_survey import BrokerSurvey
+from acemq.ops.broker_survey import BrokerSurvey, dead_letter_depths
 from acemq.ops.dead_letters import DeadLetter, scan
 from acemq.ops.explain.history import MAX_MATCHES, Event, Leads, Standing, Trace
 from acemq.ops.filters import MessageFilter
-from acemq.ops.sources import (
-    reason_of,
-)
+from acemq.ops.sources import Sources, reason_of
 from acemq.patterns.control.messages import plain
 from acemq.patterns.ordered.keys import hash_of
 from acemq.patterns.replay.copies import replayed_at
 
 
-async def traces_in_broker(mq: Connection, survey: BrokerSurvey, leads: Leads) -> list[Trace]:
+async def traces_in_broker(mq: Connection, survey: BrokerSurvey, sources: Sources, leads: Leads) -> list[Trace]:
     """The queues are read one after the other, so that the messages of only one are held at a time."""
     traces = [_trace_of_halts(survey, leads)]
-    for each in survey.queues:
-        for source, depth in (
-            (dead_letter_queue_of(each.queue), each.dead),
-            (parked_queue_of(each.queue), each.parked),
-        ):
-            if depth:
-                traces.append(await _trace_in_queue(mq, source, depth, leads))
-            elif depth is not None:
+    for source, depth in dead_letter_depths(survey, sources).items():
+        try:
+            if depth == 0:
                 traces.append(Trace(source="broker", looked=(source,)))
+            elif depth is not None or await mq.exists(source):
+                traces.append(await _trace_in_queue(mq, source, depth or 0, leads))
+        except AcemqError as error:
+            note = f"{source} was not searched: {reason_of(error)}"
+            traces.append(Trace(source="broker", looked=(), unsearched=(note,)))
     return traces
 
 
@@ -49,8 +46,8 @@ def _trace_of_halts(survey: BrokerSurvey, leads: Leads) -> Trace:
         where = f"{halt.name}, partition {halt.partition}"
         events.append(Event(halt.since, "halted", where, halt.error, attempt=halt.attempts, message=halt.message_id))
     unsearched = list(survey.notes)
-    if unread := [*survey.unread, *(each.queue for each in survey.queues if each.ready is None)]:
-        unsearched.append(f"The dead letters of these queues were not read: {', '.join(unread)}.")
+    if survey.unread:
+        unsearched.append(f"The dead letters of these queues were not read: {', '.join(survey.unread)}.")
     answers = len(survey.processes.answers)
     noun = "process" if answers == 1 else "processes"
     return Trace(
@@ -64,10 +61,7 @@ def _trace_of_halts(survey: BrokerSurvey, leads: Leads) -> Trace:
 
 
 async def _trace_in_queue(mq: Connection, source: str, depth: int, leads: Leads) -> Trace:
-    try:
-        found = await scan(mq, source, [_filter_for(leads)], rows=MAX_MATCHES, with_contents=True, known=depth)
-    except AcemqError as error:
-        return Trace(source="broker", looked=(), unsearched=(f"{source} was not searched: {reason_of(error)}",))
+    found = await scan(mq, source, [_filter_for(leads)], rows=MAX_MATCHES, with_contents=True, known=depth)
     messages = found.messages
     extent = found.extent
     gaps = ["Headers keep only the last failure and the last replay of a message."] if messages else []
@@ -97,7 +91,7 @@ def _filter_for(leads: Leads) -> MessageFilter:
         headers = message.wire_headers
         if not leads.ids.isdisjoint((message.id, message.correlation_id, h.text(headers.get(h.CAUSATION)))):
             return True
-        return (h.text(headers.get(h.KEY_HASH)) or "").endswith(key_hash)
+        return message.delivery.ordering_key == leads.text or (h.text(headers.get(h.KEY_HASH)) or "").endswith(key_hash)
 
     return accepts
 

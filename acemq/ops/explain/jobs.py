@@ -17,9 +17,7 @@ from acemq.jobs.tracking import tracked_job_id
 from acemq.ops.attention.entries import NextStep
 from acemq.ops.explain.history import MAX_MATCHES, Event, Leads, Standing, Trace
 from acemq.ops.facts import awaited
-from acemq.ops.sources import (
-    reason_of,
-)
+from acemq.ops.sources import reason_of
 
 _PLACES = {Place.ACTIVE: "active", Place.DEAD: "dead", Place.ARCHIVE: "succeeded"}
 """Active jobs come first, so that a job that ends during the search is not missed."""

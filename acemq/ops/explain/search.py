@@ -53,7 +53,7 @@ async def explain(sources: Sources, id: str, *, within: Duration = SOURCE_LIMIT)
     answering = [outbox for outbox, reading in outboxes if reading.value is not None]
     traces += await asyncio.gather(*(trace_of_related_records(each, id, within) for each in answering))
     if broker and broker[0].value is not None:
-        traces += await traces_in_broker(*broker[0].value, _leads(id, traces))
+        traces += await traces_in_broker(*broker[0].value, sources, _leads(id, traces))
     if sources.jobs is not None and job_store[0].status.state == "read":
         traces.append(await trace_of_related_jobs(sources.jobs, _leads(id, traces), within))
     unsearched = [note for _, note in sources.unread]

@@ -55,9 +55,9 @@ class FaultCounter:
         self._groups[fault].add(failure)
 
     def faults(self) -> list[MessageFault]:
-        """Return the faults, the largest first."""
+        """Return the faults, the largest first. The group of all others comes last, as it cannot be selected."""
         found = (group.as_fault(fault, self._source) for fault, group in self._groups.items())
-        return sorted(found, key=lambda each: (-each.count, each.fault))
+        return sorted(found, key=lambda each: (not each.fault, -each.count, each.fault))
 
 
 class _FaultGroup:
