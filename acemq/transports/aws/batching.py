@@ -53,6 +53,8 @@ class BatchEntry(msgspec.Struct, eq=False):
     """Tries that may have taken effect."""
     sequence: Hashable | None = None
     """Entries with an equal value must be stored in their order. `None`: it has no order."""
+    position: int = 0
+    """The sequence number under which a FIFO queue or topic has stored it."""
 
     @property
     def outcome(self) -> PublishResult:
@@ -113,13 +115,13 @@ class Batcher:
     async def _run(self, entries: list[BatchEntry]) -> None:
         server = self._server
         pauses = count()
-        while entries := self._still_wanted(entries):
+        while wanted := self._still_wanted(entries):
             if not server.is_connected:
-                await server.wait_connected(max(entry.deadline for entry in entries))
+                await server.wait_connected(max(entry.deadline for entry in wanted))
                 continue
-            batch = list(self._fitting(entries))
+            batch = list(self._fitting(wanted))
             await self._send(batch)
-            _fail_overtaken(batch)
+            _fail_overtaken(entries)
             if failed := self._still_wanted(batch):
                 # A longer pause would keep this call from the entries that come next.
                 left = max(entry.deadline for entry in failed) - server.time()
@@ -173,6 +175,7 @@ class Batcher:
                     self._server.report_setback(error)
                 self._note_failure(entry, error)
             elif entry.result is None:
+                entry.position = int(found[0].get("SequenceNumber") or 0)
                 broker_id = found[0].get("MessageId")
                 entry.result = ROUTED if broker_id is None else PublishResult(Published.ROUTED, None, broker_id)
         if items:
@@ -188,16 +191,23 @@ class Batcher:
             entry.give_up(error)
 
 
-def _fail_overtaken(batch: list[BatchEntry]) -> None:
-    """Give up each entry that has failed while a later one of its sequence was stored."""
-    stored = set[Hashable]()
-    for entry in reversed(batch):
+def _fail_overtaken(entries: list[BatchEntry]) -> None:
+    """Fail each entry that a later one of its sequence has overtaken.
+
+    If the answer with its failure was lost, the entry has been repeated, and only its position shows what happened.
+    """
+    next_positions: dict[Hashable, int] = {}
+    for entry in reversed(entries):
         if entry.sequence is None:
             continue
-        if entry.result is not None and entry.result.outcome is Published.ROUTED:
-            stored.add(entry.sequence)
-        elif entry.error is not None and entry.sequence in stored:
-            entry.give_up(entry.error)
+        if entry.result is None or entry.result.outcome is not Published.ROUTED:
+            if entry.error is not None and entry.sequence in next_positions:
+                entry.give_up(entry.error)
+        elif entry.tries > 1 and entry.position > next_positions.get(entry.sequence, inf):
+            error = TimedOut("an answer was lost, and the message is now stored behind a later one of its key")
+            entry.result = PublishResult(Published.FAILED, error)
+        else:
+            next_positions[entry.sequence] = entry.position
 
 
 class Batchers:

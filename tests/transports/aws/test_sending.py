@@ -121,6 +121,17 @@ async def test_a_failed_entry_is_not_stored_behind_a_later_one_of_its_key(stub, 
     assert stored(stub, "f.fifo") == [b"a2", b"b1", b"a3"]
 
 
+async def test_an_entry_whose_failure_is_hidden_by_a_lost_answer_gets_no_receipt_out_of_order(stub, client):
+    async def fail_unseen(parameters, carry_out):
+        await fail_entries(lambda entry: entry["MessageBody"] in ("a1", "b1"), "InternalError")(parameters, carry_out)
+        raise AnswerLost
+
+    await client.queue("f", ordered=True)
+    stub.once(SEND, fail_unseen)
+    batch = [outgoing("f", body.encode(), ordering_key=body[0]) for body in ("a1", "b1", "a2")]
+    assert await client.outcomes(*batch) == ["failed", "routed", "routed"]
+
+
 async def test_the_pause_of_a_failed_send_ends_with_its_time_limit(stub, client):
     await client.queue("f", ordered=True)
     async with client_of(stub.url, reconnect=acemq.Backoff(first=10**6, ceiling=10**6)) as patient:
