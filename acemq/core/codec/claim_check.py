@@ -19,7 +19,7 @@ from acemq.core.clock import Duration, check_duration
 from acemq.core.codec.codecs import without_io
 from acemq.core.codec.formats import AnyCodec, WrappingCodec, as_bytes, names_records
 from acemq.core.envelope import new_id
-from acemq.errors import ConfigurationError, DecodeError, PayloadStoreError
+from acemq.errors import AcemqError, ConfigurationError, DecodeError, PayloadStoreError
 
 T = TypeVar("T")
 
@@ -192,7 +192,7 @@ class ClaimCheckCodec:
         try:
             return await self._reached(lambda: self._store.get(key), f"payload {key!r} could not be read from")
         except PayloadStoreError as error:
-            if isinstance(error.__cause__, TimeoutError | ConnectionError):
+            if isinstance(error.__cause__, TimeoutError | ConnectionError | AcemqError):
                 raise
             # A guess would park good messages: a folder that is not mounted also says "not found".
             advice = "If this means that the payload is gone, `get` must raise KeyError, which parks the message"

@@ -32,6 +32,7 @@ from acemq import (
 )
 from acemq.core.codec import INLINE, STORED
 from acemq.core.consuming import processor
+from acemq.core.transport import NotConnected
 from tests.waiting import LIMIT_SECONDS, until, until_async
 
 AGAIN = RetryPolicy.fixed(3, timedelta())
@@ -182,6 +183,17 @@ async def test_a_publish_is_refused_when_the_store_is_down_and_nothing_is_sent(
 
 async def holds(mq: AceMQ, queue: str, count: int) -> bool:
     return (await mq.depth(queue)).ready == count
+
+
+@pytest.mark.parametrize("error", [FileNotFoundError, ConnectionError, TimeoutError, NotConnected])
+async def test_only_an_error_that_may_mean_a_missing_payload_gets_the_advice_to_raise_key_error(error) -> None:
+    class Failing(MemoryPayloadStore):
+        async def get(self, key: str) -> bytes:
+            raise error("no payload")
+
+    with pytest.raises(PayloadStoreError) as raised:
+        await ClaimCheckCodec(JsonCodec(), Failing()).decode(STORED + b"key", str)
+    assert ("must raise KeyError" in str(raised.value)) is (error is FileNotFoundError)
 
 
 async def test_a_store_that_hangs_is_given_up_after_its_time(mq: AceMQ, queue: str, store: Store) -> None:
