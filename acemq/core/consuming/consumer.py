@@ -223,6 +223,14 @@ class Consumer(AnyConsumer):
         return self._subscriber.extra_prefetch.is_exhausted
 
     @property
+    def is_held_up_by_handlers(self) -> bool:
+        """Whether handlers that do not end would be a standstill. A time limit says that they may need so long."""
+        if self.settler.in_place and self.waiting:
+            return True
+        may_have_backlog = self.waiting > 0 or self.in_flight >= self._subscriber.prefetch
+        return may_have_backlog and not self._has_time_limit
+
+    @property
     def blocked_by(self) -> str | None:
         """Why all messages wait behind one that keeps its place. `None`: they do not."""
         return None

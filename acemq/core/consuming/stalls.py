@@ -1,8 +1,8 @@
 """Detects stalled consumers, where messages wait and none is settled, and reports what they wait for.
 
 It compares counts once a second. Where a handler or its worker waits for the library, that code notes the reason with
-`waiting_for`. A handler without such a note does its own work, and may need the time. In an ordered queue or a
-stream it is reported all the same, because no other process can take the messages behind it.
+`waiting_for`. A handler without such a note does its own work. It is reported if it has no time limit and keeps other
+messages waiting. In an ordered queue or a stream, a limit is no excuse, as no other process can take those messages.
 """
 
 from __future__ import annotations
@@ -104,7 +104,7 @@ def _wait_of(message: Message[Any], consumer: Consumer) -> str:
 
 
 def _reason(consumer: Consumer) -> str | None:
-    """Return what most messages wait for. `None`: a handler runs that does not wait for the library."""
+    """Return what most messages wait for. `None`: a handler runs that may need the time."""
     if consumer.blocked_by is not None:
         return consumer.blocked_by
     if consumer.is_prefetch_exhausted:
@@ -118,7 +118,7 @@ def _reason(consumer: Consumer) -> str | None:
     for task in tasks:
         wait = consumer.waits.of(task)
         if wait is None and task.get_name() == consumer.handler_task_name:
-            if not (consumer.settler.in_place and consumer.waiting):
+            if not consumer.is_held_up_by_handlers:
                 return None
             wait = f"the handler {consumer.handler!r}"
         if wait is not None:

@@ -110,3 +110,23 @@ async def test_a_handler_that_holds_up_a_stream_is_reported(caplog):
         async with stream.read(audit, start=acemq.From.first()):
             await until(lambda: "1 in work, waiting for the handler" in caplog.text)
             may_end.set()
+
+
+@pytest.mark.parametrize("prefetch", [1, 10])
+async def test_a_plain_queue_is_reported_if_messages_wait_behind_a_handler_without_a_time_limit(mq, caplog, prefetch):
+    may_end = asyncio.Event()
+
+    async def ship(order: int) -> None:
+        await may_end.wait()
+
+    await mq.declare(acemq.Topology().queue("limited").queue("endless"))
+    for queue in ("limited", "endless"):
+        await mq.send_many(queue, [1, 2])
+    async with (
+        mq.consume("limited", int, ship, concurrency=1, prefetch=prefetch, handler_timeout=3_600),
+        mq.consume("endless", int, ship, concurrency=1, prefetch=prefetch),
+    ):
+        await until(lambda: "1 in work, waiting for the handler" in caplog.text)
+        health = await problems(mq)
+        may_end.set()
+    assert ("'endless'" in health, "'limited'" in health) == (True, False)
