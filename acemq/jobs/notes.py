@@ -15,7 +15,7 @@ from acemq.jobs.stores.signals import ENDED, NOTES, TIMED_OUT, Entries, signal_e
 from acemq.jobs.values import EncodedResult
 
 NoteKind: TypeAlias = Literal[
-    "called", "seen", "failed", "cancelled", "excused", "passed", "withdrawn", "retry", "cut off", "progress", "plan"
+    "called", "seen", "failed", "cancelled", "excused", "withdrawn", "retry", "cut off", "progress", "plan"
 ]
 """
 - `called`: the handler has called the step or wait `name`.
@@ -23,7 +23,6 @@ NoteKind: TypeAlias = Literal[
 - `failed`: the step `name` has raised the error in `data`.
 - `cancelled`: the handler has cancelled the step `name`.
 - `excused`: a replay need not come to `name`, and its earlier notes set no order.
-- `passed`: a run has gone on without some records, whose digest is `name`. Its retry does so at once.
 - `withdrawn`: the note whose number is `name` no longer counts.
 - `retry`: the step `name` has failed, and runs again by its own policy. `data` is a `StepRetry`.
 - `cut off`: a suspension has come too early, so the later ones wait longer.

@@ -24,6 +24,9 @@ async def work(url, *, starts=False, signal=None, ids=()):
 
     async def flow(subject: str) -> None:
         job = current_job()
+        await job.step("outer", lambda: job.step("inner", int, "1"))
+        with suppress(ValueError):
+            await job.step("caught", int, "wrong")
         with suppress(TimeoutError):
             await job.wait_for("never", str, timeout=0)
         await job.sleep("nap", 0)

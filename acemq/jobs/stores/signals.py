@@ -45,6 +45,8 @@ SIGNAL = f"{PREFIX}signal "
 _RECEIPT = f"{PREFIX}receipt "
 ENQUEUED = f"{PREFIX}enqueued "
 """Has the ids of the jobs that a step is about to enqueue."""
+FINAL = f"{PREFIX}final "
+"""The failure in the note whose number follows is final. This entry gives the next step all attempts of the job."""
 NOTES = f"{PREFIX}notes "
 """Begins the name of an entry with a list of notes. The number of the first one follows."""
 
@@ -74,6 +76,8 @@ class StoredWait(msgspec.Struct, frozen=True, omit_defaults=True):
     """The signals that the wait reads as a queue."""
     jobs: int | None = None
     """The number of jobs for which it waits."""
+    version: int = 0
+    """The version of the task that has begun the wait. Older releases of acemq store none."""
 
     @classmethod
     def of(cls, entry: EncodedResult) -> StoredWait:

@@ -24,7 +24,7 @@ from acemq.errors import (
     UnreadableResultError,
 )
 from acemq.jobs.context import CancelReason
-from acemq.jobs.limits import ERROR_LIMIT, LONGEST_DELAY, TRACEBACK_LIMIT, cut
+from acemq.jobs.limits import ERROR_LIMIT, JOB_RETRY, LONGEST_DELAY, TRACEBACK_LIMIT, cut
 from acemq.jobs.task import Task
 from acemq.jobs.values import (
     Bury,
@@ -148,6 +148,18 @@ def decide(
         reason = DeadReason.THROTTLED if failure.kind == "throttled" else DeadReason.TRANSIENT
     asked = result.delay if isinstance(result, Ack) else _limited(failure.retry_after, task)
     return _retry(job, task, attempt, asked, reason, describe(task, reason, error))
+
+
+def is_sure_retry(outcome: JobOutcome | None, attempt: int, limit: int | None, time_left: timedelta | None) -> bool:
+    """Whether the handler's reaction to an error can be put off, because another run will follow in time.
+
+    Endless retries would put it off for ever, so they count as the default ones. A new jitter may double the delay.
+    """
+    if limit is None and time_left is None:
+        limit = JOB_RETRY.max_attempts
+    if not isinstance(outcome, Retry) or (limit is not None and attempt >= limit):
+        return False
+    return time_left is None or 2 * outcome.delay < time_left
 
 
 def is_unreadable(outcome: JobOutcome | None) -> TypeGuard[Bury]:

@@ -53,7 +53,7 @@ from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.dependency_results import read_dependency_results
 from acemq.jobs.worker.duplicates import Duplicate
-from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned, GivenUp, decide
+from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned, GivenUp, decide, is_sure_retry
 from acemq.jobs.worker.versions import take_over
 from acemq.jobs.worker.workflow.branches import Branches, Suspended, is_suspension
 from acemq.jobs.worker.workflow.workflow import Workflow
@@ -267,6 +267,12 @@ class JobRun:
         if isinstance(outcome, Retry) and any(each.is_in(result) for each in self.given_up):
             return Bury(job=outcome.job, reason=outcome.reason, failure=outcome.failure)
         return outcome
+
+    def will_retry(self, error: Exception) -> bool:
+        """Whether the job would run again if its handler raised this error now."""
+        age = self._worker.clock.now() - self.job.scheduled_for
+        time_left = None if (max_age := self.task.defaults.max_age) is None else max_age - age
+        return is_sure_retry(self.decide(error), self.attempt, self.job.max_attempts, time_left)
 
     async def _read_results(self) -> bool:
         read = partial(read_dependency_results, self.job.after, self._worker.store, self._worker.runtime)

@@ -11,6 +11,7 @@ import copy
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import asynccontextmanager, nullcontext
 from datetime import datetime, timedelta
+from functools import partial
 from typing import Any, TypeAlias
 
 import msgspec
@@ -40,7 +41,7 @@ from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.stores.signals import as_entry, begun_waits
 from acemq.jobs.task import Task
 from acemq.jobs.values import AttemptRecord, Bury, DeadReason, EncodedResult, FailureText, JobOutcome, Retry, Snooze
-from acemq.jobs.worker.failures import decide, describe, has_timeout
+from acemq.jobs.worker.failures import decide, describe, has_timeout, is_sure_retry
 from acemq.jobs.worker.job_run import JobRun
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.step_codec import StepCodec, are_handles
@@ -172,6 +173,21 @@ class SagaJobRun:
             return Bury(job=self._job, reason=outcome.reason, failure=outcome.failure)
         return outcome
 
+    async def _retry_forecast(self, deadline: datetime | None = None) -> Callable[[Exception], bool]:
+        """Return a function that says whether the next step or undo function would run again after an error."""
+        if (max_age := self._plan.rules.defaults.retry.max_age) is not None:
+            end = self._clock.now() + max_age - await self._time_of_retries()
+            deadline = min(deadline or end, end)
+        return partial(self._will_retry, deadline)
+
+    def _will_retry(self, deadline: datetime | None, error: Exception) -> bool:
+        is_stopping = self._cause is None and self._run.is_cancel_requested
+        if is_stopping or any(each.is_in(error) for each in self._run.given_up):
+            return False
+        outcome = decide(self._job, error, self._plan.rules, self._tries, None)
+        time_left = None if deadline is None else deadline - self._clock.now()
+        return is_sure_retry(outcome, self._tries, self._plan.rules.defaults.retry.max_attempts, time_left)
+
     async def _time_of_retries(self) -> timedelta:
         """Return the time since the first failure of the current step or undo function."""
         newest_first = [run for run in reversed(await self._journal.earlier_runs()) if run.counted]
@@ -195,7 +211,8 @@ class SagaJobRun:
             if not (is_in_doubt or was_waiting) and (why := self._why_stop(deadline, was_cancelled)):
                 await self._stop(step, f"{why} before")
                 break
-            match await self._call("step", step.name, step.do, step.timeout or self._plan.call_timeout):
+            limit = step.timeout or self._plan.call_timeout
+            match await self._call("step", step.name, step.do, limit, await self._retry_forecast(deadline)):
                 case BaseException() as error:
                     return await self._after_failure(step, error, deadline, is_in_doubt=is_in_doubt)
                 case Snooze() as wait:
@@ -343,12 +360,18 @@ class SagaJobRun:
         """
         limit = step.undo_timeout or self._plan.call_timeout
         result = self._results[step.name]
-        end = await self._call("undo", step.name, undo, limit, result)
-        for _ in range(1, step.attempts):
-            if isinstance(end, BaseException):
-                if step.delay:
-                    await self._run.pause(step.delay)
-                end = await self._call("undo", step.name, undo, limit, result)
+        by_saga = await self._retry_forecast()
+        attempt = 1
+
+        def will_retry(error: Exception) -> bool:
+            return attempt < step.attempts if step.has_own_retries else by_saga(error)
+
+        end = await self._call("undo", step.name, undo, limit, will_retry, result)
+        while isinstance(end, BaseException) and attempt < step.attempts:
+            attempt += 1
+            if step.delay:
+                await self._run.pause(step.delay)
+            end = await self._call("undo", step.name, undo, limit, will_retry, result)
         if isinstance(end, BaseException) and not step.has_own_retries:
             retry = await self._decide(end)
             if isinstance(retry, Retry) and not any(each.is_in(end) for each in self._run.given_up):
@@ -360,7 +383,13 @@ class SagaJobRun:
     # Calls of the program
 
     async def _call(
-        self, what: str, step: str, function: Callable[..., Awaitable[object]], limit: timedelta, *results: object
+        self,
+        what: str,
+        step: str,
+        function: Callable[..., Awaitable[object]],
+        limit: timedelta,
+        will_retry: Callable[[Exception], bool],
+        *results: object,
     ) -> _End:
         """Call a step or an undo function. Raises if the run itself is to end."""
         self._journal.check_may_begin()
@@ -370,7 +399,7 @@ class SagaJobRun:
         name = step if what == "step" else f"{step}/undo"
         workflow = self._workflow
         reached = workflow.names.reached()
-        workflow.turns.begin_call(name)
+        workflow.turns.begin_call(name, will_retry)
         span = nullcontext() if self._spans is None else self._spans.span(what, step, self._report)
         try:
             with within_step(name, function, of_saga=True), span, workflow.steps.enqueueing_once(name):
@@ -379,8 +408,8 @@ class SagaJobRun:
         except (KeyboardInterrupt, GeneratorExit):
             raise
         except BaseException as error:
-            if self._run.fault is not None:  # It is no failure of the step, so nothing is undone.
-                raise
+            if self._run.fault is not None and not workflow.turns.is_retrying:
+                raise  # It is no failure of the step, so nothing is undone.
             if isinstance(error, HandlerTimeoutError):
                 await self._run.wait_for_threads()
             if self._run.cancelled is not None:  # The cancellation counts even if the function has caught it.

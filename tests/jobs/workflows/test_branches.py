@@ -1,6 +1,8 @@
 """Branches of a handler: none is cut off, and a replay decides each race as the first run did."""
 
 import asyncio
+import sys
+import time
 from contextlib import suppress
 from datetime import timedelta
 
@@ -297,7 +299,7 @@ async def test_a_slow_replay_turns_no_recorded_outcome_into_a_timeout(world, sta
     async def transfer(job):
         try:
             with suppress(ValueError):
-                await asyncio.wait_for(job.step("deposit", deposit), 2)
+                await asyncio.wait_for(job.step("deposit", deposit, retry=RetryPolicy.none()), 2)
         except TimeoutError:
             await job.step("refund", world.do, "refund")
 
@@ -342,3 +344,53 @@ async def test_a_suspension_spares_a_task_that_serves_the_whole_program(world, s
     await start(handler)
     await world.advance(1)
     assert [task.cancel() for task in tasks] == [True]
+
+
+@pytest.mark.virtual_time
+@pytest.mark.parametrize("wrap", [alone, asyncio.gather, in_group, lambda call: in_group(with_errors(in_group(call)))])
+async def test_the_winner_stays_although_the_loser_ends_before_the_next_call(world, start, wrap):
+    async def handler(job: JobContext):
+        slow = asyncio.create_task(job.step("slow", asyncio.sleep, 2))
+        quick = asyncio.ensure_future(wrap(job.step("quick", asyncio.sleep, 1)))
+        done, _ = await asyncio.wait([slow, quick], return_when=asyncio.FIRST_COMPLETED)
+        world.calls.append(done == {quick})
+        await slow
+        await job.sleep("nap", HOUR)
+
+    await world.result(await start(handler))
+    assert world.calls == [True, True]
+
+
+@pytest.mark.skipif(sys.version_info < (3, 12), reason="Eager tasks need Python 3.12.")
+async def test_an_eager_task_factory_hides_no_branch_of_anyio(world, start):
+    async def ask(job):
+        await asyncio.sleep(0.1)
+        await job.step("request", world.do, "request")
+
+    async def handler(job: JobContext):
+        async with anyio.create_task_group() as group:
+            group.start_soon(job.wait_for, "signed", None)
+            group.start_soon(ask, job)
+
+    asyncio.get_running_loop().set_task_factory(asyncio.eager_task_factory)
+    try:
+        handle = await start(handler)
+        await world.advance(1)
+    finally:
+        asyncio.get_running_loop().set_task_factory(None)
+    assert ((await handle.get()).view, world.calls) == ("suspended", ["request"])
+
+
+@pytest.mark.full
+async def test_a_blocked_event_loop_does_not_use_up_the_time_of_a_branch(world, start):
+    async def ask(job):
+        await asyncio.sleep(0.01)
+        asyncio.get_running_loop().call_soon(time.sleep, 1.1)
+        await turns()
+        await job.step("request", world.do, "request")
+
+    async def handler(job: JobContext):
+        await asyncio.gather(job.sleep("nap", HOUR), ask(job))
+
+    await world.result(await start(handler, timeout=4, retry=RetryPolicy.none()))
+    assert world.calls == ["request"]

@@ -6,7 +6,18 @@ from uuid import uuid4
 
 import pytest
 
-from acemq import BlockingJobs, EncryptedCodec, FatalError, JobContext, JobFailedError, JsonCodec, Keyring, Retention
+from acemq import (
+    BlockingJobs,
+    Dedupe,
+    EncryptedCodec,
+    FatalError,
+    JobContext,
+    JobFailedError,
+    JsonCodec,
+    Keyring,
+    Retention,
+    Until,
+)
 from tests.jobs.workflows.kills import open_world
 
 HOUR, DAY = timedelta(hours=1), timedelta(days=1)
@@ -14,7 +25,7 @@ HOUR, DAY = timedelta(hours=1), timedelta(days=1)
 
 @pytest.mark.parametrize("form", ["batch", "loop", "thread"])
 async def test_a_step_that_runs_again_neither_doubles_nor_loses_a_job(world, jobs, start, form):
-    child, lists = jobs.task("child")(world.do).options(lock="one"), ["aab", "cbaa"]
+    child, lists = jobs.task("child")(world.do).options(lock="one"), ["aab", "cbaa" if form == "batch" else "baac"]
 
     async def fan_out():
         names = lists.pop(0)
@@ -42,7 +53,7 @@ async def test_new_ids_give_a_failing_step_no_new_attempts(world, jobs, start):
     child = jobs.task("child")(world.do)
 
     async def fan_out():
-        await child.enqueue(str(uuid4().int % 10**18))
+        await child.options(dedupe=Dedupe(str(uuid4()), Until.DONE)).enqueue("a")
         raise ConnectionError
 
     async def handler(job: JobContext):
@@ -51,11 +62,11 @@ async def test_new_ids_give_a_failing_step_no_new_attempts(world, jobs, start):
     assert ((await world.run(await start(handler), HOUR)).reason, len(world.calls)) == ("transient", 5)
 
 
-async def test_a_repeated_call_with_a_fresh_uuid_is_refused_until_a_requeue(world, jobs, start):
+async def test_a_repeated_call_with_other_arguments_is_refused_until_a_requeue(world, jobs, start):
     child = jobs.task("child")(world.do)
 
     async def fan_out(job):
-        await child.enqueue(f"payout {uuid4()}")
+        await child.enqueue(f"payout at {world.clock.now()}")
         if job.fence == 1:
             raise ConnectionError
 
@@ -63,7 +74,7 @@ async def test_a_repeated_call_with_a_fresh_uuid_is_refused_until_a_requeue(worl
         await job.step("start", fan_out, job)
 
     job = await world.run(handle := await start(handler))
-    assert (job.reason, "with another UUID" in job.last_error, len(world.calls)) == ("fatal", True, 1)
+    assert (job.reason, "with other arguments" in job.last_error, len(world.calls)) == ("fatal", True, 1)
     await jobs.dead.requeue(handle.id, by="amy")
     assert (await world.result(handle), len(world.calls)) == (None, 2)
 
@@ -178,3 +189,19 @@ async def test_a_call_is_known_again_whatever_the_order_of_its_sets_and_keys(wor
 
     await world.result(await start(handler))
     assert world.calls == ["child"]
+
+
+async def test_calls_with_dedupe_keys_may_change_their_arguments_and_order(world, jobs, start):
+    child = jobs.task("child")(world.do)
+
+    async def fan_out(job):
+        for name in "a" if job.fence == 1 else "ba":
+            await child.options(dedupe=Dedupe(name, Until.DONE)).enqueue(f"{name}{job.fence}")
+        if job.fence == 1:
+            raise ConnectionError
+
+    async def handler(job: JobContext):
+        await job.step("start", fan_out, job)
+
+    await world.result(await start(handler))
+    assert world.calls == ["a1", "b2"]

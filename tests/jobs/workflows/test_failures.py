@@ -64,7 +64,7 @@ async def test_a_replay_gets_the_same_error(world, start, call, kind, read):
             seen.append((type(error).__name__, str(error), read(error)))
             await job.sleep("nap", HOUR)
 
-    await world.result(handle := await start(handler))
+    await world.result(handle := await start(handler, retry=RetryPolicy.none()))
     assert (seen, world.calls) == ([seen[0]] * 2, ["a"])
     assert "secret" not in str(await world.link.steps(handle.id))
 
@@ -214,6 +214,18 @@ async def test_a_renamed_step_is_logged(world, start, caplog):
 
     await world.result(await start(handler))
     assert "goes on before it has come to its recorded step 'charge'" in caplog.text
+
+
+@pytest.mark.parametrize(("max_age", "tries"), [(None, 5), (35, 3)])
+async def test_the_cleanup_of_a_plain_handler_runs_although_its_attempts_have_no_limit(world, start, max_age, tries):
+    def handler(job: JobContext):
+        try:
+            job.step_sync("deposit", lambda: world.calls.append("try") or int("wrong"))
+        finally:
+            job.step_sync("mail", lambda: world.calls.append("mail"))
+
+    job = await world.run(await start(handler, retry=RetryPolicy.fixed(None, 10), max_age=max_age), HOUR)
+    assert (job.state, world.calls) == ("dead", ["try"] * tries + ["mail"])
 
 
 # Sagas

@@ -6,12 +6,13 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import JobContext, RetryPolicy, Saga, current_job
+from acemq import Failure, JobContext, RetryPolicy, Saga, current_job
 from acemq.jobs.values import FencedId
 
 pytestmark = pytest.mark.virtual_time
 
 HOUR = timedelta(hours=1)
+TRIES = ["try"] * 3
 
 
 async def deposit(world, failures=1):
@@ -40,8 +41,8 @@ def run(request, world, jobs, start):
 @pytest.mark.parametrize("how", ["except", "gather", "late gather", "race"])
 async def test_a_failure_that_is_raised_again_after_a_refund_stays(world, run, how):
     async def code(job):
-        task = asyncio.create_task(job.step("deposit", deposit, world))
-        slow = job.step("slow", asyncio.sleep, 0.05)
+        task = asyncio.create_task(job.step("deposit", deposit, world, 3))
+        slow = asyncio.sleep(0.05) if how == "race" else job.step("slow", asyncio.sleep, 0.05)
         if how == "except":
             await slow
             try:
@@ -60,7 +61,7 @@ async def test_a_failure_that_is_raised_again_after_a_refund_stays(world, run, h
             await task
 
     job = await run(code)
-    assert (job.state, world.calls) == ("dead", ["try", "refund"])
+    assert (job.state, world.calls) == ("dead", [*TRIES, "refund"])
     assert job.reason in ("transient", "compensated")
 
 
@@ -96,7 +97,10 @@ async def test_a_failure_that_an_outer_step_has_caught_stays(world, start, how, 
     async def handler(job: JobContext):
         await job.step("outer", outer, job, **({"retry": retry} if retry else {}))
 
-    await world.result(await start(handler))
+    def classify(error):
+        return Failure.FATAL if isinstance(error, ConnectionError | TimeoutError) else None
+
+    await world.result(await start(handler, classify=classify))
     assert world.calls == (["try", "refund"] if how == "fails" else ["refund"])
 
 
@@ -157,12 +161,12 @@ async def test_a_refund_in_a_helper_of_finally_makes_the_failure_final(world, ru
     async def code(job):
         is_paid = False
         try:
-            await job.step("deposit", deposit, world)
+            await job.step("deposit", deposit, world, 3)
             is_paid = True
         finally:
             await settle(job, is_paid)
 
-    assert ((await run(code)).state, world.calls) == ("dead", ["try", "refund"])
+    assert ((await run(code)).state, world.calls) == ("dead", [*TRIES, "refund"])
 
 
 @pytest.mark.parametrize(("failures", "state"), [(2, "succeeded"), (99, "dead")])
@@ -183,7 +187,7 @@ async def test_failures_that_only_other_branches_have_outlived_are_retried(world
 @pytest.mark.parametrize("how", ["condition", "except", "late"])
 async def test_a_failure_stays_after_a_refund_in_or_after_finally(world, run, how):
     async def code(job):
-        task = asyncio.create_task(job.step("deposit", deposit, world))
+        task = asyncio.create_task(job.step("deposit", deposit, world, 3))
         await asyncio.sleep(0.2 if how == "late" else 0)
         try:
             try:
@@ -197,7 +201,7 @@ async def test_a_failure_stays_after_a_refund_in_or_after_finally(world, run, ho
                 await job.step("refund", world.do, "refund")
             raise
 
-    assert ((await run(code)).state, world.calls) == ("dead", ["try", "mail", "refund"])
+    assert ((await run(code)).state, world.calls) == ("dead", [*TRIES, "mail", "refund"])
 
 
 async def test_as_completed_gives_the_same_results_before_its_timeout(world, start):
@@ -212,3 +216,46 @@ async def test_as_completed_gives_the_same_results_before_its_timeout(world, sta
 
     await world.result(await start(handler))
     assert world.calls == [[1, 2]] * 2
+
+
+@pytest.mark.parametrize(("failures", "state"), [(2, "succeeded"), (99, "dead")])
+@pytest.mark.parametrize("how", ["late", "finally", "gather in finally"])
+async def test_a_failure_that_is_still_under_way_gets_its_retries_first(world, run, how, failures, state):
+    async def late(job):
+        task = asyncio.create_task(job.step("deposit", deposit, world, failures))
+        await asyncio.sleep(0.2)
+        await job.step("mail", world.do, "mail")
+        await task
+
+    async def tidy(job):
+        try:
+            await job.step("deposit", deposit, world, failures)
+        finally:
+            mail = job.step("mail", world.do, "mail")
+            await (mail if how == "finally" else asyncio.gather(mail))
+
+    job = await run(late if how == "late" else tidy)
+    assert (job.state, world.calls) == (state, [*TRIES, "mail"])
+
+
+async def test_a_refund_has_attempts_of_its_own_and_is_never_followed_by_the_deposit(world, run):
+    async def refund():
+        if world.calls.count(await world.do("refund")) < 3:
+            raise OSError
+
+    async def code(job):
+        try:
+            await job.step("deposit", deposit, world, 3)
+        except ConnectionError:
+            await job.step("refund", refund)
+
+    assert ((await run(code)).state, world.calls) == ("succeeded", TRIES + ["refund"] * 3)
+
+
+async def test_a_failure_that_the_code_has_put_behind_it_is_not_retried(world, run):
+    async def code(job):
+        with suppress(ConnectionError):
+            await job.step("deposit", deposit, world)
+        await job.step("mail", world.do, "mail")
+
+    assert ((await run(code)).state, world.calls) == ("succeeded", ["try", "mail"])

@@ -1,6 +1,7 @@
 """A build whose code does not come to all records of a job leaves it for another build."""
 
 import asyncio
+from contextlib import suppress
 
 import pytest
 
@@ -11,7 +12,7 @@ MINUTE = 60
 
 
 class Deploys:
-    """Runs one job with one build after another. A build is the list of its calls, of which `nap` is a wait."""
+    """Runs one job with one build after another. A build is the list of its calls, of which `nap` and `ok` wait."""
 
     def __init__(self, form):
         self._form, self._clock, self._id = form, MovableClock(), None
@@ -25,7 +26,11 @@ class Deploys:
         async def code(subject):
             job = current_job()
             for name in names.split():
-                await (job.sleep(name, 2 * MINUTE) if name == "nap" else job.step(name, self._do, name))
+                if name == "ok":
+                    with suppress(TimeoutError):
+                        await job.wait_for(name, bool, timeout=2 * MINUTE)
+                else:
+                    await (job.sleep(name, 2 * MINUTE) if name == "nap" else job.step(name, self._do, name))
 
         async def handler(job: JobContext, subject: int):
             await (asyncio.gather(code(subject)) if self._form == "branch" else code(subject))
@@ -47,18 +52,55 @@ def deploys(request):
 
 @pytest.mark.parametrize("old", ["reserve ship", "reserve"])
 async def test_an_old_build_neither_passes_a_wait_nor_ends_its_job(deploys, old):
-    await deploys.run("reserve nap release", 1)
+    await deploys.run("reserve ok release", 1)
     assert await deploys.run(old, 2) == ("busy", "reserve")
-    assert await deploys.run("reserve nap release", 1) == ("succeeded", "reserve release")
+    assert await deploys.run("reserve ok release", 1) == ("succeeded", "reserve release")
 
 
 async def test_a_higher_version_changes_its_steps_at_once(deploys):
-    await deploys.run("reserve check nap ship", 1)
-    assert await deploys.run("mail reserve nap ship", 2, version=2) == ("succeeded", "reserve check mail ship")
+    await deploys.run("reserve check ok ship", 1)
+    assert await deploys.run("mail reserve ok ship", 2, version=2) == ("succeeded", "reserve check mail ship")
+
+
+async def test_changed_steps_go_on_at_once_if_they_pass_no_wait_for_a_signal(deploys):
+    await deploys.run("ok reserve check nap ship", 3)
+    assert await deploys.run("ok mail reserve nap ship", 2) == ("succeeded", "reserve check mail ship")
 
 
 @pytest.mark.full
-async def test_changed_steps_go_on_after_an_hour_without_another_build(deploys):
-    await deploys.run("reserve check nap ship", 1)
-    assert await deploys.run("mail reserve nap ship", 59) == ("busy", "reserve check")
-    assert await deploys.run("mail reserve nap ship", 3) == ("succeeded", "reserve check mail ship")
+async def test_an_old_build_does_not_pass_a_wait_after_an_hour_either(deploys):
+    await deploys.run("reserve ok release", 1)
+    assert await deploys.run("reserve ship", 63) == ("dead", "reserve")
+
+
+async def test_unknown_steps_are_left_to_a_younger_worker():
+    async def check(job: JobContext):
+        await job.step("check", asyncio.sleep, 0)
+        await job.sleep("nap", 3)
+
+    async def ship(job: JobContext):
+        await job.step("ship", asyncio.sleep, 0)
+
+    async def block():
+        await is_free.wait()
+
+    clock, is_free = MovableClock(), asyncio.Event()
+    store = MemoryJobStore(clock=clock)
+    old, new = Jobs(store, clock=clock), Jobs(store, clock=clock)
+    old.task("t")(ship)
+    task, block_old, block_new = new.task("t")(check), old.task("old")(block), new.task("new")(block)
+    async with old, new:
+        blocker = await block_old.enqueue()
+        await old.work("default", concurrency=1)
+        await clock.advance(1)
+        handle = await task.enqueue()
+        await block_new.enqueue()
+        await new.work("default", concurrency=1)
+        await clock.advance(1)
+        await old.cancel(blocker.id, by="amy")
+        await clock.advance(20)
+        view = (await handle.get()).view
+        is_free.set()
+        await clock.advance(MINUTE)
+        steps = [each.name for each in await new.read.steps(handle.id)]
+        assert (view, (await handle.get()).state, steps) == ("busy", "succeeded", ["check"])

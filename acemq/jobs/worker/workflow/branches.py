@@ -7,7 +7,8 @@ Outside of jobs that changes nothing.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterator
+import sys
+from collections.abc import Callable, Container, Iterator
 from contextvars import ContextVar
 from dataclasses import dataclass
 from itertools import pairwise
@@ -51,6 +52,17 @@ class Branch:
     number: int
     """Orders the branches by their start."""
     parent: Branch | None
+    handled: BaseException | None = None
+    """The error of the `except` or `finally` block that has started it."""
+
+    async def until_end_is_seen(self) -> None:
+        """If this branch has just ended, let the tasks that await it go on first, and then those that await them.
+
+        asyncio wakes the waiters of a task in their order, and the caller is the last one.
+        """
+        for each in self.lineage():
+            if each.task.done():
+                await asyncio.wait([each.task])
 
     def lineage(self) -> Iterator[Branch]:
         """Yield this branch, the one that has started it, and so on."""
@@ -76,11 +88,20 @@ class Branches:
             parent = self.of(creator)
             self.of(task).parent = parent
 
+    def add_unannounced(self, left_behind: Container[AnyTask]) -> None:
+        """Under an eager task factory, anyio makes its tasks without `create_task`. Their context shows the job."""
+        if sys.version_info >= (3, 12) and self.root.task.get_loop().get_task_factory() is not None:
+            job = self.root.task.get_context().get(CURRENT_JOB)
+            for task in asyncio.all_tasks():
+                context = task.get_context()
+                if context.get(CURRENT_JOB) is job and not context.get(IS_IN_CALL) and task not in left_behind:
+                    self.of(task)
+
     def of(self, task: AnyTask) -> Branch:
         """Return the branch of a task. An eager task comes here before `create_task` has returned."""
         if task not in self._alive:
             self.last_number += 1
-            self._alive[task] = Branch(task, self.last_number, self.root)
+            self._alive[task] = Branch(task, self.last_number, self.root, sys.exception())
             task.add_done_callback(self._remove)
         return self._alive[task]
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import json
-import re
 from collections import Counter
 from collections.abc import Generator, Sequence
 from contextlib import contextmanager, suppress
@@ -48,7 +47,6 @@ LONGEST_INTERVAL = timedelta(hours=12)
 """How often a waiting job collects the ends so far. The retention must not delete an early child before that."""
 _SHORTEST_INTERVAL = timedelta(seconds=5)
 _RESULT = f"{PREFIX}result "
-_UUID = re.compile("[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}", re.IGNORECASE)
 _NO_RESULT = EncodedResult("", "none")
 
 
@@ -56,7 +54,8 @@ class ChildIds:
     """Gives each call that a step enqueues the same id in each run of the step. The id is recorded before the job.
 
     A call is known by its task and arguments. By its position, a run that enqueues in another order would lose jobs.
-    A call that differs from an earlier one only in its UUIDs may be the same or another one, so it is refused.
+    A new call that comes while an earlier job of its task is unmatched may be that job with a fresh timestamp, or
+    another one, so it is refused. A dedupe key ends that doubt, as it stands for the arguments.
     """
 
     def __init__(self, step: str, run: JobRun, worker: WorkerContext, journal: Journal, refuse: Refuse) -> None:
@@ -93,27 +92,29 @@ class ChildIds:
                 new.append((key, job.id))
             changed[job.id] = replace(job, id=self._ids.pop(key, job.id), after=after)
         if new and not self._run.job.is_requeued:
-            await self._refuse_fresh_uuids({_form_of(key) for key, _ in new}, self._ids)
+            tasks = {_task_of(key) for key, job_id in new if changed[job_id].dedupe is None}
+            await self._refuse_unmatched(tasks, self._ids)
         parts = [new[first : first + MAX_IDS_PER_ENTRY] for first in range(0, len(new), MAX_IDS_PER_ENTRY)]
         await self._journal.write_all({prefix + part[0][1]: as_entry(part) for part in parts})
         return list(changed.values())
 
-    async def _refuse_fresh_uuids(self, forms: set[str], unused: dict[str, str]) -> None:
-        for job_id in [job_id for key, job_id in unused.items() if _form_of(key) in forms]:
+    async def _refuse_unmatched(self, tasks: set[str], unused: dict[str, str]) -> None:
+        for job_id in [job_id for key, job_id in unused.items() if _task_of(key) in tasks]:
             # A run may have ended between the record of an id and the insert of its job.
             if await self._journal.ask(methodcaller("get", job_id)) is not None:
                 why = (
-                    f"step {self._step!r} has enqueued job {job_id}, and now makes that call with another UUID; make "
-                    "the UUID in an earlier step, or derive it from job.step_key. If both jobs are meant, requeue"
+                    f"step {self._step!r} has enqueued job {job_id}, and now calls its task with other arguments; "
+                    "compute the arguments and their order in an earlier step, or give each call a dedupe key. "
+                    "If both jobs are meant, requeue"
                 )
                 self._refuse(FatalError(why))
 
     def _key_of(self, job: NewJob, after: tuple[str, ...]) -> str:
-        """Return the digests of a call without its UUIDs and with them, and its number among equal calls."""
-        parts = (job.task, self._arguments_of(job), job.queue, job.lock, job.group, job.dedupe and job.dedupe.key)
-        call = _digest(parts, after)
+        """Return the digests of a call's task and of the whole call, and its number among equal calls."""
+        subject = job.dedupe.key if job.dedupe else self._arguments_of(job)
+        call = _digest(job.task, subject, job.queue, job.lock, job.group, after)
         self._counts[call] += 1
-        return f"{_digest(_UUID.sub('', ascii(parts)))} {call} {self._counts[call]}"
+        return f"{_digest(job.task)} {call} {self._counts[call]}"
 
     def _arguments_of(self, job: NewJob) -> object:
         """Return the arguments in a form that is the same in each process."""
@@ -241,7 +242,7 @@ def make_wake_task(worker: WorkerContext) -> Task[..., Any]:
     return Task(WAKE_TASK, wake, options, Enqueuer(worker.runtime))
 
 
-def _form_of(key: str) -> str:
+def _task_of(key: str) -> str:
     return key.partition(" ")[0]
 
 

@@ -17,7 +17,7 @@ from acemq.core.clock import Timer, sleep
 from acemq.errors import JobStoppedError, LeaseLostError, StoreUnavailableError
 from acemq.jobs.notes import Note, NoteKind, notes_of
 from acemq.jobs.stores import JobStore
-from acemq.jobs.stores.signals import NOTES, Entries, as_entry, is_progress
+from acemq.jobs.stores.signals import FINAL, NOTES, Entries, as_entry, is_progress
 from acemq.jobs.values import MAX_RESULT_BYTES, AttemptRecord, EncodedResult
 
 if TYPE_CHECKING:
@@ -143,6 +143,11 @@ class Journal:
         if name not in self.entries:
             self.entries[name] = self._later[name] = entry
 
+    def renew_attempts(self, failure: Note) -> None:
+        """A final failure is progress. The failed step may have used up the attempts that a refund now needs."""
+        if self._run.attempt > 1:
+            self.write_later(f"{FINAL}{failure.number}", as_entry(None))
+
     def is_stored(self, name: str) -> bool:
         return name in self.entries and name not in self._later
 
@@ -168,6 +173,8 @@ class Journal:
         for note in [each for each in self._new_notes if each.kind in ("called", "seen", "failed", "cancelled")]:
             self._new_notes.remove(note)
             self._notes[note.name].remove(note)
+            if self._later.pop(final := f"{FINAL}{note.number}", None) is not None:
+                del self.entries[final]
 
     async def flush(self) -> None:
         """Store what the handler has seen. The notes come first and in order, so a crash leaves no gap."""

@@ -2,10 +2,14 @@
 
 A failure is final once the code that could see it calls another step or wait, since that may be a refund. A branch
 that was already running beside the failed one cannot see it, so the other branches of `gather` take no retry away.
+
+A cleanup in `finally` looks just like a refund. So a call that comes while the error may still leave the handler does
+not begin until the retries of the task are used up.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import NamedTuple
 
 from acemq.core.reasons import flatten_errors
@@ -51,7 +55,13 @@ class OpenFailures:
         self._failures.append(failure)
 
     def add_call(self, call: WorkflowCall) -> None:
-        self._failures = [each for each in self._failures if not each.is_visible_to(call)]
+        for failure in [each for each in self._failures if each.is_visible_to(call)]:
+            self._failures.remove(failure)
+            self._journal.renew_attempts(failure.note)
+
+    def errors_under_way(self, later: WorkflowCall) -> list[Exception]:
+        visible = [(each.call, each.error) for each in self._failures if each.is_visible_to(later)]
+        return errors_under_way(visible, later)
 
     async def withdraw(self, escaped: BaseException) -> None:
         """Let the steps run again whose failures are stored only because another branch has gone on."""
@@ -65,6 +75,25 @@ class OpenFailures:
         for note in stored:
             self._journal.withdraw(note)
         await self._journal.flush()
+
+
+def errors_under_way(failures: Iterable[tuple[WorkflowCall, BaseException]], later: WorkflowCall) -> list[Exception]:
+    """Return the errors that may still leave the handler after a later call. A step's own retries are used up."""
+    errors = (_under_way(failed, error, later) for failed, error in failures if failed.retry is None)
+    return [each for each in errors if isinstance(each, Exception)]
+
+
+def _under_way(failed: WorkflowCall, error: BaseException, later: WorkflowCall) -> BaseException | None:
+    """An error is under way while a block handles it, or while another task or thread holds it."""
+    callers = (later, *(later.branch.lineage() if later.branch else ()))
+    for caller in callers:
+        if _stems_from(caller.handled, error):
+            return caller.handled
+    if (task := failed.task) is None:
+        return error if failed.is_from_pool else None
+    if task.done():
+        return None if task.cancelled() else task.exception()
+    return None if any(caller.task is task for caller in callers) else error
 
 
 def _stems_from(error: BaseException | None, origin: BaseException) -> bool:

@@ -11,9 +11,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Literal, TypeAlias
 
+from acemq.core.retry import RetryPolicy
 from acemq.jobs.notes import Note, name_of_wait
 from acemq.jobs.stores.signals import BEGAN, PREFIX, begun_waits
-from acemq.jobs.worker.workflow.branches import Branch
+from acemq.jobs.worker.workflow.branches import AnyTask, Branch
 from acemq.jobs.worker.workflow.journal import Journal
 
 _Event: TypeAlias = tuple[Literal["call", "outcome"], str, int]
@@ -32,6 +33,9 @@ class WorkflowCall:
     """The number of earlier calls with this name, which have all failed or were cancelled."""
     handled: BaseException | None = field(default_factory=sys.exception)
     """The error of the `except` or `finally` block that makes the call."""
+    task: AnyTask | None = None
+    """The task that awaits a step. Unlike `branch`, it is also known within another step."""
+    retry: RetryPolicy | None = None
 
 
 class HandlerReplay:
@@ -69,6 +73,10 @@ class HandlerReplay:
     def missing(self) -> list[str]:
         """Return the names of the records to which the run has not come."""
         return sorted(self._unreached.union(note.name for note in self._expected.values()))
+
+    def is_beyond_records(self, call: WorkflowCall) -> bool:
+        """Whether no earlier run has made this call, or any that is still to come."""
+        return not self.missing() and all(note.visit != call.visit for note in self._journal.notes(call.name, "called"))
 
     def add_call(self, call: WorkflowCall, *, needs_note: bool) -> None:
         event: _Event = ("call", call.name, call.visit)

@@ -28,7 +28,7 @@ from acemq.jobs.worker.workflow.branches import Suspended
 from acemq.jobs.worker.workflow.child_jobs import ChildIds
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.names import Names
-from acemq.jobs.worker.workflow.open_failures import StepFailure
+from acemq.jobs.worker.workflow.open_failures import StepFailure, errors_under_way
 from acemq.jobs.worker.workflow.replay import WorkflowCall
 from acemq.jobs.worker.workflow.step_codec import StepCodec
 from acemq.jobs.worker.workflow.step_errors import ErrorCodec
@@ -62,7 +62,6 @@ class Step(WorkflowCall):
     """One call of `job.step`."""
 
     call: Callable[[], Any]
-    retry: RetryPolicy | None
     outer: Step | None = field(default_factory=RUNNING_STEP.get)
     """The handler sees only the outermost step, so the others take no turns."""
     inner: list[str] = field(default_factory=list[str])
@@ -180,10 +179,10 @@ class Steps:
     async def until_start(self, step: Step) -> None:
         self._names.check_room(f"step {step.name!r}")
         if step.outer is not None:
-            await self._keep_inner_failures(step.outer)
+            await self._keep_inner_failures(step, step.outer)
             self._journal.note("excused", step.name)  # No replay comes here once the outer step is recorded.
             await self._journal.flush()
-            if self._turns.fault is not None:
+            if self._turns.fault is not None or self._turns.is_retrying:
                 raise Suspended(str(self._turns.fault))
             self._journal.check_may_begin()
             return
@@ -245,7 +244,7 @@ class Steps:
     async def give_out(self, step: Step, outcome: CallOutcome) -> None:
         """Return when the handler may have the outcome of a new step."""
         error = outcome.error
-        await self._turns.for_outcome(step, is_failure=error is not None)
+        await self._turns.for_outcome(step)
         if error is None:
             self._turns.add_outcome(step, step.name)
             return
@@ -261,16 +260,18 @@ class Steps:
         elif step.name in step.outer.inner:  # Otherwise that attempt has ended.
             step.outer.inner_failures[step] = error
 
-    async def _keep_inner_failures(self, outer: Step) -> None:
+    async def _keep_inner_failures(self, later: Step, outer: Step) -> None:
         """The tasks within a step are not followed, so each inner step that begins makes the earlier failures final."""
         if outer.inner_failures:
             with self._turns.working():
                 await asyncio.sleep(MOMENT_SECONDS)  # They may be on their way out of the outer step.
             if not outer.inner:  # The outer step has failed, so the caller is left behind.
                 raise asyncio.CancelledError
-        while outer.inner_failures:
+            if outer.retry is None:
+                self._turns.retry_first(errors_under_way(outer.inner_failures.items(), later))
+        while outer.inner_failures and not self._turns.is_retrying:
             failed, error = outer.inner_failures.popitem()
-            self._note_failure(failed, error)
+            self._journal.renew_attempts(self._note_failure(failed, error))
             self._journal.note("excused", failed.name)
 
     def _note_failure(self, step: Step, error: BaseException) -> Note:

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
@@ -27,6 +27,7 @@ from acemq.errors import FatalError, JobError, JobStoppedError
 from acemq.jobs.notes import WaitEnd
 from acemq.jobs.values import Snooze
 from acemq.jobs.worker.context import WorkerContext
+from acemq.jobs.worker.failures import GivenUp
 from acemq.jobs.worker.workflow.branches import AnyTask, Branch, Branches, Suspended, Suspension, is_suspension
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.open_failures import OpenFailures
@@ -43,6 +44,7 @@ PATIENCE_SECONDS = 5.0
 """A run waits so long for a branch that awaits something outside of steps and waits."""
 MOMENT_SECONDS = 0.005
 """The handler has this time to react to an outcome. It is real time, as the clock of a harness stands during a run."""
+_PAUSE_SECONDS = 0.05
 
 
 class _Caller(NamedTuple):
@@ -61,20 +63,22 @@ class BranchTurns:
         """An error of acemq's own, which ends the run even if the handler catches it."""
         self.is_closed = False
         self._starting: dict[_Caller, None] = {}
-        self._finished: dict[_Caller, bool] = {}
-        """Says for each outcome whether it is a failure."""
+        self._finished: dict[_Caller, None] = {}
         self._waiting: dict[_Caller, Wait] = {}
         self._driver: asyncio.Task[None] | None = None
         self._changed = asyncio.Event()
-        self._changed_at = 0.0
+        self._still_seconds = 0.0
         self._patience = min(PATIENCE_SECONDS, run.task.defaults.timeout.total_seconds() / 4)
         self._is_leaving = False
         self._left_behind: WeakSet[AnyTask] = WeakSet()
-        self.begin_call(None)
+        self.begin_call(None, run.will_retry)
 
-    def begin_call(self, saga_step: str | None) -> None:
+    def begin_call(self, saga_step: str | None, will_retry: Callable[[Exception], bool]) -> None:
         """Each step of a saga is replayed like a handler of its own."""
         self._journal.saga_step = saga_step
+        self._will_retry = will_retry
+        self.is_retrying = False
+        """The fault is the error of a step, which is to run again before the handler acts on it."""
         self.failures = OpenFailures(self._journal)
         self._replay: HandlerReplay | None = None
         self._suspension: Suspension | None = None
@@ -104,12 +108,26 @@ class BranchTurns:
     def add_call(self, call: WorkflowCall, *, is_new: bool) -> None:
         if self.is_over_for_caller:
             return
+        if is_new and (errors := self.failures.errors_under_way(call)) and self.replay.is_beyond_records(call):
+            self.retry_first(errors)
+        if self.is_retrying:
+            return
         if (branches := self._run.branches) is not None and any(branches.others()):
             self._has_branched = True
             branches.on_end = self._changed.set
         self.replay.add_call(call, needs_note=is_new and (self._has_branched or bool(self.failures)))
         self.failures.add_call(call)
         self._wake()
+
+    def retry_first(self, errors: Sequence[Exception]) -> None:
+        """A call is about to make these errors final. If one of them has a retry left, end the run with it instead."""
+        if self.fault is not None or self.is_retrying or self.is_over_for_caller:
+            return
+        if (error := next(filter(self._will_retry, errors), None)) is None:
+            self._run.given_up += tuple(GivenUp(each, has_timed_out=False) for each in errors)
+        else:
+            self.is_retrying = True
+            self.fail(error)
 
     async def for_start(self, call: WorkflowCall) -> None:
         """Return when a step without a record may begin."""
@@ -120,10 +138,10 @@ class BranchTurns:
             await self._journal.flush()
         self._journal.check_may_begin()
 
-    async def for_outcome(self, call: WorkflowCall, *, is_failure: bool = False) -> None:
+    async def for_outcome(self, call: WorkflowCall) -> None:
         """Return when the caller may have its outcome."""
         if self.replay.is_ordered(call) and not self.is_over_for_caller:
-            await self._block(self._finished, call, is_failure)
+            await self._block(self._finished, call, None)
 
     async def for_end_of(self, call: WorkflowCall, wait: Wait) -> WaitEnd:
         self._check_open()
@@ -189,7 +207,7 @@ class BranchTurns:
             self._wake()
 
     def _wake(self) -> None:
-        self._changed_at = self._worker.loop.time()
+        self._still_seconds = 0.0
         self._changed.set()
 
     # The driver
@@ -222,9 +240,7 @@ class BranchTurns:
             for caller in starting:
                 _resume(caller)
         elif due := next((each for each in self._finished if self.replay.is_due(each.call)), None):
-            _resume(due)
-            if self._finished[due] and not self.replay.was_handed_over(due.call):
-                await asyncio.sleep(MOMENT_SECONDS)  # A step that began now might be cancelled at once.
+            await _hand_over(due)
         elif self._finished or not self.replay.is_complete:
             await self._await_missing_calls()
         else:
@@ -255,7 +271,7 @@ class BranchTurns:
         if self._changed.is_set():
             return
         if due is not None:
-            _resume(callers[due.wait], due.end)
+            await _hand_over(callers[due.wait], due.end)
         elif self.running:
             await self._pause(self._worker.clock.call_later, LOOK_SECONDS)
         elif await self._is_at_rest():
@@ -278,9 +294,18 @@ class BranchTurns:
         return bool(suspension.busy or self._journal.notes("", "cut off"))
 
     async def _stays_still(self, seconds: float) -> bool:
-        """Whether nothing happens until this time has passed since the last call or outcome."""
+        """Whether nothing happens until this time has passed since the last call or outcome.
+
+        The time is added up from short pauses, so that a blocked event loop or a frozen process does not use it up.
+        """
         loop = self._worker.loop
-        return await self._pause(loop.call_later, max(self._changed_at + seconds - loop.time(), MOMENT_SECONDS))
+        while True:
+            pause = _PAUSE_SECONDS if self._still_seconds < seconds else MOMENT_SECONDS
+            began_at = loop.time()
+            is_still = await self._pause(loop.call_later, pause)
+            self._still_seconds += min(loop.time() - began_at, pause)
+            if not is_still or self._still_seconds >= seconds:
+                return is_still
 
     async def _pause(self, call_later: Callable[[float, Callable[[], None]], Timer], seconds: float) -> bool:
         """Wait for a change, and return whether the time has passed without one."""
@@ -302,6 +327,7 @@ class BranchTurns:
         waiting = {caller.call.branch for caller in self._blocked()}
         if self._run.branches is None or None in waiting:
             return None
+        self._run.branches.add_unannounced(self._left_behind)
         return Suspension(self._run.branches, set(filter(None, waiting)))
 
     def _leave(self) -> None:
@@ -371,6 +397,8 @@ class BranchTurns:
 
     async def reopen_failures(self, escaped: BaseException) -> None:
         """The handler has raised an error. Only a complete replay shows on which failures it has never acted."""
+        if self.is_retrying:
+            self.fault = None
         self._journal.forget_path()
         if self.failures and self.replay.is_complete and self._run.cancelled is None:
             await self.failures.withdraw(escaped)
@@ -385,6 +413,14 @@ class BranchTurns:
     def close(self) -> None:
         self.is_closed = True
         self._stop()
+
+
+async def _hand_over(caller: _Caller, value: object = None) -> None:
+    """Give out one outcome alone. A race would otherwise have one winner in the first run, and two in a replay."""
+    _resume(caller, value)
+    if (branch := caller.call.branch) is not None:
+        await asyncio.wait([caller.future])
+        await branch.until_end_is_seen()
 
 
 def _resume(caller: _Caller, value: object = None) -> None:

@@ -1,19 +1,22 @@
 """Decides what becomes of a run whose code does not come to all records of its job.
 
-A newer build may have written them, so the job is left for that build. A deploy may also have removed those steps, or
-put a new one before them. A run cannot tell these cases apart, so it goes on if no other build takes the job in time.
+This build may be older than the records, or a deploy may have put a new step before them. Only a higher version tells
+these cases apart for certain. So nothing else lets a run pass a wait for signals or jobs, whose answer may be a
+refusal. Other records hold it up only while a younger worker that has run the job is alive, as during a roll-out.
 """
 
 from __future__ import annotations
 
 import logging
-from hashlib import sha256
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from acemq.core.builds import LONGEST_PAUSE
 from acemq.errors import UnreadableResultError
 from acemq.jobs.builds import BuildWait
-from acemq.jobs.stores.signals import BEGAN, VERSION, as_entry
+from acemq.jobs.notes import name_of_wait
+from acemq.jobs.stores.signals import BEGAN, begun_waits
+from acemq.jobs.values import AttemptRecord
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.replay import HandlerReplay
@@ -28,29 +31,38 @@ async def pass_unknown_records(run: JobRun, worker: WorkerContext, journal: Jour
     """Let the run go on, or raise the error by which the worker leaves the job for another build."""
     if not (missing := replay.missing()):
         return
-    digest = sha256(ascii(missing).encode()).hexdigest()
-    if not journal.notes(digest, "passed"):
-        name = min(missing, key=lambda each: each.startswith(BEGAN))
-        record = f"wait {name.removeprefix(BEGAN)!r}" if name.startswith(BEGAN) else f"step {name!r}"
-        has_raised_version = journal.entries.get(f"{VERSION}{run.task.defaults.version}") == as_entry(journal.job.fence)
-        if not has_raised_version and await _may_have_other_build(worker, journal):
-            raise UnreadableResultError(
-                f"the code would go on without the recorded {record}; "
-                "if a deploy has changed the steps on purpose, raise the version= of the task"
-            )
-        log.warning(
-            "job %s goes on before it has come to its recorded %s. If a deploy has renamed a step, it runs again",
-            journal.job.id, record,
-        )  # fmt: skip
-        journal.note("passed", digest)
+    questions = [
+        BEGAN + name_of_wait(key)
+        for key, wait in begun_waits(journal.entries).items()
+        if (wait.type or wait.jobs) and wait.version >= run.task.defaults.version
+    ]
+    name = min(set(questions).intersection(missing) or missing, key=lambda each: (each.startswith(BEGAN), each))
+    record = f"wait {name.removeprefix(BEGAN)!r}" if name.startswith(BEGAN) else f"step {name!r}"
+    runs = await journal.earlier_runs()
+    started_at = worker.describe().started_at
+    has_all_runs = all(each.worker == worker.id and each.ended_at >= started_at for each in runs)
+    if not has_all_runs and (name in questions or await _awaits_younger_worker(runs, worker, journal)):
+        raise UnreadableResultError(
+            f"the code would go on without the recorded {record}; "
+            "if a deploy has changed the steps on purpose, raise the version= of the task"
+        )
+    log.warning(
+        "job %s goes on before it has come to its recorded %s. If a deploy has renamed a step, it runs again",
+        journal.job.id, record,
+    )  # fmt: skip
     replay.is_lenient = True
 
 
-async def _may_have_other_build(worker: WorkerContext, journal: Journal) -> bool:
-    runs = await journal.earlier_runs()
-    if (wait := BuildWait.after(runs)) is not None:
-        limit = worker.settings.unreadable_after
-        margin = min(LONGEST_PAUSE, limit / 10)  # At the limit itself, the worker would bury the job.
-        return await journal.now() < wait.since + limit - margin
+async def _awaits_younger_worker(runs: Sequence[AttemptRecord], worker: WorkerContext, journal: Journal) -> bool:
+    now = await journal.now()
+    limit = worker.settings.unreadable_after
+    margin = min(LONGEST_PAUSE, limit / 10)  # At the limit itself, the worker would bury the job.
+    if (wait := BuildWait.after(runs)) is not None and now >= wait.since + limit - margin:
+        return False
+    others = {each.worker for each in runs} - {worker.id}
     started_at = worker.describe().started_at
-    return not all(run.worker == worker.id and run.ended_at >= started_at for run in runs)
+    alive_since = now - worker.settings.heartbeat_timeout
+    return any(
+        each.id in others and each.started_at > started_at and (each.heartbeat_at or now) > alive_since
+        for each in await journal.ask(lambda store: store.workers())
+    )

@@ -258,6 +258,7 @@ class Waits:
             saga_step=request.saga_step,
             signals={} if wait.is_single else types,
             jobs=None if request.jobs is None else len(request.jobs),
+            version=self._run.task.defaults.version,
         )
 
     def _is_late(self, wait: Wait) -> bool:

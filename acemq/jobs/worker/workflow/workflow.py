@@ -45,7 +45,7 @@ class Workflow:
     # Calls from tasks
 
     async def run(self, name: str, call: Callable[[], Any], retry: RetryPolicy | None) -> Any:
-        step = Step(name, self._current_branch(), call=call, retry=retry)
+        step = Step(name, self._current_branch(), task=asyncio.current_task(), call=call, retry=retry)
         return (await self._guarded(step, partial(self._step, step))).unwrap()
 
     async def wait(self, request: WaitRequest) -> Any:
@@ -172,7 +172,9 @@ class Workflow:
 
     async def _conclude(self, result: object) -> object:
         if (fault := self.turns.fault) is not None:
-            return fault
+            if not self.turns.is_retrying:
+                return fault
+            result = fault
         if isinstance(result, BaseException) and not (self.turns.snooze and is_suspension(result)):
             await self.waits.renew_after(result)
             await self.turns.reopen_failures(result)
