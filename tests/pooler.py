@@ -14,7 +14,8 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from tests.services import free_ports
+from tests.services import CannotBeHad, free_ports
+from tests.services.server import install
 
 
 def is_listening(pooled: str) -> bool:
@@ -24,9 +25,12 @@ def is_listening(pooled: str) -> bool:
 
 
 def pooler_of(postgres_url: str) -> Iterator[str]:
-    program = shutil.which("pgbouncer") or shutil.which("pgbouncer", path="/usr/sbin")
-    if program is None:
-        pytest.skip("pgbouncer is not installed")
+    program = shutil.which("pgbouncer") or "/usr/sbin/pgbouncer"
+    if not Path(program).exists():
+        try:
+            install("pgbouncer")
+        except CannotBeHad as reason:
+            pytest.skip(str(reason))
     server, (port,) = urlsplit(postgres_url), free_ports(1)
     settings = f"""[databases]
 * = host={server.hostname} port={server.port} user=test

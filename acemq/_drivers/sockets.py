@@ -1,13 +1,21 @@
-"""Ends a connection so that nothing more of it reaches the server."""
+"""Lets the kernel check a connection, and ends one so that nothing more of it reaches the server."""
 
 from __future__ import annotations
 
 import asyncio
+import os
 import socket
 import struct
 import sys
-from contextlib import suppress
+from collections.abc import Generator
+from contextlib import contextmanager, suppress
 
+KEEPALIVE: dict[int, int] = {
+    getattr(socket, name): value
+    for name, value in {"TCP_KEEPIDLE": 30, "TCP_KEEPALIVE": 30, "TCP_KEEPINTVL": 5, "TCP_KEEPCNT": 3}.items()
+    if hasattr(socket, name)
+}
+"""With these options, the kernel ends a quiet connection after 45 s if the other machine does not answer."""
 _LINGER_FOR_NO_TIME = struct.pack("HH" if sys.platform == "win32" else "ii", 1, 0)
 
 
@@ -19,9 +27,29 @@ def discard_unsent(transport: asyncio.BaseTransport) -> None:
 
 def shut_down(number: int) -> None:
     """End the socket with this file descriptor, which wakes each thread that waits for it. Its owner closes it."""
-    borrowed = socket.socket(fileno=number)
-    try:
+    with borrow_socket(number) as borrowed:
         borrowed.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _LINGER_FOR_NO_TIME)
         borrowed.shutdown(socket.SHUT_RDWR)
+
+
+def keep_alive(number: int) -> None:
+    """Keep a firewall from forgetting this connection, and notice if it has. Stricter settings stay."""
+    with suppress(OSError, ValueError), borrow_socket(number) as borrowed:  # It may be closed, or a Unix socket.
+        for option, value in KEEPALIVE.items():
+            borrowed.setsockopt(
+                socket.IPPROTO_TCP, option, min(value, borrowed.getsockopt(socket.IPPROTO_TCP, option) or value)
+            )
+        borrowed.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+
+
+@contextmanager
+def borrow_socket(number: int) -> Generator[socket.socket]:
+    """Wrap the file descriptor of a driver, and leave it open."""
+    is_blocking = sys.platform != "win32" and os.get_blocking(number)
+    borrowed = socket.socket(fileno=number)
+    try:
+        if is_blocking and borrowed.gettimeout() is not None:  # Python has applied `socket.setdefaulttimeout`.
+            borrowed.settimeout(None)
+        yield borrowed
     finally:
         borrowed.detach()

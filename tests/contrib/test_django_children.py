@@ -108,6 +108,13 @@ def tomorrow():
 
 @task
 @task_options(process=True)
+def counts_marks():
+    with connection.cursor() as cursor:
+        cursor.execute("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()")
+        Note.objects.create(id="marks", text=cursor.fetchone()[0])
+
+@task
+@task_options(process=True)
 def enqueues():
     from django.conf import settings
     from django.test import override_settings
@@ -173,3 +180,9 @@ def test_a_child_leaves_eager_tasks_to_its_worker(work, tmp_path):
     notes, _ = work(f"sqlite:///{tmp_path}/shop.db", "enqueues.enqueue()")
     assert "enqueues is SUCCESSFUL" in notes
     assert "too early" not in notes
+
+
+@pytest.mark.slow
+def test_the_connection_of_a_child_has_a_watch(work, postgres_url):
+    notes, _ = work(postgres_url, "counts_marks.enqueue()")
+    assert notes["marks"] == "1"

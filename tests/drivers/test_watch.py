@@ -1,7 +1,11 @@
 """The watch of an engine, with each driver and a real server. Its ticks are short here."""
 
 import asyncio
+import gc
+import os
+import socket
 import time
+import weakref
 from contextlib import asynccontextmanager
 
 import pytest
@@ -11,8 +15,9 @@ from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 import acemq
 from acemq import DbIdempotencyStore, RetryPolicy, Topology
 from acemq._drivers.sql.database import drop_idle, run_transaction
-from acemq._drivers.sql.watch import inspector, statements, thread
+from acemq._drivers.sql.watch import inspector, logins, statements, thread
 from acemq._drivers.sql.watch.engines import note_worker, watch_of
+from acemq.core.consuming.lease_standby import is_standby_thread
 from tests.pooler import is_listening, pooler_of
 from tests.proxy import Proxy
 from tests.waiting import LIMIT_SECONDS, until
@@ -174,3 +179,107 @@ async def test_a_later_listener_of_the_program_still_changes_the_login(url):
     sa.event.listen(engine.sync_engine, "do_connect", lambda *given: given[-1].update(database=url.database))
     await store.create()
     await engine.dispose()
+
+
+@on("asyncpg", "asyncmy")
+async def test_the_locks_of_an_ended_connection_are_freed_if_its_session_survives(url):
+    async with proxied(url) as (engine, proxy):
+        await become_worker(engine)
+        await run(engine, "CREATE TABLE account AS SELECT 1 AS cents")
+        async with engine.connect() as holder:
+            await holder.exec_driver_sql("UPDATE account SET cents = 2")
+            proxy.strand()
+            with pytest.raises(sa.exc.DBAPIError):
+                await holder.exec_driver_sql("SELECT 1")
+        await run(engine, "UPDATE account SET cents = 3")
+
+
+@on("asyncpg", "asyncmy")
+async def test_a_worker_whose_probe_is_refused_is_not_taken_for_frozen(url, name, caplog):
+    runs = []
+
+    async def pause(message, unit):
+        runs.append(message.payload)
+        await rounds(other, inspector.FROZEN_ROUNDS + 3)
+
+    def refuse_probe(*_):
+        if is_standby_thread():
+            raise ConnectionError("too many connections")
+
+    async with proxied(url) as (engine, _), proxied(url) as (other, _), acemq.connect(f"memory://{name}") as mq:
+        sa.event.listen(engine.sync_engine, "do_connect", refuse_probe)
+        note_worker(engine.sync_engine)
+        await run(engine)
+        await until(lambda: "cannot be watched" in caplog.text)
+        await become_worker(other)
+        await mq.declare(Topology().queue("q"))
+        once = mq.once(pause, session=async_sessionmaker(engine), inbox=DbIdempotencyStore(engine))
+        async with mq.consume("q", int, once) as consumer:
+            await mq.send("q", 1)
+            await until(lambda: consumer.counters.acked or len(runs) > 1)
+            assert runs == [1]
+
+
+@on("asyncpg")
+async def test_a_login_outlasts_a_blocked_event_loop(url, monkeypatch):
+    monkeypatch.setattr(logins, "_GRACE_TURNS", 1000)
+    engine = create_async_engine(url)
+    ticks = watch_of(engine.sync_engine).inspector
+    waiting = asyncio.create_task(run(engine))
+    while not ticks.logins:
+        await asyncio.sleep(0)
+    while ticks._latest is None:
+        time.sleep(0.01)  # noqa: ASYNC251
+    await waiting
+    await engine.dispose()
+
+
+@on("psycopg")
+@pytest.mark.filterwarnings("ignore::ResourceWarning")
+async def test_an_engine_that_the_program_has_dropped_closes_its_connections(url):
+    async with Proxy(url.host, url.port) as proxy:
+        engine = sa.create_engine(url.set(port=proxy.port))
+        await become_worker(engine)
+        dropped = weakref.ref(engine)
+        del engine
+        gc.collect()
+        assert dropped() is None
+        await until(lambda: not proxy.open_connections)
+
+
+@on("asyncpg")
+async def test_the_probe_does_not_wait_for_a_held_claim_after_the_engine_is_disposed_of(url, monkeypatch):
+    monkeypatch.setattr(thread, "ROUND_TICKS", 10**6)
+    async with proxied(url) as (engine, proxy):
+        await become_worker(engine)
+        watch_of(engine.sync_engine).note_held_claim_of(engine.sync_engine)
+        await engine.dispose()
+        await until(lambda: not proxy.open_connections)
+
+
+@on("psycopg")
+async def test_a_pool_of_the_driver_gets_its_connections_back_unchanged(url, postgres_url):
+    pools = pytest.importorskip("psycopg_pool", minversion="3.3")
+    with pools.ConnectionPool(postgres_url, min_size=2, close_returns=True) as pool:
+        engine = sa.create_engine(url, poolclass=sa.NullPool, creator=pool.getconn)
+        ticks = watch_of(engine).inspector
+        for _ in range(5):
+            await run(engine)
+        with engine.connect():
+            await until(lambda: ticks._latest)
+        await until(lambda: pool.get_stats()["pool_available"] == 2)
+        with pool.connection() as first, pool.connection() as second:
+            assert (first.autocommit, second.autocommit) == (False, False)
+        assert len(ticks.connections) <= 2
+
+
+@on("pymysql")
+def test_the_kernel_checks_each_connection_and_leaves_it_blocking(url, request):
+    request.addfinalizer(lambda: socket.setdefaulttimeout(None))
+    socket.setdefaulttimeout(LIMIT_SECONDS)
+    engine = sa.create_engine(url, poolclass=sa.NullPool)
+    watch_of(engine)
+    with engine.connect() as connection:
+        line = connection.connection.driver_connection._sock
+        assert os.get_blocking(line.fileno())
+        assert line.getsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL) == 5

@@ -59,7 +59,7 @@ RULES = {
     ),
     "out of order": (
         'messages.md: "Messages with the same key succeed in the order in which the broker received them."',
-        'messages.md: "Messages with the same key keep the order of their commits."',
+        'messages.md: "Messages with the same key keep the order of their commits to each destination."',
         'messages.md: "A run passes each step of its route in order, and skips none."',
         'jobs.md: "Jobs with one lock run in the order of their enqueue"',
     ),

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import socket
 import ssl
 from collections.abc import Callable
 from typing import Any
@@ -15,14 +14,12 @@ from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
 
 from acemq._drivers.reads import reuse_read_buffer
+from acemq._drivers.sockets import KEEPALIVE
 from acemq.core.security import Credentials
 from acemq.errors import ConfigurationError
 
 from .address import RedisNode
 from .errors import parse_error
-
-_KEEPALIVE = {"TCP_KEEPIDLE": 30, "TCP_KEEPINTVL": 5, "TCP_KEEPCNT": 3}
-"""The defaults of redis-py 8. Older versions send no probes."""
 
 _Parser = type("_Parser", (DefaultParser,), {"parse_error": staticmethod(parse_error)})
 
@@ -54,9 +51,7 @@ class RedisPyConnection(Connection):
             socket_timeout=None,
             socket_connect_timeout=None,
             socket_keepalive=True,
-            socket_keepalive_options={
-                getattr(socket, name): value for name, value in _KEEPALIVE.items() if hasattr(socket, name)
-            },
+            socket_keepalive_options=KEEPALIVE,
         )
         # No CLIENT SETINFO. Each version refuses, or warns about, one of these as an argument.
         self.lib_name = self.lib_version = self.driver_info = None

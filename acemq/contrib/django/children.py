@@ -35,7 +35,9 @@ def _set_up() -> None:
 def _import_tasks(backend: str) -> None:
     from acemq.contrib.django.project import project_of  # That module imports this one.
 
-    project_of(backend).import_tasks()
+    project = project_of(backend)
+    project.store.watch_connections()
+    project.import_tasks()
 
 
 def _watch_queries(connection: Any, **_: object) -> None:

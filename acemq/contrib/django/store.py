@@ -120,13 +120,17 @@ class DjangoJobStore:
             self._real.forget_connections()
 
     async def heartbeat(self, heartbeat: Heartbeat) -> HeartbeatResult:
-        """Only a worker calls this. Its tasks use Django's connections, so these get a watch."""
+        """Only a worker calls this."""
         store = self._store
+        self.watch_connections()
+        return await store.heartbeat(heartbeat)
+
+    def watch_connections(self) -> None:
+        """Give Django's connections a watch, in a process that runs tasks."""
         if self.is_in_database and not self.is_on_connection_of_test:
             from acemq.contrib.django.watch import watch_alias
 
             watch_alias(self.alias)
-        return await store.heartbeat(heartbeat)
 
     def insert_in_sync(self, within: object, jobs: Sequence[NewJob]) -> list[Inserted]:
         if self.is_in_database and within is self.database:

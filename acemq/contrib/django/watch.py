@@ -39,8 +39,9 @@ class DjangoWatch(Watch):
     def state_of(self, raw: object) -> WatchedConnection:
         if (connection := self._states.get(raw)) is None:
             connection = self._states[raw] = self.add(raw)
+        if self.has_outdated_mark(connection):
             with suppress(Exception):  # A cluster may refuse the lock. The next query reports a lost connection.
-                self.mark(connection, raw)
+                self.update_mark(connection, raw)
         return connection
 
     def _on_connect(self, connection: Any, **_: object) -> None:

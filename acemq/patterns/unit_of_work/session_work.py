@@ -58,10 +58,9 @@ class SessionWork:
     async def claim(self, key: str, retention: timedelta) -> IdempotencyClaim:
         session = self._session
         assert session is not None
+        plain = session if isinstance(session, Session) else session.sync_session
         with suppress(UnboundExecutionError):  # An inbox of the program's own may need no engine.
-            self._engine_watch = watch_of(
-                writing_engine(session if isinstance(session, Session) else session.sync_session)
-            )
+            self._engine_watch = watch_of(writing_engine(plain))
         watch = self._engine_watch
         if watch is not None:
             watch.is_worker = True
@@ -73,12 +72,12 @@ class SessionWork:
             with watch.claiming(watch.ensure_marked(writing_connection(session).connection)):
                 claim = self.inbox.claim_within_sync(key, session, retention=retention)
         if watch is not None and claim.answer == "in_progress":
-            watch.note_held_claim()
+            watch.note_held_claim_of(writing_engine(plain))
         return claim
 
     async def _claim_on_loop(self, session: AsyncSession, key: str, retention: timedelta) -> IdempotencyClaim:
         """The time limit also ends a wait for the pool, for a file, or for an inbox of the program's own."""
-        token = CLAIMING_WATCH.set(0 if self._engine_watch is None else self._engine_watch.id)
+        token = CLAIMING_WATCH.set(0 if self._engine_watch is None else self._engine_watch.mark_of_claims)
         try:
             async with asyncio.timeout(MAX_STORE_CALL_SECONDS):
                 return await self.inbox.claim_within(key, session, retention=retention)

@@ -7,10 +7,11 @@ from datetime import timedelta
 import pytest
 
 import acemq
-from acemq.core.transport import NotConnected
+from acemq.core.transport import NotConnected, Phase, TransportError
 from acemq.transports.sql import transport
 from acemq.transports.sql.database import ServerDatabase
 from tests.transports.sql.test_living import parts_of
+from tests.waiting import until
 
 
 def ask(connection):
@@ -45,3 +46,28 @@ async def test_open_ends_at_its_limit_although_the_driver_drops_a_cancellation(m
     opening = asyncio.create_task(transport("mysql://shop@127.0.0.1:1/shop").open(within=timedelta(seconds=0.1)))
     await asyncio.wait({opening}, timeout=30)
     assert isinstance(opening.exception(), NotConnected)
+
+
+@pytest.mark.full
+async def test_a_late_failure_of_a_former_connection_does_not_end_the_new_one(postgres_url, monkeypatch):
+    has_begun, may_fail = asyncio.Event(), asyncio.Event()
+    run = ServerDatabase.run
+
+    async def fail_late(database, work, **options):
+        if work is not ask:
+            return await run(database, work, **options)
+        has_begun.set()
+        await may_fail.wait()
+        raise ConnectionResetError
+
+    monkeypatch.setattr(ServerDatabase, "run", fail_late)
+    async with acemq.connect(f"{postgres_url}?create_schema=true") as mq:
+        reconnector = parts_of(mq).reconnector
+        late = reconnector.run_background(ask)
+        await has_begun.wait()
+        reconnector.report_loss("a failover")
+        await until(lambda: reconnector.phase is Phase.CONNECTED)
+        may_fail.set()
+        with pytest.raises(TransportError):
+            await late
+        assert reconnector.phase is Phase.CONNECTED

@@ -11,7 +11,7 @@ from contextlib import suppress
 from math import inf
 from typing import Any
 
-from acemq._drivers.sockets import shut_down
+from acemq._drivers.sockets import borrow_socket, keep_alive, shut_down
 from acemq._drivers.sql.driver_connection import session_id, socket_number, user_name
 
 
@@ -32,18 +32,19 @@ class WatchedConnection:
         """Whether other processes may end its session if this one freezes. It is `None` before the attempt to mark."""
         self.end_reason: str | None = None
         self._number = socket_number(raw)
-        self._identity = _identity_of(self._number)
+        self.identity = _identity_of(self._number)
+        keep_alive(self._number)
 
     @property
     def is_open(self) -> bool:
-        return self.end_reason is None and self._identity is not None and _identity_of(self._number) == self._identity
+        return self.end_reason is None and self.identity is not None and _identity_of(self._number) == self.identity
 
     def end(self, reason: str) -> None:
         self.end_reason = reason
         with suppress(OSError):  # The driver has closed it already.
             own = socket.dup(self._number)
             try:
-                if _identity_of(own) == self._identity:
+                if _identity_of(own) == self.identity:
                     shut_down(own)
             finally:
                 socket.close(own)
@@ -63,10 +64,7 @@ def _identity_of(number: int) -> object:
         if sys.platform == "linux":
             found = os.fstat(number)
             return found.st_dev, found.st_ino
-        borrowed = socket.socket(fileno=number)
-        try:
+        with borrow_socket(number) as borrowed:
             return borrowed.getsockname() or os.fstat(number).st_ino  # A Unix socket has no name.
-        finally:
-            borrowed.detach()
     except (OSError, ValueError):
         return None

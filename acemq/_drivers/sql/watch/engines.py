@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Generator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from contextvars import ContextVar
 from functools import partial
 from typing import Any
-from weakref import WeakValueDictionary
+from weakref import WeakSet, WeakValueDictionary
 
 import sqlalchemy as sa
 from sqlalchemy import event, exc
@@ -40,6 +40,7 @@ def watch_of(engine: sa.Engine) -> EngineWatch | None:
     if (watch := _watches.get(key)) is None:
         with _making:
             watch = _watches[key] = _watches.get(key) or EngineWatch(engine)
+    watch.engines.add(engine)
     return watch
 
 
@@ -53,8 +54,8 @@ class EngineWatch(Watch):
     def __init__(self, engine: sa.Engine) -> None:
         dialect = self._dialect = engine.dialect
         super().__init__(endpoint_of(engine.url), dialect.name, self._connect_probe, is_async=dialect.is_async)
-        self._empty_pool = engine.pool.recreate()
-        """A reference to the engine would keep its connections open after the program has dropped it."""
+        self.engines = WeakSet([engine])
+        """A strong reference, also to a pool, would keep the connections of an engine that the program has dropped."""
         event.listen(engine, "do_connect", self._log_in)
         event.listen(engine, "checkout", self._on_checkout, insert=True)
         event.listen(engine, "checkin", self._on_checkin)
@@ -62,10 +63,16 @@ class EngineWatch(Watch):
     def ensure_marked(self, pooled: PoolProxiedConnection) -> WatchedConnection:
         """Return the state of a connection, which may have left its pool before this process was a worker."""
         connection = self._state_of(pooled)
-        if connection.is_marked is None:
+        if self.has_outdated_mark(connection):
             with suppress(Exception):  # A cluster may refuse the lock. The next statement reports a lost connection.
-                self.mark(connection, pooled)
+                self.update_mark(connection, pooled)
         return connection
+
+    def note_held_claim_of(self, engine: sa.Engine) -> None:
+        """Any listener slows the statements of an engine, so this one is added only when it is needed."""
+        self.note_held_claim()
+        if not event.contains(engine, "engine_disposed", self._on_dispose):
+            event.listen(engine, "engine_disposed", self._on_dispose)
 
     def _state_of(self, pooled: PoolProxiedConnection) -> WatchedConnection:
         info = pooled.info
@@ -93,15 +100,17 @@ class EngineWatch(Watch):
         return made
 
     def _on_checkout(self, of_pep_249: Any, entry: object, pooled: PoolProxiedConnection) -> None:
+        if _probing.get() is not None:
+            return
         connection = self._state_of(pooled)
         connection.used_since = self.inspector.now
         if connection.end_reason is not None:
             raise exc.DisconnectionError(connection.end_reason)
         self.wake()
-        if self.is_worker and connection.is_marked is None:
+        if self.is_worker and self.has_outdated_mark(connection):
             try:
                 try:
-                    self.mark(connection, of_pep_249)
+                    self.update_mark(connection, of_pep_249)
                 finally:
                     of_pep_249.commit()  # A rollback would undo the settings that the program has made on connecting.
             except Exception as error:  # A cluster may refuse the lock, and the connection then works without it.
@@ -114,19 +123,43 @@ class EngineWatch(Watch):
             connection.used_since = None
             connection.is_doubted = False
 
+    def _on_dispose(self, engine: sa.Engine) -> None:
+        if engine in self.engines:  # Spare copies come and go. A test may drop the database next.
+            self.stop_lingering()
+
     @contextmanager
     def _connect_probe(self, probe: Probe) -> Generator[Any]:
+        _probing.set(probe)
+        connection = self._open_without_pool(probe)
+        try:
+            connection.rollback()
+            # On MySQL, the statements of a probe begin no transaction.
+            with _autocommitting(connection) if self._dialect.name == "postgresql" else nullcontext():
+                yield connection
+        finally:
+            with suppress(Exception):  # Each driver has its own error for a lost connection.
+                self._dialect.do_terminate(connection)
+
+    def _open_without_pool(self, probe: Probe) -> Any:
         def note_login(made: Any, entry: object) -> None:
             probe.note_login(self._dialect.get_driver_connection(made))
 
-        _probing.set(probe)
-        pool = self._empty_pool.recreate()
+        if (engine := next(iter(self.engines), None)) is None:
+            raise ConnectionError("the program has dropped its engine")
+        pool = engine.pool.recreate()
         event.listen(pool, "connect", note_login, insert=True)
         pooled = pool.connect()
-        try:
-            connection: Any = pooled.dbapi_connection
-            connection.rollback()
-            self._dialect.set_isolation_level(connection, "AUTOCOMMIT")
-            yield connection
-        finally:
-            pooled.invalidate()
+        pooled.detach()
+        return pooled.dbapi_connection
+
+
+@contextmanager
+def _autocommitting(connection: Any) -> Generator[None]:
+    """Restore the mode at the end. With `creator=`, a closed connection may return to a pool of the driver."""
+    before = connection.autocommit
+    connection.autocommit = True
+    try:
+        yield
+    finally:
+        with suppress(Exception):  # Each driver has its own error for a lost connection.
+            connection.autocommit = before

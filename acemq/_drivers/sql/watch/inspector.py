@@ -29,7 +29,7 @@ SILENCE_TICKS = 15
 FROZEN_ROUNDS = 7
 """A session is ended when it was an orphan in so many rounds in a row. After an outage, its process thus has time to
 send a heartbeat."""
-_FAILURES_TO_WARN = 4
+_FAILURES_OF_REFUSAL = 4
 
 
 class _Inquiry(msgspec.Struct):
@@ -57,6 +57,11 @@ class Inspector:
         self._latest: Survey | None = None
         self._latest_at = 0
         self._orphan_rounds: dict[Orphan, int] = {}
+
+    @property
+    def is_refused(self) -> bool:
+        """Whether the probes keep failing, so that this process sends no heartbeat."""
+        return self._failures >= _FAILURES_OF_REFUSAL
 
     def tick(self, *, is_worker: bool) -> None:
         """A worker always probes. Another process does so only while it uses a connection for long."""
@@ -106,8 +111,9 @@ class Inspector:
         inquiry.asked_at = self.now
         inquiry.is_read = False
         self._next_round_at = self.now + ROUND_TICKS
-        marked = {each.session for each in self.connections.copy() if each.is_marked and each.session is not None}
-        inquiry.probe.ask(marked, {each for each, rounds in self._orphan_rounds.items() if rounds >= FROZEN_ROUNDS})
+        # A session can have its mark before a blocked event loop reads the answer, so all get a heartbeat.
+        sessions = {each.session for each in self.connections.copy() if each.session is not None}
+        inquiry.probe.ask(sessions, {each for each, rounds in self._orphan_rounds.items() if rounds >= FROZEN_ROUNDS})
 
     def _note_no_answer(self, inquiry: _Inquiry) -> None:
         self._orphan_rounds = {}
@@ -145,10 +151,10 @@ class Inspector:
             self._judge(inquiry, outcome)
             return
         self._failures += 1
-        if self._failures == _FAILURES_TO_WARN and self.connections:
+        if self._failures == _FAILURES_OF_REFUSAL and self.connections:
             log.warning(
-                "the database %s cannot be watched: %s. Until it accepts one more connection, a failover can go "
-                "unnoticed, and other workers can take this one for frozen",
+                "the database %s cannot be watched: %s. Until it accepts one more connection, a failover or a "
+                "freeze of this process can go unnoticed",
                 self._endpoint,
                 error_text(outcome),
             )

@@ -16,19 +16,26 @@ from acemq._util.aio import run_in_own_thread
 from .connections import PendingLogin
 
 _NO_ANSWER = "the database has not answered this login, but has answered a later one"
+_GRACE_TURNS = 50
+_TURN_SECONDS = 0.02
+"""A login may have waited for a blocked event loop, so it gets another second in which that loop runs."""
 
 
 async def log_in_on_loop(connect: Callable[[], Any], pending: set[PendingLogin], now: int) -> Any:
     loop = asyncio.get_running_loop()
     limit = asyncio.timeout(None)
 
-    def expire() -> None:
-        if login in pending and not limit.expired():
+    def expire_after(turns: int) -> None:
+        if login not in pending or limit.expired():
+            return
+        if turns:
+            loop.call_later(_TURN_SECONDS, expire_after, turns - 1)
+        else:
             limit.reschedule(loop.time())
 
     def give_up() -> None:
         try:
-            loop.call_soon_threadsafe(expire)
+            loop.call_soon_threadsafe(expire_after, _GRACE_TURNS)
         except RuntimeError:  # The loop is closed.
             pending.discard(login)
 

@@ -29,7 +29,7 @@ _MYSQL_UNKNOWN_SESSION = "1094"
 Orphan: TypeAlias = tuple[int, int]
 """A session and its transaction."""
 Connect: TypeAlias = Callable[["Probe"], AbstractContextManager[Any]]
-"""Opens a connection of PEP 249 in autocommit mode, and calls `note_login` as early as it can."""
+"""Opens a connection of PEP 249 that keeps no transaction open, and calls `note_login` as early as it can."""
 
 
 class Survey(msgspec.Struct, frozen=True):
@@ -65,10 +65,10 @@ class Probe:
     def note_login(self, raw: object) -> None:
         self._connection = WatchedConnection(raw, 0)
 
-    def ask(self, marked: Set[int], frozen: Set[Orphan]) -> None:
-        """Ask for a survey, send the heartbeat of the `marked` sessions, and end those of `frozen` that are idle."""
+    def ask(self, own: Set[int], frozen: Set[Orphan]) -> None:
+        """Ask for a survey, send the heartbeat of the `own` sessions, and end those of `frozen` that are idle."""
         self.outcome = None
-        self._questions.put((marked, frozen))
+        self._questions.put((own, frozen))
 
     def close(self) -> None:
         self._is_closed = True
@@ -94,12 +94,12 @@ class Probe:
                 execute(connection, statement)
             before: Set[int] = set()
             while question is not None and not self._is_closed:
-                marked, frozen = question
-                survey = self._read(execute(connection, self._statements.survey(self._watch, marked, before - marked)))
+                own, frozen = question
+                survey = self._read(execute(connection, self._statements.survey(self._watch, own, before - own)))
                 for session, transaction in frozen & survey.orphans:
                     if not survey.sessions[session]:
                         self._end(connection, session, transaction)
-                before = marked
+                before = own
                 self.outcome = survey
                 question = self._questions.get()
 

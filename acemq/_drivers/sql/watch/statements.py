@@ -1,7 +1,8 @@
 """The statements of a watch. They need no table and no right beyond the login.
 
 A worker *marks* its sessions with an advisory lock, and its probe holds further locks as a heartbeat. A marked session
-without a heartbeat is an *orphan*. The sessions of other programs and of older versions have no mark.
+without a heartbeat is an *orphan*, and so is one whose worker has closed the connection without the server noticing.
+The sessions of other programs and of older versions have no mark.
 """
 
 from __future__ import annotations
@@ -15,10 +16,11 @@ HEARTBEAT_SECONDS = 20
 """A heartbeat is valid for this time."""
 
 _MARK = 0x6163_656D
+_TRANSACTION_MARK = _MARK + 1
 _HEARTBEAT = 0x6164_0000
 """These are first keys of locks on PostgreSQL. A heartbeat adds the low 16 bits of the server's time in seconds."""
 
-MARK_TRANSACTION = f"pg_try_advisory_xact_lock_shared({_MARK}, CAST(:watch AS integer))"
+MARK_TRANSACTION = f"pg_try_advisory_xact_lock_shared({_TRANSACTION_MARK}, CAST(:watch AS integer))"
 """A claim on PostgreSQL includes this condition, because a connection to a pooler has no session to mark."""
 CLAIMING_WATCH = ContextVar("acemq claiming watch", default=0)
 """The id of the watch for that condition. With 0, the mark has no effect."""
@@ -38,7 +40,10 @@ class PostgresStatements:
     def mark(self, watch: int, session: int) -> str:
         return f"SELECT pg_try_advisory_lock_shared({_MARK}, {watch}) WHERE pg_backend_pid() = {session}"
 
-    def survey(self, watch: int, marked: Set[int], closed: Set[int]) -> str:
+    def unmark(self, watch: int, session: int) -> str:
+        return f"SELECT pg_advisory_unlock_shared({_MARK}, {watch})"
+
+    def survey(self, watch: int, own: Set[int], closed: Set[int]) -> str:
         """Renew the heartbeat, and return a row for each session.
 
         The columns are the server, the own session unless this is a replica, a session, whether that is running, and
@@ -59,8 +64,10 @@ SELECT extract(epoch FROM pg_postmaster_start_time())::text,
     pid,
     wait_event_type IS DISTINCT FROM 'Client',
     CASE WHEN pid IN (
-        SELECT pid FROM locks WHERE kind = {_MARK} AND watch NOT IN (0, {watch})
+        SELECT pid FROM locks WHERE kind IN ({_MARK}, {_TRANSACTION_MARK}) AND watch NOT IN (0, {watch})
         AND watch NOT IN (SELECT watch FROM heartbeats WHERE NOT is_old)
+        UNION ALL
+        SELECT pid FROM locks WHERE kind = {_MARK} AND watch = {watch} AND pid <> ALL(ARRAY{sorted(own)}::int[])
     ) AND datname = current_database() THEN (extract(epoch FROM xact_start) * 1000)::bigint END,
     (SELECT pg_try_advisory_lock_shared(({_HEARTBEAT} + ({second} & 65535))::int, {watch})),
     (SELECT count(pg_advisory_unlock_shared(kind::int, watch::int)) FROM heartbeats
@@ -84,10 +91,13 @@ class MySqlStatements:
     def mark(self, watch: int, session: int) -> str:
         return f"SELECT GET_LOCK('acemq session {session}', 0) FROM DUAL WHERE CONNECTION_ID() = {session}"
 
-    def survey(self, watch: int, marked: Set[int], closed: Set[int]) -> str:
-        """Return the same columns as on PostgreSQL. The probe holds one lock for each marked session."""
+    def unmark(self, watch: int, session: int) -> str:
+        return f"SELECT RELEASE_LOCK('acemq session {session}')"
+
+    def survey(self, watch: int, own: Set[int], closed: Set[int]) -> str:
+        """Return the same columns as on PostgreSQL. The probe holds one lock for each session of its process."""
         name = "'acemq heartbeat {}'".format
-        locks = [f"IF(IS_FREE_LOCK({name(each)}), GET_LOCK({name(each)}, 0), 0)" for each in marked]
+        locks = [f"IF(IS_FREE_LOCK({name(each)}), GET_LOCK({name(each)}, 0), 0)" for each in own]
         locks += [f"RELEASE_LOCK({name(each)})" for each in closed]
         return f"""
 SELECT CONCAT_WS(' ', @@hostname, @@port, @@server_id),

@@ -38,24 +38,42 @@ class Watch:
         self._lock = threading.Lock()
 
     def add(self, raw: object) -> WatchedConnection:
-        """Watch a connection of a driver until it closes."""
+        """Watch a connection of a driver until it closes. A pool of the driver gives the same one many times."""
         connection = WatchedConnection(raw, self.inspector.now)
-        if connection.session is not None:
-            self.inspector.connections.add(connection)
-            self.wake()
+        if connection.session is None:
+            return connection
+        for known in self.inspector.connections.copy():
+            if known.session == connection.session and known.identity == connection.identity:
+                return known
+        self.inspector.connections.add(connection)
+        self.wake()
         return connection
 
-    def mark(self, connection: WatchedConnection, of_pep_249: object) -> None:
-        """Let other processes end this session if this one freezes. Raises the error of the driver."""
-        connection.is_marked = False
-        if connection.session is not None and connection.is_open:
+    @property
+    def mark_of_claims(self) -> int:
+        """The value for `CLAIMING_WATCH`."""
+        return 0 if self.inspector.is_refused else self.id
+
+    def has_outdated_mark(self, connection: WatchedConnection) -> bool:
+        """A process that can send no heartbeat must have no marks, or the others would take it for frozen."""
+        return bool(connection.is_marked) if self.inspector.is_refused else connection.is_marked is None
+
+    def update_mark(self, connection: WatchedConnection, of_pep_249: object) -> None:
+        """Set the mark that is missing, or remove the one that is there. Raises the error of the driver."""
+        if connection.session is None or not connection.is_open:
+            connection.is_marked = False
+        elif connection.is_marked:
+            execute(of_pep_249, self._statements.unmark(self.id, connection.session))
+            connection.is_marked = None
+        else:
+            connection.is_marked = False  # A refusal is not tried again.
             connection.is_marked = bool(execute(of_pep_249, self._statements.mark(self.id, connection.session)))
 
     @contextmanager
     def claiming(self, connection: WatchedConnection) -> Generator[None]:
         """Surround a claim in a thread. It marks its transaction, and it has a time limit, as it waits for no lock."""
         connection.deadline = self.inspector.now + MAX_STORE_CALL_SECONDS
-        token = CLAIMING_WATCH.set(self.id if connection in self.inspector.connections else 0)
+        token = CLAIMING_WATCH.set(self.mark_of_claims if connection in self.inspector.connections else 0)
         try:
             yield
         except Exception as error:
@@ -69,6 +87,11 @@ class Watch:
     def note_held_claim(self) -> None:
         """Keep probing until the message returns, because the process with its claim may be frozen."""
         self.wake(3 * ROUND_TICKS)
+
+    def stop_lingering(self) -> None:
+        """Close the probe as soon as no connection needs it."""
+        with self._lock:
+            self._needed_until = 0
 
     def wake(self, ticks: int = _LINGER_TICKS) -> None:
         with self._lock:
