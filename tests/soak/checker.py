@@ -72,7 +72,7 @@ RULES = {
     "recorded steps run again": ('jobs.md: "its recorded steps and waits return at once"',),
     "wrong signals": (
         'jobs.md: "Of several with one name, the first counts"',
-        'jobs.md: "exactly one of them counts, and the sender learns which."',
+        'jobs.md: "exactly one of them counts. The late signal is refused"',
     ),
     "sleeps that ended early": ('jobs.md: "after the duration, or at once if that is negative"',),
     "incomplete groups": ('jobs.md: "runs when the named jobs, its **dependencies**, have succeeded."',),
