@@ -117,6 +117,17 @@ async def test_connections_are_ended_if_no_server_answers(url, monkeypatch, capl
     assert "has not answered for 15 s" in caplog.text
 
 
+@on("asyncpg", "pymysql")
+async def test_a_worker_gives_up_a_login_if_no_server_answers(url, monkeypatch):
+    async with proxied(url) as (engine, proxy):
+        await become_worker(engine)
+        await drop_idle(engine)
+        monkeypatch.setattr(inspector, "SILENCE_TICKS", 15)
+        proxy.swallow("to_client")
+        with pytest.raises(TimeoutError, match="has not answered this login"):
+            await run(engine)
+
+
 @on(*DRIVERS)
 async def test_a_login_is_given_up_if_a_later_one_is_answered(url):
     async with proxied(url) as (engine, proxy), Proxy(url.host, url.port) as frozen:
@@ -126,7 +137,7 @@ async def test_a_login_is_given_up_if_a_later_one_is_answered(url):
         waiting = asyncio.create_task(run(engine))
         await until(lambda: frozen.accepted and watch_of(sync(engine)).inspector.logins)
         proxy.lead_to(url.port)
-        with pytest.raises(TimeoutError, match="has answered a later one"):
+        with pytest.raises(TimeoutError, match="has not answered this login"):
             await waiting
 
 

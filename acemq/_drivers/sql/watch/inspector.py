@@ -73,6 +73,8 @@ class Inspector:
             self.end_idle()
         self._read_overdue()
         self._read_current()
+        if is_worker and self._is_silent:  # A plain handler keeps its partition for as long as its login waits.
+            self._give_up_logins(before=self.now - ROUND_TICKS)
         if self.now >= self._next_round_at:
             if is_worker or self._has_long_use():
                 self._begin_round()
@@ -95,6 +97,10 @@ class Inspector:
                 if each.used_since is None:  # A pool that takes it from now on sees the reason, and replaces it.
                     each.end(reason)
 
+    @property
+    def _is_silent(self) -> bool:
+        return self._overdue is not None and self.now - self._heard_at >= SILENCE_TICKS
+
     def _has_long_use(self) -> bool:
         starts = [each.used_since for each in self.connections.copy()] + [each.began_at for each in self.logins.copy()]
         return any(start is not None and self.now - start > 1 for start in starts)
@@ -105,7 +111,7 @@ class Inspector:
         if self._current is not None and not self._current.is_read:
             self._note_no_answer(self._current)
         overdue = self._overdue
-        if overdue is not None and overdue.probe.has_logged_in and self.now - self._heard_at >= SILENCE_TICKS:
+        if overdue is not None and overdue.probe.has_logged_in and self._is_silent:
             self._end(self._opened_before(self.now - 1), f"it has not answered for {SILENCE_TICKS} s")
         inquiry = self._current = self._current or _Inquiry(self._open_probe(), self.now)
         inquiry.asked_at = self.now
@@ -181,9 +187,7 @@ class Inspector:
         running = {session for session, is_running in survey.sessions.items() if is_running and survey.is_direct}
         stuck = (each for each in self.connections.copy() if each.is_doubted and each.session not in running)
         self._end(stuck, "only newer connections get answers, as after a failover")
-        for login in self.logins.copy():
-            if login.began_at < min(inquiry.opened_at, self.now - ROUND_TICKS):
-                login.give_up()
+        self._give_up_logins(before=min(inquiry.opened_at, self.now - ROUND_TICKS))
         self._doubt_after_failover(inquiry, survey)
         self._latest = survey
         self._latest_at = inquiry.asked_at
@@ -212,6 +216,11 @@ class Inspector:
             # The probe itself may be on a former server, so a new one must confirm this.
             self._close_current()
             self._next_round_at = self.now
+
+    def _give_up_logins(self, *, before: int) -> None:
+        for login in self.logins.copy():
+            if login.began_at < before:
+                login.give_up()
 
     def _opened_before(self, tick: int) -> list[WatchedConnection]:
         return [each for each in self.connections.copy() if each.opened_at < tick]

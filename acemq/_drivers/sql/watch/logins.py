@@ -15,7 +15,7 @@ from acemq._util.aio import run_in_own_thread
 
 from .connections import PendingLogin
 
-_NO_ANSWER = "the database has not answered this login, but has answered a later one"
+_NO_ANSWER = "the database has not answered this login"
 _GRACE_TURNS = 50
 _TURN_SECONDS = 0.02
 """A login may have waited for a blocked event loop, so it gets another second in which that loop runs."""
