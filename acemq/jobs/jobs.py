@@ -491,7 +491,7 @@ class Jobs:
 
         names = ("jobs" if number == 1 else f"jobs {number}" for number in itertools.count(1))
         name = next(name for name in names if not runtime.checks.has(name))
-        runtime.checks.add(name, check)
+        runtime.checks.add(name, check, asks="the job store")
         return name
 
     @property

@@ -49,6 +49,8 @@ MAX_CONCURRENT_PASSES = 3
 """Passes at the same time: one fetches records while others wait for confirms and marks."""
 BLOCKED_POLL_SECONDS = 0.2
 """Time after which a relay that cannot publish checks the connection again. That needs no query and no I/O."""
+MAX_STORE_PAUSE_SECONDS = 5.0
+"""The longest pause between two fetches from a store that fails, unless the interval is longer."""
 START_CHECK_SECONDS = 5.0
 """Longest wait of a start for the store. The relay then starts without it, so that it holds up no other part."""
 MAINTENANCE_INTERVAL = timedelta(seconds=15)
@@ -130,7 +132,7 @@ class OutboxRelay(Closable):
         for relay, outbox in zip(relays, outbox_names([each._store for each in relays]), strict=True):
             names = (f"outbox {outbox}" if n == 1 else f"outbox {outbox} ({n})" for n in itertools.count(1))
             relay.name = next(name for name in names if not checks.has(name))
-            checks.add(relay.name, relay._health)
+            checks.add(relay.name, relay._health, asks="the outbox store")
 
     @property
     def is_busy(self) -> bool:
@@ -188,7 +190,7 @@ class OutboxRelay(Closable):
     # The loop
 
     async def _run(self) -> None:
-        pauses = Pauses(self._interval, max(self._interval, 30.0))
+        pauses = Pauses(self._interval, max(self._interval, MAX_STORE_PAUSE_SECONDS))
         while not self._stop.is_asked:
             if not self._can_publish():
                 self.state = RelayState.HELD_UP
@@ -282,6 +284,10 @@ class OutboxRelay(Closable):
 
     # Beside the loop
 
+    def _note_lesser_failure(self, effect: str, error: Exception) -> None:
+        if self.state is not RelayState.FAILING:  # The failure of the fetch says why the relay stands still.
+            self.last_error = f"{effect}: {self._runtime.report.named(error)}"
+
     async def _listen(self, store: OutboxListening) -> None:
         """Listen for commits, and reconnect after a failure. The relay also fetches at its interval."""
         pauses = Pauses(1.0, 5.0)
@@ -290,7 +296,7 @@ class OutboxRelay(Closable):
             try:
                 await store.listen(self.wake)
             except Exception as error:
-                self.last_error = f"not woken: {type(error).__name__}: {error}"
+                self._note_lesser_failure("not woken", error)
             has_worked = time.monotonic() - began > 30
             if has_worked:
                 pauses = Pauses(0.5, 5.0)
@@ -306,7 +312,7 @@ class OutboxRelay(Closable):
                 while await self._maintained(store.purge(batch=PURGE_BATCH_SIZE)) == PURGE_BATCH_SIZE:
                     await asyncio.sleep(0.05)
             except Exception as error:  # the loop reports a store that fails, and nothing depends on this task
-                self.last_error = f"not purged: {type(error).__name__}: {error}"
+                self._note_lesser_failure("not purged", error)
             await sleep(self._runtime.clock, MAINTENANCE_INTERVAL.total_seconds())
 
     async def _measure(self, store: OutboxKeeper) -> None:

@@ -180,6 +180,45 @@ async def test_a_relay_starts_without_its_database_and_checks_the_table_when_tha
     assert len(checks) == 2
 
 
+def failing_with(error):
+    async def fail(*arguments, **options):
+        raise error
+
+    return fail
+
+
+@pytest.mark.virtual_time
+async def test_a_relay_goes_on_soon_after_a_long_outage_of_its_store(mq):
+    await mq.declare(Topology().queue("q"))
+    store = await store_with(record("m"))
+    store.claim = failing_with(ConnectionRefusedError())
+    async with mq.outbox(store).relay():
+        await asyncio.sleep(62)
+        del store.claim
+        await asyncio.sleep(6)
+        assert await payloads_in(mq) == [1]
+
+
+@pytest.mark.virtual_time
+async def test_the_health_names_the_failure_of_the_fetch_and_not_a_later_one_of_the_purge(mq):
+    store = await store_with(record("m"))
+    store.claim = failing_with(ConnectionError("the database is away"))
+    store.purge = failing_with(TimeoutError())
+    async with mq.outbox(store).relay(interval=60):
+        await asyncio.sleep(20)
+        *_, part = (await mq.health()).parts
+    assert part.detail == "the outbox store fails: ConnectionError: the database is away"
+
+
+@pytest.mark.virtual_time
+async def test_the_health_names_a_silent_store(mq):
+    store = await store_with()
+    async with mq.outbox(store).relay():
+        store.status = asyncio.Event().wait
+        *_, part = (await mq.health()).parts
+    assert part.detail == "the outbox store gives no answer within 5 s"
+
+
 @pytest.fixture(params=["rabbit_url", "redis_url", "postgres_url"])
 def url(request):
     return request.getfixturevalue(request.param) + ("?create_schema=true" if request.param == "postgres_url" else "")

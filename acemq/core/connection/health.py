@@ -79,22 +79,26 @@ class Checks:
         self._transport, self._depths, self._clock, self._consumers = transport, depths, clock, consumers
         self._progress, self._blocked_loop = progress, blocked_loop
         self._own: dict[str, Check] = {}
+        self._servers: dict[str, str] = {}
         self._waiting_since: dict[AnyConsumer, float] = {}
         """Times since when messages were seen waiting without a fetch."""
 
-    def add(self, name: str, check: Check) -> None:
+    def add(self, name: str, check: Check, *, asks: str = "") -> None:
+        """`asks` names the server that the check waits for. Its part blames that server if the check hangs."""
         if not name or name in self._own or name == "connection":
             taken = f"{name!r} is taken; each part has a name of its own" if name else "the name is empty"
             raise ConfigurationError(f"name={name!r}: {taken}")
         if not callable(check):
             raise ConfigurationError(f"check={check!r} must be a function that returns a HealthPart")
         self._own[name] = check
+        self._servers[name] = asks
 
     def has(self, name: str) -> bool:
         return name in self._own
 
     def drop(self, name: str) -> None:
         self._own.pop(name, None)
+        self._servers.pop(name, None)
 
     async def ask(self, within: timedelta) -> Health:
         checks: list[tuple[str, Check]] = [("connection", lambda: self._connection(within))]
@@ -106,8 +110,13 @@ class Checks:
         finally:
             for _, task in asked:
                 task.cancel()  # the task is not awaited, as it may ignore the cancellation
-        parts = tuple(_part(name, task, within, hangs=task in hanging) for name, task in asked)
+        parts = tuple(self._unanswered(name, within) if task in hanging else _part(name, task) for name, task in asked)
         return Health(max((part.status for part in parts), key=_SEVERITY.__getitem__), parts)
+
+    def _unanswered(self, name: str, within: timedelta) -> HealthPart:
+        silence = f"no answer within {_seconds(within)}"
+        server = self._servers.get(name)
+        return HealthPart(name, "down", f"{server} gives {silence}" if server else silence)
 
     # The connection
 
@@ -253,9 +262,7 @@ async def _call(check: Check) -> HealthPart:
     return await answer if inspect.isawaitable(answer) else answer
 
 
-def _part(name: str, task: asyncio.Future[Any], within: timedelta, *, hangs: bool) -> HealthPart:
-    if hangs:
-        return HealthPart(name, "down", f"no answer within {_seconds(within)}")
+def _part(name: str, task: asyncio.Future[Any]) -> HealthPart:
     if task.cancelled():
         return HealthPart(name, "down", "was cancelled")
     error = task.exception()
