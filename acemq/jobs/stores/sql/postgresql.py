@@ -32,6 +32,7 @@ from acemq.jobs.stores.sql.postgresql_statements import (
     START,
     STEPS,
     SUCCEED,
+    SUCCEED_AND_PASS_ON,
     WAIT,
     WAKE,
     WITH_GROUPS,
@@ -91,6 +92,8 @@ class FastSteps:
         self._settling = KeptConnection(database, keeps=keeps)
         self._channel = channel
         self._can_settle = False
+        self._expects_locks = False
+        """Whether `SUCCEED` has ever left out a job. Until then, the server is spared the longer statement."""
         self._bookmarks = Bookmarks()
         self._floors = Floors()
         self._stripe = random.randrange(STRIPES)
@@ -111,6 +114,7 @@ class FastSteps:
         """The key of these statements says whether the tables have groups."""
         self._insert_grouped = fill(INSERT, FOR_GROUPED_JOBS)
         self._fetch_in_turns, self._start, self._succeed = map(fill, (FETCH_IN_TURNS, START, SUCCEED))
+        self._succeed_and_pass_on = fill(SUCCEED_AND_PASS_ON)
         self._steps, self._wait, self._wake = map(fill, (STEPS, WAIT, WAKE))
 
     async def close(self) -> None:
@@ -222,14 +226,18 @@ class FastSteps:
         # The rows are locked in order. Otherwise a heartbeat and a settlement would wait for each other.
         runs = sorted([(each.job.id, each.job.fence, place) for place, each in enumerate(outcomes)])
         ids, fences, places = _columns(runs, 3)
+        values = (now, _array(ids), _array(fences), self._stripe, len(ids))
         try:
-            ((numbers, has_more),) = await self._settling.fetch(
-                self._succeed, now, _array(ids), _array(fences), self._stripe, len(ids)
-            )
+            if self._expects_locks:
+                rows = await self._settling.fetch(self._succeed_and_pass_on, *values, self._channel)
+            else:
+                rows = await self._settling.fetch(self._succeed, *values)
         except Exception as error:
             if error_code(error) != _DUPLICATE_KEY:
                 raise
             return [None] * len(outcomes)  # one of them was stored twice, and is in the archive already
+        numbers, has_more, *_ = rows[0]
+        self._expects_locks |= has_more
         written: list[bool | None] = [None if has_more else False] * len(outcomes)
         for number in numbers:
             written[places[number - 1]] = True

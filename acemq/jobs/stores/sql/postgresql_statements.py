@@ -8,8 +8,10 @@ stay in the partial indexes while any transaction keeps an old snapshot.
 
 from __future__ import annotations
 
+from acemq.jobs.stores.changes import ANY_QUEUE
 from acemq.jobs.stores.rules import FENCE_EPOCH, FENCE_TICK
 from acemq.jobs.stores.sql.groups import TURNS
+from acemq.jobs.stores.sql.rows import LOCKED
 from acemq.jobs.stores.sql.tables import KEPT
 
 _NOW = "(SELECT coalesce($1::bigint, CAST(extract(epoch FROM statement_timestamp()) * 1000000 AS bigint)))"
@@ -211,26 +213,68 @@ WITH started AS (
 freed AS (DELETE FROM {{dedupe_keys}} WHERE job_id = ANY (ARRAY(SELECT id FROM started WHERE dedupe_until = 1)))
 SELECT count(*) FROM started"""
 
-SUCCEED = f"""
+
+def _archiving(condition: str) -> str:
+    """Return the beginning of a statement that archives the successful runs whose jobs meet the condition."""
+    return f"""
 WITH gone AS (
   DELETE FROM {{jobs}} j USING unnest($2::text::text[], $3::text::bigint[]) WITH ORDINALITY AS b (id, fence, number)
-  WHERE {_IS_RUN} AND j.state + 0 = 2 AND j.lock_key IS NULL AND j.awaited IS NULL
+  WHERE {_IS_RUN} AND j.state + 0 = 2 AND {condition}
   RETURNING number, greatest(0, {_NOW} - started_at) AS duration, j.*),
-freed AS (DELETE FROM {{dedupe_keys}} WHERE job_id = ANY (ARRAY(SELECT id FROM gone WHERE dedupe_until = 0))),
+freed AS (
+  DELETE FROM {{dedupe_keys}} WHERE job_id = ANY (ARRAY(SELECT id FROM gone WHERE dedupe_until = 0)) RETURNING 1),
 counted AS (
   INSERT INTO {{series}} AS s (minute, queue, task, outcome, stripe, n, total_us, max_us)
   SELECT {_NOW} / 60000000, queue, task, 'succeeded', $4, count(*), sum(duration), max(duration)
   FROM gone GROUP BY queue, task ORDER BY queue, task
   ON CONFLICT (minute, queue, task, outcome, stripe) DO UPDATE SET n = s.n + excluded.n,
-    total_us = s.total_us + excluded.total_us, max_us = greatest(s.max_us, excluded.max_us)),
+    total_us = s.total_us + excluded.total_us, max_us = greatest(s.max_us, excluded.max_us) RETURNING 1),
 archived AS (
   INSERT INTO {{done}} ({", ".join(KEPT)}, finished_at, duration, outcome)
-  SELECT {", ".join(KEPT)}, {_NOW}, duration, 'succeeded' FROM gone)
+  SELECT {", ".join(KEPT)}, {_NOW}, duration, 'succeeded' FROM gone)"""
+
+
+_ARCHIVED = """
 SELECT ARRAY(SELECT number FROM gone), (SELECT count(*) FROM gone) < $5 AND (SELECT count(*) FROM gone) < (
-  SELECT count(*) FROM {{jobs}} WHERE id = ANY ($2::text::text[]))"""
+  SELECT count(*) FROM {jobs} WHERE id = ANY ($2::text::text[]))"""
+
+SUCCEED = _archiving("j.lock_key IS NULL AND j.awaited IS NULL") + _ARCHIVED
 """Returns the numbers of the archived runs, from 1, and whether others of the `$5` jobs are still active.
 
-It leaves out jobs with a lock or with dependants. What follows their end needs a snapshot from after the row's lock."""
+It leaves out jobs with a lock or with dependants. Dependants need a snapshot from after the row's lock."""
+
+SUCCEED_AND_PASS_ON = f"""{_archiving("j.awaited IS NULL")},
+seen AS MATERIALIZED (
+  SELECT lock_key, (SELECT xmin FROM {{locks}} WHERE lock_key = g.lock_key AND head = g.id) AS version,
+    (SELECT id FROM {{jobs}} WHERE state < 0 AND lock_key = g.lock_key ORDER BY created_at, id LIMIT 1) AS next
+  FROM gone g WHERE lock_key IS NOT NULL AND (SELECT count(*) FROM freed) + (SELECT count(*) FROM counted) > 0),
+held AS MATERIALIZED (
+  SELECT s.* FROM seen s, LATERAL (
+    SELECT FROM {{locks}} WHERE lock_key = s.lock_key AND xmin = s.version FOR UPDATE SKIP LOCKED) unchanged),
+heads AS (
+  UPDATE {{jobs}} SET state = 0, due_at = greatest(due_at, {_NOW}), eligible_since = greatest(due_at, {_NOW})
+  WHERE id = ANY (ARRAY(
+    SELECT id FROM {{jobs}} WHERE id = ANY (ARRAY(SELECT next FROM held)) AND state + 0 = {LOCKED}
+    FOR UPDATE SKIP LOCKED))
+  RETURNING id, lock_key, queue),
+passed AS (
+  UPDATE {{locks}} t SET head = h.id FROM heads h WHERE t.lock_key = ANY (ARRAY[h.lock_key]) RETURNING t.lock_key),
+unused AS (
+  DELETE FROM {{locks}} WHERE lock_key = ANY (ARRAY(SELECT lock_key FROM held WHERE next IS NULL)) RETURNING lock_key),
+put_off AS (
+  INSERT INTO {{followups}} (at, nonce, kind, name)
+  SELECT {_NOW}, random() * 2 ^ 62, 'lock', lock_key FROM seen
+  WHERE lock_key NOT IN (SELECT lock_key FROM passed UNION ALL SELECT lock_key FROM unused) RETURNING 1)
+{_ARCHIVED}, (
+  SELECT count(pg_notify($6, queue)::text)
+  FROM (SELECT queue::text FROM heads UNION SELECT '{ANY_QUEUE}' FROM put_off) woken WHERE $6::text IS NOT NULL)"""
+"""`SUCCEED` that also archives jobs with a lock, and gives each lock to its oldest job. `$6` is the channel.
+
+Each look of `locks.pass_on` writes a new version of the lock's row. If the row still has the version of this snapshot,
+the statement has therefore missed no look, and each later one sees its result. Otherwise it stores a follow-up, as it
+does if the next job is being changed or waits for a dependency.
+
+`seen` reads `freed` and `counted` so that they run first: to wait for their rows with that of a lock could deadlock."""
 
 STEPS = "SELECT * FROM {steps} WHERE job_id = ANY ($1::text[])"
 

@@ -16,6 +16,7 @@ from acemq.testing.conformance.jobs.dependencies import states
 from acemq.testing.conformance.jobs.locks import work_off
 from tests.jobs.cluster import SERVERS, on
 from tests.jobs.databases import async_engine, execute
+from tests.waiting import until_async
 
 STEPS = int(os.environ.get("ACEMQ_ORDER_STEPS", "200"))
 
@@ -32,6 +33,40 @@ async def bench(cluster_url, opened):
 async def engine(cluster_url):
     yield (engine := async_engine(cluster_url))
     await engine.dispose()
+
+
+async def end_first_job_with_lock(bench):
+    """From now on, the store ends jobs with the statement that passes locks on."""
+    await bench.add(lock="first")
+    await work_off(bench)
+
+
+@pytest.mark.full
+@on("postgresql")
+async def test_a_lock_is_passed_on_without_the_general_step(bench, monkeypatch):
+    await end_first_job_with_lock(bench)
+    ids = [await bench.add(lock="a") for _ in range(3)]
+    monkeypatch.delattr("acemq.jobs.stores.sql.locks.pass_on")
+    assert await work_off(bench) == ids
+
+
+@pytest.mark.full
+@on("postgresql")
+async def test_a_job_that_is_enqueued_after_the_snapshot_of_an_end_gets_the_lock(bench, engine, cluster_url):
+    async def is_waiting():
+        waits = "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()"
+        return await asyncio.to_thread(execute, cluster_url, waits)
+
+    await end_first_job_with_lock(bench)
+    await bench.add(lock="a")
+    run = await bench.run_one()
+    async with engine.begin() as other:
+        await other.exec_driver_sql("SELECT id FROM acemq_jobs FOR UPDATE")
+        ending = asyncio.create_task(bench.succeed(run))
+        await until_async(is_waiting)
+        late = await bench.add(lock="a")
+    await ending
+    assert await work_off(bench) == [late]
 
 
 @pytest.mark.full
