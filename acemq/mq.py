@@ -13,6 +13,7 @@ from acemq.core.clock import Duration
 from acemq.core.codec import Payload
 from acemq.core.connection import Connection, opening
 from acemq.core.connection.options import ConnectOptions
+from acemq.core.consuming import Batch, BatchHandler
 from acemq.core.consuming.consumer import Consumer
 from acemq.core.consuming.options import ConsumeOptions
 from acemq.core.envelope import Envelope
@@ -115,6 +116,17 @@ class AceMQ(Connection):
     @overload
     def once(
         self,
+        handler: Callable[Concatenate[Batch[T], Any, ...], Awaitable[Ack | None]],
+        *,
+        session: async_sessionmaker[AsyncSession],
+        inbox: DbIdempotencyStore,
+        outbox: DbOutboxStore | None = ...,
+        key: Callable[[Message[Any]], str] = ...,
+        retention: Duration = ...,
+    ) -> BatchHandler[T]: ...
+    @overload
+    def once(
+        self,
         handler: Callable[Concatenate[T, Any, ...], Awaitable[Ack | None]],
         *,
         session: async_sessionmaker[AsyncSession],
@@ -132,8 +144,8 @@ class AceMQ(Connection):
         outbox: DbOutboxStore | None = None,
         key: Callable[[Message[Any]], str] = queue_and_id,
         retention: Duration = RETENTION,
-    ) -> Handler[Any]:
-        """Wrap a handler for `consume`, so that its idempotency claim, writes and outbox messages are one transaction.
+    ) -> Handler[Any] | BatchHandler[Any]:
+        """Wrap a handler, also of batches, so that its claims, writes and outbox messages are one transaction.
 
         The handler takes the payload or the message, and a `UnitOfWork` or dependencies. If a dependency gives an
         `AsyncSession` on the engine of `session`, that session holds the claim, and is also that of the unit. Session,

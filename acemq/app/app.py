@@ -7,7 +7,6 @@ import functools
 import inspect
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
-from datetime import timedelta
 from typing import TYPE_CHECKING, Any, TypeVar, Unpack, cast
 
 from acemq._drivers import django
@@ -22,8 +21,9 @@ from acemq.app.program import URL_VARIABLE, JobWork, Program
 from acemq.core.clock import Duration, optional_duration
 from acemq.core.codec import Payload
 from acemq.core.connection.options import ConnectOptions, check_connect
+from acemq.core.consuming import atomic_batch_handler
 from acemq.core.consuming.adapter import adapt_handler
-from acemq.core.consuming.batching import Batch, BatchDecorator
+from acemq.core.consuming.batching import BATCH_WAIT, Batch, BatchDecorator
 from acemq.core.consuming.options import ConsumeOptions, normalized
 from acemq.core.consuming.shutdown import DrainResult
 from acemq.core.message import HandlerDecorator, Message, callable_name
@@ -117,7 +117,7 @@ class App:
         payload: Payload[T],
         *,
         most: int = 100,
-        within: Duration = timedelta(milliseconds=200),
+        within: Duration = BATCH_WAIT,
         **options: Unpack[ConsumeOptions],
     ) -> BatchDecorator[T]:
         """Decorate the handler of a queue's batches. The options are those of `Connection.consume_batches`."""
@@ -419,7 +419,9 @@ class App:
         normalized(options)  # This refuses unknown options early.
 
         def decorate(handler: C) -> C:
-            adapt_handler(handler, payload, takes)  # This refuses one that does not fit early.
+            # These calls refuse a handler that does not fit early.
+            if takes is not Batch or atomic_batch_handler(handler, payload) is None:
+                adapt_handler(handler, payload, takes)
             codec = options.get("codec")
             time_limit = optional_duration("handler_timeout", options.get("handler_timeout"))
             added = Input(handler, source, payload, codec, time_limit, subscription, is_private, replies)

@@ -17,6 +17,7 @@ from acemq.app.parts import Input, Part
 from acemq.core.ack import Ack
 from acemq.core.clock import Duration, check_duration, optional_duration
 from acemq.core.connection import runtime_of
+from acemq.core.consuming.batching import BatchDecorator
 from acemq.core.message import HandlerDecorator, Takes, callable_name
 from acemq.core.publishing import Encoder, MessageAddress
 from acemq.core.publishing.options import PublishOptions
@@ -27,7 +28,7 @@ from acemq.errors import AuthenticationError, ConfigurationError, ConnectionFail
 from acemq.mq import AceMQ
 from acemq.patterns.ordered.builder import Ordered, check_keys_stay
 from acemq.patterns.ordered.partition import PartitionFailure
-from acemq.patterns.ordered.queue import HOLD, OrderedQueue
+from acemq.patterns.ordered.queue import BATCH_SIZE, HOLD, OrderedQueue
 from acemq.patterns.pipeline import Pipeline, RunningPipeline, SlipForm, StepOptions
 from acemq.stores import Idempotency, IdempotencyStore
 
@@ -106,6 +107,7 @@ class PatternPart(Part, Generic[D, B]):
 class _OrderedPart(PatternPart[Ordered[T], OrderedQueue[T]]):
     handler: Callable[..., Any] | None = None
     options: dict[str, Any]
+    consume: Callable[[OrderedQueue[T]], Opening[Any]]
 
     def inputs(self) -> Sequence[Input]:
         if self.handler is None:
@@ -121,7 +123,7 @@ class _OrderedPart(PatternPart[Ordered[T], OrderedQueue[T]]):
         await check_keys_stay(replace(self.described, connection=mq))
 
     def opening(self, mq: AceMQ) -> Opening[Any] | None:
-        return None if self.handler is None else self.on(mq).consume(self.handler, **self.options)
+        return None if self.handler is None else self.consume(self.on(mq))
 
     def _bind(self, mq: AceMQ) -> OrderedQueue[T]:
         return OrderedQueue(replace(self.described, connection=mq))
@@ -154,7 +156,7 @@ class AppOrdered(Generic[T]):
         part = self._part
         described = part.described.on_failure(mode, attempts=attempts, delay=delay)
         if part.handler is not None:
-            OrderedQueue(described).consume(part.handler, **part.options).drop()  # This refuses it beside `retry=`.
+            part.consume(OrderedQueue(described)).drop()  # This refuses it beside `retry=`.
         return self._as(described)
 
     def sharing(self, at_most: int | None = None, *, take_over_after: Duration = timedelta(seconds=15)) -> Self:
@@ -181,7 +183,6 @@ class AppOrdered(Generic[T]):
         hold: Duration = HOLD,
     ) -> HandlerDecorator[T]:
         """Decorate its one handler. The options are those of `OrderedQueue.consume`."""
-        part = self._part
         options: dict[str, Any] = {
             "concurrency": concurrency,
             "retry": retry,
@@ -190,13 +191,33 @@ class AppOrdered(Generic[T]):
             "idempotency": idempotency,
             "hold": hold,
         }
+        return self._decorator(OrderedQueue[T].consume, options)
+
+    @needs_parentheses
+    def consume_batches(
+        self,
+        *,
+        most: int = BATCH_SIZE,
+        retry: RetryPolicy | None = None,
+        handler_timeout: Duration | None = None,
+        hold: Duration = HOLD,
+    ) -> BatchDecorator[T]:
+        """Decorate its one handler, which has `once`. The options are those of `OrderedQueue.consume_batches`."""
+        limit = optional_duration("handler_timeout", handler_timeout)
+        options = {"most": most, "retry": retry, "handler_timeout": limit, "hold": hold}
+        return self._decorator(OrderedQueue[T].consume_batches, options)
+
+    def _decorator(self, method: Callable[..., Opening[Any]], options: dict[str, Any]) -> Callable[[Any], Any]:
+        part = self._part
 
         def decorate(handler: Any) -> Any:
             if part.handler is not None:
                 raise ConfigurationError(f"{part.name} has a handler already: {callable_name(part.handler)!r}")
-            OrderedQueue(part.described).consume(handler, **options).drop()  # This refuses bad arguments early.
+            consume = partial(method, handler=handler, **options)
+            consume(OrderedQueue(part.described)).drop()  # This refuses bad arguments early.
             part.change(part.described)
-            part.add_inbox(idempotency)
+            part.add_inbox(options.get("idempotency"))
+            part.consume = consume
             part.handler = handler
             part.options = options
             return handler

@@ -11,6 +11,7 @@ from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from acemq import App, DbIdempotencyStore, DbOutboxStore, PartitionFailure, UnitOfWork
 
 PARTITIONS = 8
+INSERT = text("INSERT INTO effects (account, number) VALUES (:account, :number)")
 
 
 class Entry(msgspec.Struct):
@@ -34,10 +35,24 @@ def ledger_of(app, name):
     return app.ordered(name, Entry).partitions(PARTITIONS).keyed_by(lambda entry: str(entry.account))
 
 
+def book_in_batches(app, engine, plan):
+    @app.once(session=async_sessionmaker(engine), inbox=DbIdempotencyStore(engine))
+    async def book(entries: list[Entry], unit: UnitOfWork) -> None:
+        await unit.session.execute(INSERT, [msgspec.structs.asdict(each) for each in entries])
+        await asyncio.sleep(plan.seconds * len(entries))
+
+    if plan.role == "batches":
+        app.consume_batches(plan.name, Entry, most=8, concurrency=PARTITIONS)(book)
+    else:
+        ledger_of(app, plan.name).consume_batches(most=8)(book)
+
+
 async def main(plan):
     app, engine = App(plan.url), create_async_engine(plan.database)
     if plan.role == "relay":
         app.outbox(DbOutboxStore(engine))
+    elif plan.role in ("batches", "ordered batches"):
+        book_in_batches(app, engine, plan)
     else:
         ledger = ledger_of(app, plan.name)
         if plan.crashes_at:
@@ -48,8 +63,7 @@ async def main(plan):
         @ledger.consume(concurrency=plan.concurrency)
         @app.once(session=async_sessionmaker(engine), inbox=DbIdempotencyStore(engine))
         async def book(entry: Entry, unit: UnitOfWork) -> None:
-            insert = text("INSERT INTO effects (account, number) VALUES (:account, :number)")
-            await unit.session.execute(insert, msgspec.structs.asdict(entry))
+            await unit.session.execute(INSERT, msgspec.structs.asdict(entry))
             await asyncio.sleep(plan.seconds)
             if entry == plan.crashes_at:
                 os._exit(9)

@@ -27,8 +27,8 @@ class Bank:
         async with acemq.connect(url) as mq, ledger_of(mq, self.name).declare() as ledger:
             await ledger.send_many(Entry(account, number) for number in range(rounds) for account in range(ACCOUNTS))
 
-    def start(self, **plan):
-        plan = Plan(self.url, self.workers.record, self.database, self.name, "consumer", concurrency=12, **plan)
+    def start(self, role="consumer", **plan):
+        plan = Plan(self.url, self.workers.record, self.database, self.name, role, concurrency=12, **plan)
         return self.workers.run("tests.crash.ledger", plan)
 
     async def count(self):
@@ -80,6 +80,32 @@ async def test_kills(bank, url):
         running[kill % 2].kill()
         running[kill % 2] = bank.start(seconds=0.1)
     await bank.check()
+
+
+async def kill_amid_batches(bank, role):
+    for kill in range(3):
+        running = bank.start(role, seconds=0.03)
+        await bank.until_handled(250 * (kill + 1))
+        running.kill()
+    bank.start(role)
+    await bank.until_handled(10 * ACCOUNTS)
+    transactions = await bank.place.execute("SELECT count(*) FROM effects GROUP BY CAST(xmin AS text)")
+    assert max(size for (size,) in transactions) == 8
+
+
+async def test_kills_amid_ordered_batches(bank, url):
+    await bank.fill(url, rounds=10)
+    await kill_amid_batches(bank, "ordered batches")
+    await bank.check()
+
+
+async def test_kills_amid_batches_of_a_plain_queue(bank, rabbit_url):
+    bank.url, sent = rabbit_url, [(account, number) for account in range(ACCOUNTS) for number in range(10)]
+    async with acemq.connect(rabbit_url) as mq:
+        await mq.declare(acemq.Topology().queue(bank.name))
+        await mq.send_many(bank.name, [Entry(*each) for each in sent])
+    await kill_amid_batches(bank, "batches")
+    assert sorted(map(tuple, await bank.place.execute("SELECT account, number FROM effects"))) == sent
 
 
 async def test_a_rolling_restart_of_three_nodes(bank, rabbit_cluster):

@@ -161,6 +161,9 @@ class DjangoInbox(DjangoStore[DbIdempotencyStore]):
     def claim_within_sync(self, key: str, within: Any, /, **options: Any) -> IdempotencyClaim:
         return self._writer.claim_within_sync(key, within, **options)
 
+    def claim_new_on(self, *args: Any) -> dict[str, IdempotencyClaim]:
+        return self._writer.claim_new_on(*args)
+
     def _store_of_test(self, connection: object, clock: Clock) -> object:
         """`idempotency=` claims a message on its arrival, when the test may be using the connection."""
         return MemoryIdempotencyStore(clock=clock)

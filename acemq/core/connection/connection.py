@@ -18,14 +18,16 @@ from acemq.core.connection.options import ConnectOptions
 from acemq.core.connection.released import ReleasedMembers
 from acemq.core.connection.runtime import Runtime
 from acemq.core.connection.stats import QueueStats
+from acemq.core.consuming import AtomicBatchProcessor, atomic_batch_handler
 from acemq.core.consuming.adapter import adapt_handler
-from acemq.core.consuming.batching import Batch, BatchFunction, BatchProcessor, check_batch_size
+from acemq.core.consuming.batching import BATCH_WAIT, Batch, BatchFunction, BatchProcessor, check_batch_size
 from acemq.core.consuming.consumer import Consumer
 from acemq.core.consuming.group import ConsumerGroup
 from acemq.core.consuming.interceptors import ConsumeInterceptor
 from acemq.core.consuming.message_stream import MessageStream
 from acemq.core.consuming.options import ConsumeOptions, check_prefetch
 from acemq.core.consuming.priority_lanes import PriorityLanes, check_lane_prefetch
+from acemq.core.consuming.processor import MakeProcessor
 from acemq.core.consuming.pulling import PulledMessage
 from acemq.core.consuming.shutdown import DrainResult
 from acemq.core.message import HandlerFunction
@@ -192,7 +194,7 @@ class Connection(ReleasedMembers, Closable):
         handler: BatchFunction[T],
         *,
         most: int = 100,
-        within: Duration = timedelta(milliseconds=200),
+        within: Duration = BATCH_WAIT,
         **options: Unpack[ConsumeOptions],
     ) -> Opening[Consumer]:
         """Consume a queue in batches, for work that is cheaper on many messages together.
@@ -203,16 +205,25 @@ class Connection(ReleasedMembers, Closable):
 
         Undecodable, expired and refused messages are not part of a batch. A message that may crash the process gets a
         batch of its own. At a stop, the messages of an incomplete batch are requeued.
+
+        A handler with `once` gets the messages that already wait, without duplicates, and one transaction. Unless it
+        accepts them all, that is rolled back, and each is tried in a batch of its own. Only those tries use attempts.
         """
-        handler = adapt_handler(handler, payload, Batch)
-        within = check_duration("within", within)
+        processor: MakeProcessor
+        if atomic := atomic_batch_handler(handler, payload):
+            if within is not BATCH_WAIT:
+                raise ConfigurationError("a handler with once() gets the messages that already wait; leave out within=")
+            handler = atomic
+            processor = functools.partial(AtomicBatchProcessor, most=most)
+        else:
+            handler = adapt_handler(handler, payload, Batch)
+            processor = functools.partial(BatchProcessor, most=most, within=check_duration("within", within))
         if "idempotency" in options:
             raise ConfigurationError("idempotency= claims one message at a time; use consume()")
         options = {"concurrency": 1, **options}
         fewest = check_batch_size(most, options["concurrency"])
         if "prefetch" in options:
             options["prefetch"] = max(check_prefetch(options["prefetch"]), fewest)
-        processor = functools.partial(BatchProcessor, most=most, within=within)
         make = functools.partial(Consumer, processor=processor)
         return self._runtime.create_consumer(
             make, queue, payload, handler, options, min_prefetch=fewest, may_postpone=True

@@ -10,9 +10,12 @@ from acemq.core.consuming.annotations import (
     is_assignable,
     resolve_annotations,
     split_parameters,
+    takes_batch_payloads,
     takes_payload,
 )
 from acemq.core.consuming.any_consumer import AnyConsumer
+from acemq.core.consuming.atomic_batches import AtomicBatches, AtomicBatchProcessor, AtomicHandler, atomic_batch_handler
+from acemq.core.consuming.batching import Batch, BatchFunction, BatchHandler
 from acemq.core.consuming.claim_failures import CURRENT_CLAIM_FAILURES, MAX_STORE_CALL_SECONDS, ClaimFailures
 from acemq.core.consuming.consumer import Consumer
 from acemq.core.consuming.copier import is_transient
@@ -45,6 +48,12 @@ __all__ = [
     "WRAPPER_ATTRIBUTE",
     "Admission",
     "AnyConsumer",
+    "AtomicBatchProcessor",
+    "AtomicBatches",
+    "AtomicHandler",
+    "Batch",
+    "BatchFunction",
+    "BatchHandler",
     "Case",
     "ClaimFailures",
     "ConsumeOptions",
@@ -69,6 +78,7 @@ __all__ = [
     "Stage",
     "adapt",
     "adapt_handler",
+    "atomic_batch_handler",
     "check_function",
     "check_prefetch",
     "decide",
@@ -84,6 +94,7 @@ __all__ = [
     "resolve_annotations",
     "save_from_limit",
     "split_parameters",
+    "takes_batch_payloads",
     "takes_payload",
     "unexplained_deliveries",
 ]

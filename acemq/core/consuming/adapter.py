@@ -19,7 +19,6 @@ from acemq.core.consuming.batching import Batch, with_dependencies
 from acemq.core.consuming.handler import CURRENT_CALL
 from acemq.core.dependencies import Injection, Succeeded
 from acemq.core.message import Message, callable_name
-from acemq.errors import HandlerTypeError
 
 WRAPPER_ATTRIBUTE = "acemq_wrapper"
 """Attribute of a function that is to be wrapped by its value first. For a decorator that leaves it callable."""
@@ -30,18 +29,18 @@ def is_accepted(result: object) -> bool:
     return result is None or (isinstance(result, Ack) and result.verdict is Verdict.ACCEPT)
 
 
+def with_wrapper(handler: Any) -> Any:
+    """Return the function within the wrapper that a decorator has noted for it, or else the function itself."""
+    wrap = getattr(handler, "__dict__", {}).get(WRAPPER_ATTRIBUTE)
+    return handler if wrap is None else wrap(handler)
+
+
 def adapt_handler(
     handler: Any, payload: Any, given: type = Message, *, is_success: Callable[[object], bool] = is_accepted
 ) -> Callable[[Any], Any]:
     """Return what a consumer calls with each `given`. Raises `HandlerTypeError` for a function that does not fit."""
     check_function(handler, given)
-    if (wrap := getattr(handler, "__dict__", {}).get(WRAPPER_ATTRIBUTE)) is not None:
-        if given is Batch:
-            raise HandlerTypeError(
-                f"handler {callable_name(handler)!r} has once(), which claims one message and not a batch; "
-                "use consume(), or remove once()"
-            )
-        handler = wrap(handler)
+    handler = with_wrapper(handler)
     (first,), further = split_parameters(handler, 1, f"one argument, the payload or the {given.__name__}", (given,))
     kind = payload.into if isinstance(payload, PayloadType) else payload
     name = callable_name(handler)

@@ -27,6 +27,9 @@ T_co = TypeVar("T_co", covariant=True)
 P = ParamSpec("P")
 A = TypeVar("A", bound=Awaitable[Ack | None] | Ack | None)
 
+BATCH_WAIT = timedelta(milliseconds=200)
+"""The default of `within`."""
+
 
 class Batch(Sequence[Message[T_co]], Generic[T_co]):
     """Messages for one call of a handler: at least one, at most `most`, in the order of the queue."""
@@ -116,8 +119,6 @@ class BatchProcessor(Processor):
         self._running = messages.workers.running
         self._telemetry = messages.env.telemetry
         self._clock = messages.env.clock
-        self._queue = messages.subscriber.queue
-        self._report = messages.env.report
         self._forming: list[Message[Any]] = []
         """The batch that is being formed."""
         self._timer: Timer | None = None
@@ -250,11 +251,11 @@ class BatchProcessor(Processor):
         chain = self._runner.interceptors.chain
         if chain is not None:
             batch = await self._ask_interceptors(chain, batch, spans, began, worker)
-        outcomes = list(batch.end(await self._result_of_batch(batch, spans, worker))) if batch else []
+        outcomes = list(batch.end(await result_of_batch(self._messages, batch, spans, worker))) if batch else []
         if chain is not None:
             for message, outcome in outcomes:
                 after = chain.after(message, outcome, self._runner.handler, worker.cancelling)
-                await _run_hooks(message, spans.get(message), after)
+                await run_hooks(message, spans.get(message), after)
         return outcomes
 
     async def _ask_interceptors(
@@ -267,7 +268,7 @@ class BatchProcessor(Processor):
     ) -> Batch[Any]:
         """Return the batch without the messages that a `before_handle` refused. Those are settled in the background."""
         refusals = [
-            (message, await _run_hooks(message, spans.get(message), chain.before(message, worker.cancelling)))
+            (message, await run_hooks(message, spans.get(message), chain.before(message, worker.cancelling)))
             for message in batch
         ]
         if self._messages.subscriber.state is not ConsumerState.CLOSED:
@@ -278,20 +279,23 @@ class BatchProcessor(Processor):
         self._running[worker] = through = Batch([message for message, refused in refusals if refused is None])
         return through
 
-    async def _result_of_batch(
-        self, batch: Batch[Any], spans: Mapping[Message[Any], Span], worker: asyncio.Task[Any]
-    ) -> object:
-        whole = self._telemetry.batch_span(self._queue, [spans[each] for each in batch]) if spans else None
-        answer: object = None
-        try:
-            answer = await self._runner.call(batch, IN_BATCH, None, whole, worker)
-        finally:
-            if whole is not None:
-                end_batch_span(whole, self._report.shown(answer) if isinstance(answer, BaseException) else answer)
-        return answer
+
+async def result_of_batch(
+    messages: MessageProcessor, batch: Batch[Any], spans: Mapping[Message[Any], Span], worker: asyncio.Task[Any]
+) -> object:
+    """Call the handler within the span of the batch, and return its result or error."""
+    env = messages.env
+    whole = env.telemetry.batch_span(messages.subscriber.queue, [spans[each] for each in batch]) if spans else None
+    answer: object = None
+    try:
+        answer = await messages.runner.call(batch, IN_BATCH, None, whole, worker)
+    finally:
+        if whole is not None:
+            end_batch_span(whole, env.report.shown(answer) if isinstance(answer, BaseException) else answer)
+    return answer
 
 
-async def _run_hooks(message: Message[Any], span: Span | None, hooks: Coroutine[Any, Any, T]) -> T:
+async def run_hooks(message: Message[Any], span: Span | None, hooks: Coroutine[Any, Any, T]) -> T:
     """Run hooks while `message` is the current message, as they run without batches."""
     token = CURRENT.set(message)
     try:

@@ -83,6 +83,8 @@ class PartitionContext(msgspec.Struct, frozen=True):
     permits: HandlerPermits | None
     """Limits the keys that run at once. `None`: the partition handles one message at a time."""
     ensure: Ensure
+    batch_size: int
+    """The most messages that one call of the handler gets."""
 
     def key_in(self, message: Message[Any]) -> str | None:
         """Return the key of a message, for an operator. `None`: neither its headers nor its payload tell it."""

@@ -30,7 +30,17 @@ from opentelemetry.trace import Span
 from acemq._util.aio import Deadline, is_cancelled
 from acemq.core.ack import Ack
 from acemq.core.clock import ClockWait
-from acemq.core.consuming import CLOSING, Case, ConsumerState, Decision, MessageProcessor, Processor, decide, give_up
+from acemq.core.consuming import (
+    CLOSING,
+    AtomicBatches,
+    Case,
+    ConsumerState,
+    Decision,
+    MessageProcessor,
+    Processor,
+    decide,
+    give_up,
+)
 from acemq.core.message import Message
 from acemq.core.telemetry import OWNER_CHANGED, Diagnostic
 from acemq.core.transport import (
@@ -98,6 +108,7 @@ class PartitionProcessor(Processor):
         self._reported_ownership = False
         self._failures = Failures(messages, partition, self._wake)
         self._scheduler = None if partition.permits is None else KeyScheduler(messages, partition.name)
+        self._batches = AtomicBatches(messages, partition.batch_size) if partition.batch_size > 1 else None
         self._redelivery = Redelivery(messages, MIN_RETRY_DELAY)
         has_standby = self._env.transport.capabilities.exclusive
         self._stop_marks = None if has_standby else StopMarks(messages, partition.ensure)
@@ -172,7 +183,8 @@ class PartitionProcessor(Processor):
     def lose(self, gone: Collection[Delivery]) -> None:
         # Leases end one by one, so a later message may be on its way here before the loss of an earlier one is known.
         may_be_passed = self._env.leases is not None and self._subscriber.prefetch > 1
-        self._has_gap = may_be_passed or bool(self._subscriber.buffer.ready)
+        splits_batch = self._batches is not None and any(d not in gone for d in self._messages.workers.deliveries())
+        self._has_gap = may_be_passed or splits_batch or bool(self._subscriber.buffer.ready)
         self._failures.note_lost(gone)
         self._end_waits(gone)
 
@@ -202,6 +214,8 @@ class PartitionProcessor(Processor):
             if self._has_gap:
                 await self._redeliver(delivery)
                 return
+            if self._batches is not None and await self._try_in_batch(self._batches, delivery, worker):
+                return
             failed = self._failures.recognise(delivery) if self._failures.by_key else None
             while failed is None or await self._wait_until_due(failed, delivery):
                 if self._scheduler is None and failed is None and self._messages.poison.isolated is None:
@@ -226,6 +240,20 @@ class PartitionProcessor(Processor):
             self._busy_workers -= 1
             if self._busy_workers == 1 and self._others_ended is not None and not self._others_ended.done():
                 self._others_ended.set_result(None)
+
+    async def _try_in_batch(self, batches: AtomicBatches, delivery: Delivery, worker: asyncio.Task[Any]) -> bool:
+        """Return whether the delivery was part of a batch. It is then acknowledged, or back in its place."""
+        if self._failures.by_key or (batch := batches.gather(delivery, worker)) is None:
+            return False
+        sampled = self.samples.begin(batch[0]) if self.samples.wanted else None
+        self.in_work[batch[0]] = worker
+        try:
+            await batches.process(batch, worker)
+        finally:
+            del self.in_work[batch[0]]
+            if sampled is not None:
+                self.samples.end(sampled)
+        return True
 
     async def _try_with_permit(
         self, delivery: Delivery, worker: asyncio.Task[Any], failed: FailedMessage | None

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import hashlib
 from collections import defaultdict, deque
-from collections.abc import Awaitable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from contextlib import suppress
 from datetime import timedelta
 from functools import partial
 from itertools import islice
-from typing import TYPE_CHECKING, Generic, TypeVar, Unpack, cast
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, Unpack, cast
 
 from msgspec.structs import replace
 
@@ -18,10 +18,10 @@ from acemq._util.checks import check_count, check_option_names
 from acemq._util.inspection import implements
 from acemq.core.clock import Duration, check_duration
 from acemq.core.connection import Connection, runtime_of
-from acemq.core.consuming import ConsumeOptions, adapt_handler, check_prefetch
+from acemq.core.consuming import BatchFunction, ConsumeOptions, adapt_handler, atomic_batch_handler, check_prefetch
 from acemq.core.headers import Headers
 from acemq.core.idempotency import with_default_lease
-from acemq.core.message import HandlerFunction
+from acemq.core.message import HandlerFunction, callable_name
 from acemq.core.publishing import (
     PUBLISH_OPTIONS,
     DeclaredClasses,
@@ -42,6 +42,7 @@ from acemq.errors import (
     CapabilityError,
     ClosedError,
     ConfigurationError,
+    HandlerTypeError,
     PartitionCountError,
     PublishingPausedError,
     PublishRefusedError,
@@ -68,6 +69,8 @@ CLAIM_LEASE = timedelta(seconds=30)
 """Default lease of idempotency claims. After a crash, all keys of a partition wait for its end."""
 MIN_PREFETCH_FOR_KEYS = 32
 """Least default prefetch with `concurrency`. Other keys pass a slow one only until its messages fill the prefetch."""
+BATCH_SIZE = 32
+"""The default of `most`. It is below that of a plain queue, because each partition fetches its own batches."""
 _OF_THE_BATCH = ("timeout", "transaction")
 
 
@@ -255,8 +258,53 @@ class OrderedQueue(Generic[T]):
         SQS has no standby: it gives a partition's next messages to any process, once the earlier ones are settled. A
         halted message is kept there for 12 h.
         """
-        handler = adapt_handler(handler, self._described.payload)
-        prefetch = self._prefetch_for(concurrency, prefetch)
+        return self._consume(
+            adapt_handler(handler, self._described.payload),
+            prefetch=self._prefetch_for(concurrency, prefetch),
+            retry=retry,
+            handler_timeout=handler_timeout,
+            hold=hold,
+            concurrency=concurrency,
+            idempotency=idempotency,
+        )
+
+    def consume_batches(
+        self,
+        handler: BatchFunction[T],
+        *,
+        most: int = BATCH_SIZE,
+        retry: RetryPolicy | None = None,
+        handler_timeout: Duration | None = None,
+        hold: Duration = HOLD,
+    ) -> Opening[OrderedConsumer]:
+        """Give a handler with `once` up to `most` messages that wait in one partition, in their order.
+
+        Unless it accepts them all, its transaction is rolled back, and each is tried in a batch of its own, as by
+        `consume`. The prefetch of each partition is twice `most`, and `handler_timeout` is for a batch.
+        """
+        check_count("most", most, most=MAX_PREFETCH // 2)
+        atomic = atomic_batch_handler(handler, self._described.payload)
+        if atomic is None:
+            raise HandlerTypeError(
+                f"handler {callable_name(handler)!r} has no once(), so a batch that fails halfway would break the "
+                f"order of {self.name!r}; add once(), or use consume()"
+            )
+        return self._consume(
+            atomic, prefetch=2 * most, retry=retry, handler_timeout=handler_timeout, hold=hold, batch_size=most
+        )
+
+    def _consume(
+        self,
+        handler: Callable[[Any], Any],
+        *,
+        prefetch: int,
+        retry: RetryPolicy | None,
+        handler_timeout: Duration | None,
+        hold: Duration,
+        concurrency: int | None = None,
+        idempotency: IdempotencyStore | Idempotency | None = None,
+        batch_size: int = 1,
+    ) -> Opening[OrderedConsumer]:
         hold = check_duration("hold", hold)
         transport = self._runtime.transport
         can = transport.capabilities
@@ -292,6 +340,7 @@ class OrderedQueue(Generic[T]):
             retries_halts=not (self._described.has_failure_mode or self._runtime.interop),
             permits=None if concurrency is None else HandlerPermits(concurrency),
             ensure=self._runtime.topology.ensure,
+            batch_size=batch_size,
         )
 
         def opening(number: int) -> Opening[PartitionConsumer]:

@@ -66,19 +66,25 @@ class DjangoWork:
 
     async def claim(self, key: str, retention: timedelta) -> IdempotencyClaim:
         # Within a block that other code has left open, the message would be acknowledged without a commit.
-        if not self._database.get_autocommit():
+        if not (self._is_open or self._database.get_autocommit()):
             raise AcemqError(
                 f"database {self._alias!r} is in a transaction already, which once() cannot commit; "
                 "leave AUTOCOMMIT on, and end each atomic() block"
             )
         watch = watches.get(self._alias)
         with nullcontext() if watch is None else watch.claiming(watch.state_of(self._database.connection)):
-            self._block.enter_context(transaction.atomic(self._alias))
-            self._is_open = True
+            if not self._is_open:
+                self._block.enter_context(transaction.atomic(self._alias))
+                self._is_open = True
             claim = self.inbox.claim_within_sync(key, self._database.connection, retention=retention)
         if watch is not None and claim.answer == "in_progress":
             watch.note_held_claim()
         return claim
+
+    async def claim_new(self, keys: Sequence[str], retention: timedelta) -> dict[str, IdempotencyClaim]:
+        if not hasattr(self.inbox, "claim_new_on"):  # A program may have an inbox of its own.
+            return {}
+        return self.inbox.claim_new_on(borrow(self._database.connection), keys, retention)
 
     async def drop_connection(self) -> None:
         await self.roll_back()

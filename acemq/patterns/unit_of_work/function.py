@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from inspect import Parameter, Signature, iscoroutine
 from typing import Any, NamedTuple, Union, cast
 
@@ -11,10 +11,10 @@ from sqlalchemy.orm import Session
 
 from acemq._util.annotations import Annotations, Unresolved, names_class
 from acemq._util.inspection import is_async, signature_of
-from acemq.core.consuming import split_parameters, takes_payload
+from acemq.core.consuming import Batch, is_accepted, split_parameters, takes_batch_payloads, takes_payload
 from acemq.core.dependencies import DependencyPlan, Injection, dependencies_among
 from acemq.core.message import Message, callable_name
-from acemq.errors import FatalError
+from acemq.errors import FatalError, HandlerTypeError
 from acemq.patterns.unit_of_work.unit import UnitOfWork
 
 _SUPPLIED = (Message, UnitOfWork)
@@ -56,6 +56,7 @@ class OnceFunction:
         self._stages = self._divide(self._plan)
         self._annotation = first.annotation
         kinds = self._annotations.members(first.annotation)
+        self._takes_batch = False
         self._takes_payload: bool | None = None
         """`None`: the annotation is known by its name only, which the first message is needed for."""
         annotated: Any = Message
@@ -71,11 +72,36 @@ class OnceFunction:
         plan = self.injection.current_plan()
         return self._stages if plan is self._plan else self._divide(plan)
 
-    async def call(self, message: Message[Any], unit: UnitOfWork, /, **dependencies: object) -> object:
+    def for_batches(self, payload: Any) -> OnceFunction:
+        """Return the same function as one that takes a `Batch` or a list of payloads."""
+        of_message = self._plan.depending_on(MESSAGE)
+        if asking := [name for name, position in self._plan.arguments if position in of_message]:
+            raise HandlerTypeError(
+                f"parameter {asking[0]!r} of {self.name!r} needs one Message, but a batch has many in one transaction; "
+                "use consume(), or take a Batch and read its messages"
+            )
+        function = OnceFunction(self._function)
+        function._takes_batch = True
+        function._takes_payload = takes_batch_payloads(self.name, self._annotation, self._annotations, payload)
+        return function
+
+    async def call(self, messages: Sequence[Message[Any]], unit: UnitOfWork, /, **dependencies: object) -> object:
+        """Return the function's result. For a batch, that is the first outcome that does not accept its message."""
+        if not self._takes_batch:
+            return await self._call_with(self._argument_for(messages[0]), unit, dependencies)
+        if self._takes_payload:
+            return await self._call_with([each.payload for each in messages], unit, dependencies)
+        batch = Batch(messages)
+        outcomes = batch.end(await self._call_with(batch, unit, dependencies))
+        return next((outcome for _, outcome in outcomes if not is_accepted(outcome)), None)
+
+    def _argument_for(self, message: Message[Any]) -> object:
         if self._takes_payload is None:
             kind: type = type(message.payload)  # pyright: ignore[reportUnknownVariableType]
             self._takes_payload = takes_payload(self.name, self._annotation, self._annotations, kind)
-        first = message.payload if self._takes_payload else message
+        return message.payload if self._takes_payload else message
+
+    async def _call_with(self, first: object, unit: UnitOfWork, dependencies: dict[str, object]) -> object:
         leading = (first, unit) if self._is_unit_second else (first,)
         result: object = self._function(*leading, **dependencies)
         if self.is_async:

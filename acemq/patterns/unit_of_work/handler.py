@@ -4,17 +4,18 @@ from __future__ import annotations
 
 import asyncio
 import pickle
+from abc import abstractmethod
 from collections.abc import Callable
 from contextlib import closing, suppress
 from copy import deepcopy
 from functools import partial
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, Self, TypeVar
 
 from acemq._util.aio import in_own_thread
 from acemq._util.aio.no_loop import run_at_once
-from acemq.core.ack import UNCLAIMED, Ack
+from acemq.core.ack import DUPLICATE, UNCLAIMED, Ack
 from acemq.core.clock import Duration, check_duration
-from acemq.core.consuming import CURRENT_CALL, in_time, is_accepted
+from acemq.core.consuming import CURRENT_CALL, AtomicHandler, Batch, in_time, is_accepted
 from acemq.core.dependencies.loop_task import LoopTask
 from acemq.core.message import Message
 from acemq.core.telemetry import text_of
@@ -34,7 +35,7 @@ _MAX_RUNS = 5
 """Runs in a row if the database rolls back a handler for the sake of other transactions. The handler did not fail."""
 
 
-class Once(Generic[T]):
+class Once(AtomicHandler, Generic[T]):
     """A handler whose effects in one database happen once for each key."""
 
     def __init__(
@@ -54,16 +55,43 @@ class Once(Generic[T]):
         self._database = database
         self._retention = check_duration("retention", retention)
 
-    async def _handle(self, message: Message[T], place: Place) -> Ack | None:
+    @abstractmethod
+    def __call__(self, message: Message[T] | Batch[T]) -> object: ...
+
+    def for_batches(self, payload: Any) -> Self:
+        function = self._function.for_batches(payload)
+        return type(self)(function, self._database, key=self.claim_key, retention=self._retention)
+
+    def _key_of(self, message: Message[T]) -> str:
         try:
-            key = check_claim_key(self.claim_key(message))
+            return check_claim_key(self.claim_key(message))
         except Exception as error:  # a later attempt would fail in the same way
             raise FatalError(f"no idempotency key: {text_of(error)}") from error
+
+    async def _handle(self, given: Message[T] | Batch[T], place: Place) -> Ack | None:
+        if isinstance(given, Message):
+            return await self._handle_message(given, place)
+        return await self._handle_batch(given, place)
+
+    async def _handle_batch(self, batch: Batch[T], place: Place) -> Ack | None:
+        """A batch is never repeated: after any failure, its consumer tries the messages one at a time."""
+        by_key: dict[str, Message[T]] = {}
+        for message in batch:
+            by_key.setdefault(self._key_of(message), message)
+        run = OnceRun(self._function, self._database, place, batch, by_key, self._retention)
+        answer = await run.run()
+        if is_accepted(answer):
+            for message in set(batch).difference(run.claimed):
+                batch.settle(message, DUPLICATE)
+        return answer
+
+    async def _handle_message(self, message: Message[T], place: Place) -> Ack | None:
+        by_key = {self._key_of(message): message}
         untouched = _snapshot(message.payload)
         has_lost_database = False
         for _ in range(_MAX_RUNS):
             try:
-                return await OnceRun(self._function, self._database, place, message, key, self._retention).run()
+                return await OnceRun(self._function, self._database, place, message, by_key, self._retention).run()
             except Exception as error:
                 if untouched is not None and not has_lost_database and is_connection_lost(error):
                     # The next claim tells whether the commit was made, and whether the database is still away. Only
@@ -115,14 +143,14 @@ class Once(Generic[T]):
 
 
 class AsyncOnce(Once[T]):
-    async def __call__(self, message: Message[T]) -> Ack | None:
+    async def __call__(self, message: Message[T] | Batch[T]) -> Ack | None:
         return await self._handle(message, OnLoop())
 
 
 class PlainOnce(Once[T]):
     """A plain function itself, so its consumer gives it one thread from the claim to the commit."""
 
-    def __call__(self, message: Message[T]) -> Ack | None:
+    def __call__(self, message: Message[T] | Batch[T]) -> Ack | None:
         running = CURRENT_CALL.get()
         place = InThread(None if running is None else running.loop)
         with closing(place.task):

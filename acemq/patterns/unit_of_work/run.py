@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import AsyncExitStack, ExitStack, suppress
 from datetime import timedelta
 from functools import partial
@@ -11,7 +11,14 @@ from typing import Any
 
 from acemq._util.aio.waits import waiting_in_block
 from acemq.core.ack import DUPLICATE, UNCLAIMED, Ack
-from acemq.core.consuming import CURRENT_CLAIM_FAILURES, MAX_STORE_CALL_SECONDS, ClaimFailures, in_time, is_accepted
+from acemq.core.consuming import (
+    CURRENT_CLAIM_FAILURES,
+    MAX_STORE_CALL_SECONDS,
+    Batch,
+    ClaimFailures,
+    in_time,
+    is_accepted,
+)
 from acemq.core.dependencies import DependencyPlan, Succeeded
 from acemq.core.message import Message
 from acemq.errors import FatalError
@@ -19,6 +26,7 @@ from acemq.patterns.unit_of_work.function import UNIT, OnceFunction
 from acemq.patterns.unit_of_work.outages import is_connection_lost, is_locked_out, is_undone, is_unreachable
 from acemq.patterns.unit_of_work.place import Place, Step
 from acemq.patterns.unit_of_work.work import WorkSource
+from acemq.stores import IdempotencyClaim
 from acemq.stores.sql import DbIdempotencyStore
 
 
@@ -30,14 +38,17 @@ class OnceRun:
         function: OnceFunction,
         database: WorkSource,
         place: Place,
-        message: Message[Any],
-        key: str,
+        given: Message[Any] | Batch[Any],
+        by_key: Mapping[str, Message[Any]],
         retention: timedelta,
     ) -> None:
         self._function, self._database, self._place = function, database, place
-        self._message, self._key, self._retention = message, key, retention
+        self._given, self._by_key, self._retention = given, by_key, retention
+        self._key, self._message = next(iter(by_key.items()))
+        self.claimed: list[Message[Any]] = []
+        """The messages that are no duplicates, in their order."""
         self._stages = function.stages()
-        self._values: list[Any] = [message, None]
+        self._values: list[Any] = [given, None]
         self._failures = CURRENT_CLAIM_FAILURES.get()
         self._has_sessions = False
         self._is_waiting = False
@@ -96,15 +107,34 @@ class OnceRun:
         with self._until_claim:
             try:
                 await self._purge_of_tenant(await self._work.choose(self._values))
-                claim = await self._work.claim(self._key, self._retention)
+                claims = await self._claim_all()
             except Exception as error:
                 return await self._put_off(error)
-        self._note(lambda failures: failures.add_answer(self._message, self._key, claim.answer))
+        self._note(partial(self._count_answers, claims))
         self._note(self._end_wait)
-        if claim.answer == "claimed":
-            return await self._handle(claim.token)
-        await self._work.roll_back()
-        return DUPLICATE if claim.answer == "duplicate" else UNCLAIMED
+        answers = {claim.answer for claim in claims.values()}
+        if "in_progress" in answers or "claimed" not in answers:
+            await self._work.roll_back()
+            return UNCLAIMED if "in_progress" in answers else DUPLICATE
+        keys = [key for key in self._by_key if claims[key].answer == "claimed"]
+        self.claimed = [self._by_key[key] for key in keys]
+        return await self._handle(claims[keys[0]].token)
+
+    async def _claim_all(self) -> dict[str, IdempotencyClaim]:
+        """Claim the keys, until one is found in another transaction."""
+        first, *further = self._by_key
+        latest = await self._work.claim(first, self._retention)
+        claims = {first: latest}
+        if further and latest.answer != "in_progress":
+            claims |= await self._work.claim_new(further, self._retention)
+        for key in further:
+            if key not in claims and latest.answer != "in_progress":
+                latest = claims[key] = await self._work.claim(key, self._retention)
+        return claims
+
+    def _count_answers(self, claims: Mapping[str, IdempotencyClaim], failures: ClaimFailures) -> None:
+        for key, claim in claims.items():
+            failures.add_answer(self._by_key[key], key, claim.answer)
 
     async def _put_off(self, error: Exception) -> Ack:
         """Let a message wait whose claim has failed. It is not at fault, so it uses up no attempt."""
@@ -125,7 +155,7 @@ class OnceRun:
         try:
             answer = await self._inject(self._call, self._stages.after, succeeded)
             work.check_open()
-            if succeeded(self._message, answer):
+            if succeeded(self._given, answer):
                 work.others.check()
                 self._end.enter_context(waiting_in_block("the database to commit"))
                 await work.prepare_commit()
@@ -143,7 +173,7 @@ class OnceRun:
         others = self._work.others
         others.add_dependencies(self._values)
         try:
-            answer = await self._function.call(self._message, self._values[UNIT], **dependencies)
+            answer = await self._function.call(self.claimed, self._values[UNIT], **dependencies)
         except BaseException:
             others.end()
             raise

@@ -86,6 +86,16 @@ class SessionWork:
         finally:
             CLAIMING_WATCH.reset(token)
 
+    async def claim_new(self, keys: Sequence[str], retention: timedelta) -> dict[str, IdempotencyClaim]:
+        claims: dict[str, IdempotencyClaim] = {}
+
+        def claim(session: Session) -> None:
+            claims.update(self.inbox.claim_new_on(writing_connection(session), keys, retention))
+
+        if hasattr(self.inbox, "claim_new_on"):  # A program may have an inbox of its own.
+            await self._in_session(claim)
+        return claims
+
     async def drop_connection(self) -> None:
         await self._in_session(lambda session: session.invalidate())
 

@@ -25,7 +25,11 @@ class Work(Protocol):
         ...
 
     async def claim(self, key: str, retention: timedelta) -> IdempotencyClaim:
-        """Begin the transaction with the claim."""
+        """Claim a key. The first claim begins the transaction."""
+        ...
+
+    async def claim_new(self, keys: Sequence[str], retention: timedelta) -> dict[str, IdempotencyClaim]:
+        """Claim further keys in one statement. Those that the result lacks are left to `claim`."""
         ...
 
     async def drop_connection(self) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from datetime import timedelta
 from hashlib import sha256
@@ -193,6 +193,21 @@ class DbIdempotencyStore(TableStore):
         return self._engine.callers.join_sync(
             within, lambda connection, _: self._claim_in_transaction(connection, given, key)
         )
+
+    def claim_new_on(
+        self, connection: Connection, keys: Sequence[str], retention: timedelta, /
+    ) -> dict[str, IdempotencyClaim]:
+        """Called by `once` after the first claim of a batch. It claims the keys for which one statement is enough."""
+        sql = self._statements
+        if sql.claim_new is None or self._home.has_copies:
+            return {}
+        with self._engine.translate_errors(self._table):
+            plain = [key for key in keys if self._legacy_claims.legacy_key(connection, key) is None]
+            stored = {sql.key_parameter(connection, key): key for key in plain}
+            locks = [stable_hash(self._table.fullname, key) for key in stored.values()]
+            given = {**sql.table_names, "keys": list(stored), "locks": locks, "length": retention // _MILLISECOND}
+            rows = connection.execute(sql.claim_new, given).all() if stored else ()
+        return {stored[key]: IdempotencyClaim("claimed", token) for key, token in rows}
 
     @property
     def engine(self) -> Engine:

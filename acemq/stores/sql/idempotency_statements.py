@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from typing import Any
 
 import msgspec
-from sqlalchemy import BigInteger, Connection, LargeBinary, Table, Text, TextClause, bindparam, text
+from sqlalchemy import ARRAY, BigInteger, Connection, LargeBinary, Table, Text, TextClause, bindparam, text
 
 from acemq._drivers.sql.watch.statements import MARK_TRANSACTION
 from acemq.stores import hashed_key
@@ -40,6 +40,8 @@ class IdempotencyStatements:
             "key": table.c.message_id.type,
             "fingerprint": LargeBinary(),
             "state": table.c.state.type,
+            "keys": ARRAY(Text()),
+            "locks": ARRAY(BigInteger()),
             "table": Text(),
             "own_table": Text(),
         }
@@ -75,13 +77,21 @@ class IdempotencyStatements:
         known = "token" if kind == "mysql" else "c.token"
         next_token = f"{larger}({known} + 1, {now})"
         self.claim = self.claim_within = taking(now, next_token)
+        self.claim_new: TextClause | None = None
         if kind == "postgresql":
             # Without the lock, it would wait for the end of another transaction that is claiming the key.
             condition = f"pg_try_advisory_xact_lock(:lock) AND {MARK_TRANSACTION}"
+            if_own_table = ""
             if schema != table.schema:
                 # It makes no claim if the caller sees another copy of the table, which may be a new tenant's.
-                condition += " AND COALESCE(to_regclass(quote_ident(:table)) = to_regclass(:own_table), true)"
-            self.claim_within = taking(now, next_token, f"SELECT {{}} WHERE {condition}")
+                if_own_table = " AND COALESCE(to_regclass(quote_ident(:table)) = to_regclass(:own_table), true)"
+            self.claim_within = taking(now, next_token, f"SELECT {{}} WHERE {condition}{if_own_table}")
+            self.claim_new = sql(
+                f"INSERT INTO {t} ({columns}) SELECT claim_key, '{CONFIRMED}', {now}, NULL, {now}, {now} + :length "
+                "FROM unnest(CAST(:keys AS text[]), CAST(:locks AS bigint[])) AS wanted (claim_key, lock_id) "
+                f"WHERE pg_try_advisory_xact_lock(lock_id){if_own_table} "
+                "ON CONFLICT DO NOTHING RETURNING message_id, token"
+            )
         self.table_names = {"table": table.name, "own_table": t}
         self.mark_legacy = taking(":token", ":token")
         self.read_token = sql(f"SELECT token FROM {t} WHERE message_id = :key")

@@ -17,7 +17,7 @@ from acemq import Ack, App, ClosedError, ConfigurationError, DbOutboxStore, Hand
 from acemq.contrib import django as contrib
 from acemq.contrib.django.testing import TaskHarness
 from acemq.testing import MessageHarness
-from branch.messages import app, archive_outbox, commits, endings, outbox
+from branch.messages import app, archive_outbox, batches, commits, endings, outbox
 
 logging.getLogger("acemq").addHandler(logging.NullHandler())
 NOTHING, ALL = (0, 0, 0, 0), (1, 1, 1, 1)
@@ -58,6 +58,14 @@ class OnceCases:
         self.charge()
         self.charge()
         assert self.effects() == ALL
+
+    def test_a_failed_batch_is_undone_and_tried_singly(self):
+        batches.clear()
+        for amounts in ([1, 2, 3], [4, 0, 5]):
+            contrib.connection().send_many("interest", amounts)
+            self.harness.run()
+        assert batches == [[1, 2, 3], [4, 0, 5], [4], [0], [5]], batches
+        assert sorted(Booking.objects.values_list("cents", flat=True)) == [1, 2, 3, 4, 5]
 
     def test_an_error_undoes_all(self):
         self.check_retried(fail)

@@ -21,6 +21,18 @@ def charge(cents: int):
     return endings.pop(0)() if endings else None
 
 
+batches = []
+app.declare(Topology().queue("interest", dead_letter=True))
+
+
+@app.consume_batches("interest", int, retry=RetryPolicy.none())
+@app.once()
+def credit(amounts: list[int]):
+    batches.append(amounts)
+    Booking.objects.bulk_create(Booking(account="interest", cents=cents) for cents in amounts)
+    assert 0 not in amounts
+
+
 @app.consume("receipts", int)
 async def file(cents: int):
     await Deposit.objects.acreate(account="receipts", cents=cents)

@@ -1,0 +1,147 @@
+"""Under `once`, the messages that wait share one transaction, and are tried singly if that fails."""
+
+from typing import Annotated
+
+import pytest
+from sqlalchemy import event, text
+from sqlalchemy.ext.asyncio import AsyncSession
+from sqlalchemy.orm import Session
+
+import acemq
+from acemq import Ack, App, Batch, ConfigurationError, Depends, HandlerTypeError, Message, RetryPolicy, Topology
+from acemq.testing import MessageHarness
+from tests.jobs.databases import DATABASES, async_engine, execute, new_database, sync_engine
+
+BOOK = text("INSERT INTO debit VALUES (:n)")
+on_all = pytest.mark.parametrize(
+    "url", ["sqlite", *(pytest.param(each, marks=pytest.mark.full) for each in DATABASES[1:])], indirect=True
+)
+
+
+@pytest.fixture
+def url(request):
+    url = new_database(request, getattr(request, "param", "sqlite"))
+    execute(url, "CREATE TABLE debit (n INTEGER)")
+    return url
+
+
+@pytest.fixture
+async def engine(url):
+    yield (engine := async_engine(url))
+    await engine.dispose()
+
+
+def app_on(engine):
+    app = App(database=engine, retry=RetryPolicy.fixed(2, 1))
+    app.declare(Topology().queue("debits", dead_letter=True))
+    return app
+
+
+def once(app):
+    return app.once(key=lambda message: str(message.payload))
+
+
+async def deliver(app, *rounds):
+    """Send each list at once, and return the dead letters."""
+    await app.create_tables()
+    async with MessageHarness(app) as h:
+        for amounts in rounds:
+            await h.mq.send_many("debits", amounts)
+            await h.run_until_idle()
+        return [each.payload for each in await h.dead_letters("debits", int)]
+
+
+def booked(url):
+    return sorted(execute(url, "SELECT n FROM debit"))
+
+
+@on_all
+async def test_duplicates_are_left_out_and_only_the_bad_message_uses_attempts(url, engine):
+    app, calls = app_on(engine), []
+
+    async def get_session():
+        async with AsyncSession(engine) as session:
+            yield session
+
+    @app.consume_batches("debits", int)
+    @once(app)
+    async def debit(batch: Batch[int], session: Annotated[AsyncSession, Depends(get_session)]):
+        calls.append({each.payload: each.attempt for each in batch})
+        await session.execute(BOOK, [{"n": each.payload} for each in batch])
+        assert 0 not in calls[-1]
+
+    assert await deliver(app, [1, 2, 1], [1, 3, 2, 4], [2, 3], [5, 0, 6]) == [0]
+    assert calls == [{1: 1, 2: 1}, {3: 1, 4: 1}, {5: 1, 0: 1, 6: 1}, {5: 1}, {0: 1}, {6: 1}, {0: 2}]
+    assert booked(url) == [1, 2, 3, 4, 5, 6]
+
+
+@on_all
+async def test_a_plain_function_commits_nothing_of_a_message_that_it_rejects(url):
+    engine, sizes = sync_engine(url), []
+    app = app_on(engine)
+
+    def get_session():
+        with Session(engine) as session, session.begin():
+            yield session
+
+    @app.consume_batches("debits", int, most=3)
+    @once(app)
+    def debit(batch: Batch[int], session: Annotated[Session, Depends(get_session)]):
+        sizes.append(len(batch))
+        for message in batch:
+            session.execute(BOOK, {"n": message.payload})
+            if not message.payload:
+                batch.settle(message, Ack.reject("no amount"))
+
+    assert await deliver(app, [1, 0, 2], [3, 4, 5, 6]) == [0]
+    assert (sizes, booked(url)) == ([3, 1, 1, 1, 3, 1], [1, 2, 3, 4, 5, 6])
+    engine.dispose()
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("url", ["postgresql"], indirect=True)
+async def test_postgresql_claims_a_batch_with_two_statements(engine):
+    app, statements = app_on(engine), []
+    event.listen(engine.sync_engine, "before_cursor_execute", lambda *given: statements.append(given[2]))
+
+    @app.consume_batches("debits", int)
+    @app.once()
+    async def debit(amounts: list[int], unit):
+        assert len(amounts) == 50
+
+    assert await deliver(app, range(50)) == []
+    assert sum("INSERT" in each and "advisory" in each for each in statements) == 2
+
+
+async def test_a_partition_halts_at_the_bad_message_of_a_batch(url, engine):
+    app, calls = app_on(engine), []
+    ledger = app.ordered("ledger", int).partitions(1).keyed_by(str).on_failure(acemq.PartitionFailure.STOP, attempts=2)
+
+    @ledger.consume_batches()
+    @app.once()
+    async def debit(amounts: list[int], unit):
+        calls.append(amounts)
+        await unit.session.execute(BOOK, [{"n": each} for each in amounts])
+        assert 0 not in amounts
+
+    await app.create_tables()
+    async with MessageHarness(app) as h:
+        await ledger.send_many([1, 2, 0, 3])
+        await h.run_until_idle()
+    assert (calls, booked(url)) == ([[1, 2, 0, 3], [1], [2], [0], [0]], [1, 2])
+
+
+async def test_handlers_that_cannot_share_a_transaction_are_refused(engine):
+    app = app_on(engine)
+
+    def get_tenant(message: Message): ...
+    async def by_tenant(amounts: list[int], unit, tenant=Depends(get_tenant)): ...
+    async def debit(amounts: list[int], unit): ...
+
+    with pytest.raises(HandlerTypeError, match="'tenant' of 'by_tenant' needs one Message"):
+        app.consume_batches("debits", int)(app.once()(by_tenant))
+    with pytest.raises(HandlerTypeError, match="has no once"):
+        app.ordered("ledger", int).consume_batches()(debit)
+    async with acemq.connect("memory://") as mq:
+        with pytest.raises(ConfigurationError, match="leave out within="):
+            mq.consume_batches("debits", int, app.once()(debit), within=1)
