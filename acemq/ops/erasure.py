@@ -158,7 +158,8 @@ class Erasure:
                     "routing key": record.routing_key,
                     "error": record.last_error,
                 }
-                if self._examine(*(published if is_published else pending), record.id, fields):
+                place, remedy = published if is_published else pending
+                if self._examine(place, remedy, record.id, fields):
                     self._note_stored_payload(record.body)
             after = rows[-1][0]
         self._note_searched(f"outbox {outbox.name}", payloads)

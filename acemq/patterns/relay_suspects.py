@@ -42,7 +42,7 @@ class RelaySuspects:
 
     def pause_of(self, suspect: OutboxRecord) -> timedelta:
         doublings = self._times_passed[suspect.id] - TIMES_PASSED_UNTIL_SUSPECT
-        return OUTAGE_PAUSE * 2 ** min(doublings, MAX_DOUBLINGS)
+        return OUTAGE_PAUSE * 2.0 ** min(doublings, MAX_DOUBLINGS)
 
     def note(self, records: Sequence[OutboxRecord], results: Sequence[PublishResult]) -> None:
         tried = list(zip(records, results, strict=False))

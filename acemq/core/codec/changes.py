@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import logging
 from collections import deque
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from enum import Enum
 from typing import Any, Literal, NamedTuple, TypeAlias
 
@@ -35,8 +35,8 @@ _BYTES = (bytes, bytearray, memoryview)
 _SCALARS = frozenset({str, int, float, bool, bytes, type(None)})
 _ITERABLES = (*COLLECTIONS, deque)
 
-_warned_fields: set[Hashable] = set()
-_compared_classes: set[Hashable] = set()
+_warned_fields: set[object] = set()
+_compared_classes: set[object] = set()
 
 
 class Change(NamedTuple):
@@ -44,7 +44,7 @@ class Change(NamedTuple):
 
     kind: ChangeKind
     text: str
-    field: Hashable
+    field: object
     """The class and the name of the innermost field. Each field is warned of once."""
 
 
@@ -54,7 +54,7 @@ class _Part(NamedTuple):
     place: str
     given: Any
     arrived: Any
-    field: Hashable
+    field: object
     is_in_record: bool = False
     is_in_model: bool = False
     is_converted: bool = False
@@ -72,7 +72,7 @@ def are_equal(given: object, decoded: object) -> bool:
         return False
 
 
-def find_changes(name: str, given: Any, decoded: Any, owner: Hashable) -> list[Change]:
+def find_changes(name: str, given: Any, decoded: Any, owner: object) -> list[Change]:
     """Return the changes of the value `name`, which belongs to a task or another `owner`.
 
     Fields that have only ceased to be unset are no reason to refuse a value, so this warns of them at once. `==` does
@@ -84,7 +84,7 @@ def find_changes(name: str, given: Any, decoded: Any, owner: Hashable) -> list[C
     if len(_compared_classes) >= MAX_CACHED_CLASSES:
         _compared_classes.clear()
     _compared_classes.add((owner, name, given.__class__))
-    changes: dict[Hashable, Change] = {}
+    changes: dict[object, Change] = {}
     left = deque([_Part(name, given, decoded, (owner, name))])
     seen: dict[tuple[int, int], _Part] = {}  # A part may refer to its parent, in a field that is not encoded.
     while left:
@@ -228,7 +228,7 @@ def _field_parts(part: _Part) -> Iterator[_Part]:
 def _fields(value: Any) -> dict[Any, object]:
     kind: Any = value.__class__
     if issubclass(kind, dict):
-        return value
+        return dict(value)
     if issubclass(kind, msgspec.Struct):
         return dict(zip(value.__struct_encode_fields__, msgspec.structs.astuple(value), strict=True))
     if is_model(kind):

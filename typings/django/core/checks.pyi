@@ -1,2 +1,6 @@
+from collections.abc import Callable
+
 class Error:
     def __init__(self, msg: str, *, id: str) -> None: ...
+
+def register(check: Callable[..., list[Error]]) -> object: ...

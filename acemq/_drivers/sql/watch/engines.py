@@ -114,7 +114,7 @@ class EngineWatch(Watch):
                 finally:
                     of_pep_249.commit()  # A rollback would undo the settings that the program has made on connecting.
             except Exception as error:  # A cluster may refuse the lock, and the connection then works without it.
-                if not connection.is_open or self._dialect.is_disconnect(error, of_pep_249, None):  # pyright: ignore[reportArgumentType]
+                if not connection.is_open or self._dialect.is_disconnect(error, of_pep_249, None):  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
                     raise exc.DisconnectionError("the server has ended this connection") from error
 
     def _on_checkin(self, of_pep_249: object, entry: ConnectionPoolEntry) -> None:

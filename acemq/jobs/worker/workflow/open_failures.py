@@ -85,10 +85,10 @@ def errors_under_way(failures: Iterable[tuple[WorkflowCall, BaseException]], lat
 
 def _under_way(failed: WorkflowCall, error: BaseException, later: WorkflowCall) -> BaseException | None:
     """An error is under way while a block handles it, or while another task or thread holds it."""
-    callers = (later, *(later.branch.lineage() if later.branch else ()))
-    for caller in callers:
-        if _stems_from(caller.handled, error):
-            return caller.handled
+    branches = list(later.branch.lineage()) if later.branch else []
+    for handled in (later.handled, *(each.handled for each in branches)):
+        if _stems_from(handled, error):
+            return handled
     if (task := failed.task) is None:
         return error if failed.is_from_pool else None
     if task.done():
