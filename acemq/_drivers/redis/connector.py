@@ -60,6 +60,7 @@ class RedisConnector:
         self._connections: set[RedisConnection] = set()
         self._closings = 0
         self._has_warned = False
+        self._may_need_tls = not address.is_encrypted
 
     async def connect(self, node: RedisNode, check: ConnectionCheck = _ping) -> RedisConnection:
         """Return a connection that has passed `check`. Only a reply shows that the server has accepted a client."""
@@ -113,7 +114,7 @@ class RedisConnector:
                     node, database=database, credentials=credentials, context=context
                 )
         except NotConnected as error:
-            text = with_tls_advice(error, is_encrypted=self._address.is_encrypted)
+            text = with_tls_advice(error, may_need_tls=self._may_need_tls)
             raise NotConnected(text, hosts=error.hosts, last=error.last) from None
         self._connections.add(connection)
         connection.reader.add_done_callback(lambda _: self._connections.discard(connection))
@@ -126,9 +127,10 @@ class RedisConnector:
         except BaseException as error:
             connection.abort()
             if isinstance(error, ReplyLost):  # the caller's command was not sent
-                text = with_tls_advice(error, is_encrypted=self._address.is_encrypted)
+                text = with_tls_advice(error, may_need_tls=self._may_need_tls)
                 raise NotConnected(text, hosts=[str(node)], last=connection.lost) from None
             raise
+        self._may_need_tls = False
         return connection
 
 

@@ -62,12 +62,12 @@ def ends_connection(error: exceptions.RedisError) -> bool:
     return not is_reply or bool(_TURNED_AWAY.match(str(error)))
 
 
-def with_tls_advice(error: AcemqError, *, is_encrypted: bool) -> str:
+def with_tls_advice(error: AcemqError, *, may_need_tls: bool) -> str:
     """Return the text of a failure to connect. A TLS port ends a plain connection at its first command."""
     was_ended = isinstance(error, ReplyLost) or _ENDED_AT_LOGIN.search(str(error))
-    may_need_tls = was_ended and not is_encrypted and not _TURNED_AWAY.search(str(error))
+    is_advised = may_need_tls and was_ended and not _TURNED_AWAY.search(str(error))
     reason = str(error).rstrip(".")
-    return f"{reason}. If it needs TLS, begin the URL with rediss" if may_need_tls else reason
+    return f"{reason}. If it needs TLS, begin the URL with rediss" if is_advised else reason
 
 
 def translate(error: exceptions.RedisError, endpoint: str) -> AcemqError:

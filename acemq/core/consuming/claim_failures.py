@@ -87,6 +87,12 @@ class ClaimFailures:
             self._waits.pop(key, None)
 
     @property
+    def has_waits(self) -> bool:
+        """Whether a message has lately found its claim in another transaction, and has not got it since."""
+        since = self._clock.monotonic() - _FORGET_SECONDS
+        return any(last > since for _, last in self._waits.values())
+
+    @property
     def long_wait(self) -> str | None:
         """Describe the longest wait for a claim. `None`: none is long."""
         since = self._clock.monotonic() - _FORGET_SECONDS

@@ -448,6 +448,8 @@ class PartitionProcessor(Processor):
             return self._admission.registry_problem
         if self._runner.claim_failures.in_a_row:
             return "the idempotency store fails"
+        if self._runner.claim_failures.has_waits:
+            return "another transaction has its idempotency claim; that handler is slow, or its process is frozen"
         if message.is_over:
             return "its handler has put it off, or has lost its idempotency claim"
         return "another consumer has its idempotency claim; if that has crashed, the claim ends with its lease"

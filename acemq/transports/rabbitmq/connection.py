@@ -99,7 +99,7 @@ class AmqpConnection:
             return str(self.protocol.close_reason)
         return (
             f"this program's event loop stood still for {late:.0f} s or longer ({self.protocol.close_reason}); "
-            "make calls that block in a plain `def` handler, or by asyncio.to_thread"
+            "unless the process was suspended, make calls that block in a plain `def` handler, or by asyncio.to_thread"
         )
 
     async def wait_closed(self) -> None:

@@ -97,6 +97,25 @@ async def test_a_commit_that_hangs_is_not_blamed_on_the_handler(mq, tmp_path, ca
     assert "waiting for the database to commit" in health
 
 
+@pytest.mark.full
+async def test_a_claim_of_another_process_is_not_blamed_on_the_handler(mq, tmp_path):
+    engine = acemq.with_savepoints(create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/books.db"))
+    inbox = acemq.DbIdempotencyStore(engine)
+    await inbox.create()
+    await inbox.claim("taken", lease=timedelta(hours=1))
+
+    async def book(key: str, unit: acemq.UnitOfWork) -> None:
+        pass
+
+    ledger = await mq.ordered("ledger", str).partitions(1).keyed_by(str).declare()
+    await ledger.send("a")
+    async with ledger.consume(mq.once(book, session=async_sessionmaker(engine), inbox=inbox, key=lambda _: "taken")):
+        while "waits for message" not in (health := await problems(mq)):
+            await asyncio.sleep(0.01)
+    await engine.dispose()
+    assert "another transaction has its idempotency claim" in health
+
+
 async def test_a_handler_that_holds_up_a_stream_is_reported(caplog):
     may_end = asyncio.Event()
 

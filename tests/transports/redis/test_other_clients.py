@@ -12,8 +12,10 @@ import acemq
 from acemq import Jobs, RedisIdempotencyStore
 from acemq.core.transport import NotConnected, TransportError
 from acemq.errors import AuthenticationError, ConfigurationError, StoreUnavailableError
+from tests.proxy import Proxy
 from tests.services.server import LOOPBACK
 from tests.transports.redis.client import key
+from tests.waiting import until
 
 
 @pytest.mark.parametrize("use", [acemq.connect, Jobs])
@@ -71,6 +73,21 @@ async def test_job_store_names_a_key_that_it_cannot_decode(redis_server):
     async with Jobs(redis_server.url) as jobs:
         with pytest.raises(StoreUnavailableError, match=r"another program.*:job:a"):
             await jobs.get("a")
+
+
+async def test_no_advice_to_use_tls_after_the_server_has_answered_without_it(redis_server):
+    async with (
+        Proxy(LOOPBACK, redis_server.port) as proxy,
+        acemq.connect(redis_server.url_through(proxy.port)) as mq,
+        await asyncio.start_server(lambda _, writer: writer.close(), LOOPBACK) as closing,
+    ):
+        proxy.lead_to(closing.sockets[0].getsockname()[1])
+        accepted = proxy.accepted
+        proxy.cut()
+        await until(lambda: proxy.accepted > accepted + 1)
+        error = mq.state.last_error
+    assert error
+    assert "TLS" not in error
 
 
 async def test_plain_url_for_a_server_with_tls(start_redis):
