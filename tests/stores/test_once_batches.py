@@ -145,3 +145,17 @@ async def test_handlers_that_cannot_share_a_transaction_are_refused(engine):
     async with acemq.connect("memory://") as mq:
         with pytest.raises(ConfigurationError, match="leave out within="):
             mq.consume_batches("debits", int, app.once()(debit), within=1)
+
+
+async def test_each_claim_of_a_batch_counts_towards_the_next_purge(url, engine, monkeypatch):
+    monkeypatch.setattr("acemq.stores.sql.idempotency._CLAIMS_PER_PURGE", 5)
+    app = app_on(engine)
+
+    @app.consume_batches("debits", int)
+    @once(app)
+    async def debit(amounts: list[int], unit): ...
+
+    await deliver(app, range(5))
+    execute(url, "UPDATE acemq_idempotency SET expires_at = 0")
+    await deliver(app, [5, 6])
+    assert execute(url, "SELECT count(*) FROM acemq_idempotency WHERE expires_at = 0") == [0]

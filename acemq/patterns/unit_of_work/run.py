@@ -202,9 +202,10 @@ class OnceRun:
     async def _purge(self, inbox: DbIdempotencyStore) -> None:
         """Delete expired claims from time to time."""
         if hasattr(inbox, "purge_periodically"):  # a program may have an inbox of its own
-            await self._place.await_on_loop(_purge_in_time(inbox))
+            await self._place.await_on_loop(_purge_in_time(inbox, claims=len(self._by_key)))
 
 
-async def _purge_in_time(inbox: DbIdempotencyStore) -> None:
+async def _purge_in_time(inbox: DbIdempotencyStore, claims: int) -> None:
     async with asyncio.timeout(MAX_STORE_CALL_SECONDS):
-        await inbox.purge_periodically()
+        for _ in range(claims):
+            await inbox.purge_periodically()
