@@ -93,7 +93,7 @@ def _under_way(failed: WorkflowCall, error: BaseException, later: WorkflowCall) 
         return error if failed.is_from_pool else None
     if task.done():
         return None if task.cancelled() else task.exception()
-    return None if any(caller.task is task for caller in callers) else error
+    return None if task in (later.task, *(each.task for each in branches)) else error
 
 
 def _stems_from(error: BaseException | None, origin: BaseException) -> bool:
