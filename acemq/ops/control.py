@@ -158,19 +158,13 @@ async def read_processes(
     Where the broker knows how many processes listen, it returns when all have answered. `deletes_later`: it does
     not wait until its queue for the answers is deleted.
     """
-    transport = runtime_of(mq).transport
     answers: dict[str, ProcessStatus] = {}
 
     def so_far() -> Processes:
         return Processes(_in_order(answers))
 
     def is_enough() -> object:
-        listeners = (
-            transport.count_bound(messages.EXCHANGE, messages.REQUEST_KEY)
-            if implements(transport, KnowsBindings)
-            else 0
-        )
-        has_all = 0 < listeners <= len(answers) and all(each.health is not None for each in answers.values())
+        has_all = _are_all_listeners(mq, len(answers)) and all(each.health is not None for each in answers.values())
         return (until is not None and until(so_far())) or has_all
 
     await _ask(mq, Request(token_hex(16), action="status"), ProcessStatus, answers, wait, is_enough, deletes_later)
@@ -263,8 +257,12 @@ def _request(
 
 async def _act(mq: Connection, request: Request, by: Actor, jobs: Jobs | None, wait: Duration) -> ControlResult:
     answers: dict[str, ActAnswer] = {}
+
+    def is_enough() -> bool:
+        return _are_all_listeners(mq, len(answers)) and all(each.outcome != "begun" for each in answers.values())
+
     try:
-        await _ask(mq, request, ActAnswer, answers, wait, lambda: False)
+        await _ask(mq, request, ActAnswer, answers, wait, is_enough)
     finally:  # This also runs if the caller is interrupted, or loses its connection while it waits.
         result = ControlResult(_in_order(answers))
         if acting := result.having("done", "begun"):
@@ -273,6 +271,14 @@ async def _act(mq: Connection, request: Request, by: Actor, jobs: Jobs | None, w
             detail = plain(", ".join(f"{each.outcome} by {each.process}" for each in acting))
             await audit_act(by, request.action, request.subject, acted, detail=detail, jobs=jobs)
     return result
+
+
+def _are_all_listeners(mq: Connection, processes: int) -> bool:
+    """Return whether the broker knows that no more than this number of processes have got the request."""
+    transport = runtime_of(mq).transport
+    if not implements(transport, KnowsBindings):
+        return False
+    return 0 < transport.count_bound(messages.EXCHANGE, messages.REQUEST_KEY) <= processes
 
 
 async def _ask(

@@ -11,8 +11,7 @@ import pytest
 import acemq
 from acemq.jobs import Jobs
 from acemq.jobs.stores.registry import job_store_at
-from acemq.patterns.control.listener import Listener
-from acemq.patterns.control.messages import ActAnswer
+from acemq.ops import control
 from tests.cli.conftest import run as run
 from tests.patterns.control.ledger import PARTITION, Entry, Ledger
 from tests.waiting import until
@@ -41,7 +40,8 @@ def acemq_url(url):
 
 @pytest.fixture
 def ask(run):
-    return lambda *words: run(*words, "--wait", "250ms")
+    """A command ends when all processes have answered, so none uses this time."""
+    return lambda *words: run(*words, "--wait", "1h")
 
 
 @pytest.fixture(params=["txt", "json"])
@@ -136,13 +136,13 @@ async def test_a_wrong_command_changes_nothing(ledger, ask, words, code, text):
 
 
 async def test_a_skip_whose_answer_is_lost_says_how_to_repeat_it_safely(ledger, ask, monkeypatch):
-    answer = Listener._answer
+    skip = control.skip_message
 
-    async def only_the_status(self, request, what):
-        if not isinstance(what, ActAnswer):
-            await answer(self, request, what)
+    async def without_answers(*arguments, **options):
+        await skip(*arguments, **options)
+        return control.ControlResult()
 
-    monkeypatch.setattr(Listener, "_answer", only_the_status)
+    monkeypatch.setattr(control, "skip_message", without_answers)
     await ledger.halt(1, 2)
     ended = await ask("ordered", "skip", *HALTED, "--yes")
     assert ended.code == 4
