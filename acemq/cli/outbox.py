@@ -74,7 +74,7 @@ def show_retired(
     if id is not None:
         found = access.run(lambda store: outboxes.find(store, id))
         output.json_items("outbox.record", [found])
-        _show_record(found, output)
+        _show_record(found, access.store.max_attempts, output)
         access.advise(remedies.for_failed_records(found.id, all_retired=False))
         return
     read = outboxes.list_failing if failing else outboxes.list_retired
@@ -84,13 +84,13 @@ def show_retired(
         output.line(f"No record of {access.store.name} is {'failing' if failing else 'retired'}.")
         return
     output.table(
-        ("ID", "TO", "KEY", "ATTEMPTS", "WRITTEN AT", "ERROR"),
+        ("ID", "TO", "KEY", *(["ATTEMPTS"] if failing else []), "WRITTEN AT", "ERROR"),
         [
             (
                 output.listed_id(record.id),
                 record.target,
                 record.key,
-                record.attempts,
+                *([record.attempts] if failing else []),
                 record.written_at,
                 record.error if output.wide else _short_error(record),
             )
@@ -109,8 +109,8 @@ def _short_error(record: outboxes.RetiredRecord) -> str:
     return reason if reason and start.startswith(f"message {record.id} to ") else record.error
 
 
-def _show_record(record: outboxes.RetiredRecord, output: Output) -> None:
-    output.table(("RECORD", ""), record_facts(record))
+def _show_record(record: outboxes.RetiredRecord, max_attempts: int, output: Output) -> None:
+    output.table(("RECORD", ""), record_facts(record, max_attempts))
     output.line()
     output.table(("HEADER", "VALUE"), [(name, str(value)) for name, value in sorted(record.headers.items())])
     output.line()

@@ -44,13 +44,13 @@ def message_facts(message: DeadLetter) -> Facts:
     ]
 
 
-def record_facts(record: RetiredRecord) -> Facts:
+def record_facts(record: RetiredRecord, max_attempts: int) -> Facts:
     return [
         ("id", record.id),
         ("type", record.type),
         ("to", record.target),
         ("key", record.key),
-        ("attempts", record.attempts),
+        ("attempts", record.attempts if record.attempts < max_attempts else "none left"),
         ("written at", record.written_at),
         ("error", record.error),
         ("content type", record.content_type),

@@ -68,6 +68,7 @@ class RetiredRecord(msgspec.Struct, frozen=True):
     key: str | None
     """Other records with this key wait behind it."""
     attempts: int
+    """A store retires a record by setting this to its limit, so it then does not tell how many were made."""
     written_at: datetime
     error: str
     content_type: str | None

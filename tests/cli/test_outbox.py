@@ -97,7 +97,7 @@ async def test_status_of_an_outbox_that_is_well_is_done(run: Run, shop: Shop) ->
 async def test_retired_says_what_failed_and_why(run: Run, shop: Shop) -> None:
     shown = await run("outbox", "retired")
     assert shown.code == ExitCode.DONE
-    assert re.search(r"^o-1 +shipping +k +10 +\d{4}\S+ \S+ +(?!message).*shipping", shown.out, re.MULTILINE)
+    assert re.search(r"^o-1 +shipping +k +\d{4}\S+ \S+ +(?!message).*shipping", shown.out, re.MULTILINE)
     whole = await run("outbox", "retired", "--wide")
     assert re.search(r"^o-1 .* message o-1 to queue 'shipping' reached", whole.out, re.MULTILINE), whole.out
     assert "o-3" not in shown.out
@@ -115,6 +115,7 @@ async def test_retired_of_one_record_has_its_headers_and_body(run: Run, shop: Sh
     shown = await run("outbox", "retired", "o-2")
     assert '{\n  "order": "o-2"\n}' in shown.out
     assert re.search(r"^x-acemq-id +o-2$", shown.out, re.MULTILINE)
+    assert re.search(r"^attempts +none left$", shown.out, re.MULTILINE)
     refused = await run("outbox", "retired", "o-3")
     assert (refused.code, "it has not failed" in refused.err) == (ExitCode.USAGE, True)
 

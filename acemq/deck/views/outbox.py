@@ -29,6 +29,6 @@ async def show_record(visit: Visit, id: str) -> Response:
         "record.html",
         record=record,
         is_retired=record.attempts >= visit.outbox.max_attempts,
-        facts=record_facts(record),
+        facts=record_facts(record, visit.outbox.max_attempts),
         body=format_body(record.body) if visit.operator.may("operate") else None,
     )

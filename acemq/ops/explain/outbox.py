@@ -81,9 +81,11 @@ def _events_of_record(
     failures = counted(record.attempts, "failed attempt")
     if ended_at is None and is_unconfirmed(record):
         yield Event(None, "now", where, error)
+    elif is_retired:
+        yield Event(None, "now", where, f"retired: {error}")
     elif ended_at is None:
         behind = f" or for an earlier record with key {record.key!r}" if record.key and not record.attempts else ""
-        state = "retired" if is_retired else f"waits for a relay{behind}"
+        state = f"waits for a relay{behind}"
         yield Event(None, "now", where, f"{state}, after {failures}: {error}" if record.attempts else state)
     elif error.startswith("discarded: "):
         yield Event(ended_at, "discarded", where, error.removeprefix("discarded: "))
