@@ -14,6 +14,7 @@ from acemq.cli import options as o
 from acemq.cli import settings
 from acemq.cli.access import Access
 from acemq.cli.finder import SourceFinder, close_outbox
+from acemq.cli.programs import name_beside
 from acemq.errors import ConfigurationError
 from acemq.mq import AceMQ, connect
 from acemq.ops.attention.entries import NextStep
@@ -95,6 +96,9 @@ class SourcesAccess(Access):
         broker = self._broker(closing)
         if (jobs := finder.find_jobs()) is not None:
             closing.push_async_callback(jobs.close)
+        further_jobs = tuple((each, finder.app and name_beside(finder.app, each)) for each in finder.own_jobs[1:])
+        for each, _ in further_jobs:
+            closing.push_async_callback(each.close)
         further_outboxes = finder.own_outboxes[1:]
         outbox = finder.own_outboxes[0] if further_outboxes else finder.find_outbox()
         for store in () if outbox is None else (outbox, *further_outboxes):
@@ -114,6 +118,7 @@ class SourcesAccess(Access):
             queues=finder.handled_queues,
             program=finder.program,
             jobs=jobs,
+            further_jobs=further_jobs,
             outbox=outbox,
             further_outboxes=tuple(further_outboxes),
             if_present=frozenset(if_present),

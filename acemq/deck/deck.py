@@ -162,12 +162,15 @@ def _of_program(program: Program, given: Sources) -> Sources:
     url = program.url or os.environ.get(URL_VARIABLE) or NO_BROKER_URL
     relayed = (each for each in dict.fromkeys(program.outbox_stores) if implements(each, OutboxKeeper))
     outboxes: Iterator[OutboxKeeper] = relayed if given.outbox is None else iter([given.outbox])
+    further_jobs = () if given.jobs else tuple((each, None) for each in program.jobs[1:])
     return Sources(
         broker=connection if program.needs_broker or url != NO_BROKER_URL else None,
         topology=given.topology or program.topology,
         queues=tuple(each.source for each in program.handlers if not (each.is_private or each.partitions)),
         program=program,
         jobs=given.jobs or next(iter(program.jobs), None),
+        further_jobs=further_jobs,
         outbox=next(outboxes, None),
         further_outboxes=tuple(outboxes),
+        unread=(("job store", "Only the first job store of the App was searched."),) if further_jobs else (),
     )

@@ -20,7 +20,9 @@ def step_of(entry: Entry) -> StepLink:
     subject = entry.subject
     match entry.source, entry.what:
         case "outbox", _ if "--table" in step.options:
-            return _command_for_one_outbox(step)
+            return _command_for_one_store(step)
+        case "job store", _ if step.command == "overview":
+            return _command_for_one_store(step)
         case _, "no answer":
             return StepLink(f"acemq {step.command}", None)
         case "outbox", what:
@@ -57,10 +59,11 @@ def step_of(entry: Entry) -> StepLink:
             return StepLink("See the queue", address("queues", "broker" if source == "broker" else "jobs", subject))
 
 
-def _command_for_one_outbox(step: NextStep) -> StepLink:
-    """The page of the outbox shows only the first of several."""
-    options = [word for option in step.options.items() for word in option if word is not None]
-    return StepLink(f"acemq {step.command} {shlex.join(options)} --app MODULE:NAME", None)
+def _command_for_one_store(step: NextStep) -> StepLink:
+    """The pages show only the first of several outboxes or job stores."""
+    options = {**step.options, "--app": step.options.get("--app", "MODULE:NAME")}
+    words = [word for option in options.items() for word in option if word is not None]
+    return StepLink(f"acemq {step.command} {shlex.join(words)}", None)
 
 
 def link_of(step: NextStep) -> StepLink | None:

@@ -126,7 +126,7 @@ class SharedReadings:
         )
         found = Snapshot(overview, queues, time.monotonic(), asked_at)
         found = replace(found, pipelines=_pipelines_of(sources, found.processes))
-        if found.silence_of("job store"):
+        if any(each.name == "job store" and each.state == "no answer" for each in overview.sources):
             return found
         return replace(found, overview=replace(overview, notes=(*overview.notes, *notes)))
 

@@ -48,13 +48,15 @@ class Sources(msgspec.Struct, frozen=True, kw_only=True):
     program: Program | None = None
     """Tells which queues and streams must have a consumer."""
     jobs: Jobs | None = None
+    further_jobs: tuple[tuple[Jobs, str | None], ...] = ()
+    """Other `Jobs` of an `App`, each with its `module:name` if that is known. Only the overview reads them."""
     outbox: OutboxKeeper | None = None
     further_outboxes: tuple[OutboxKeeper, ...] = ()
     """Other outboxes of an `App`, such as those of its tenants."""
     if_present: frozenset[SourceName] = frozenset()
     """Stores that count only if the database has their tables."""
     unread: tuple[tuple[SourceName, str], ...] = ()
-    """Further stores of an `App`, each with a sentence that says how to read it."""
+    """The stores of an `App` that a search leaves out, each with a sentence that says how to read it."""
     answer_wait: timedelta | None = None
     """The time that processes have to answer. Default: 2 s, or less if the limit of the broker is short."""
 

@@ -371,6 +371,23 @@ async def test_further_faults_are_purged(operator, shop, monkeypatch):
     await operator.sees_it_end()
 
 
+@follows("job store", "dead jobs")
+async def test_dead_jobs_of_a_second_store_are_requeued(operator, shop, tmp_path):
+    def second_store(process):
+        process.second = Jobs(f"sqlite:///{tmp_path}/second.db")
+        process.app.work(process.second, "default", poll=MOMENT)
+        return process.second.task("refuse")(shop.refuse)
+
+    shop.has(second_store)
+    await (await shop.start()).parts[0].enqueue(1)
+    await operator.notices()
+    await operator.follows("overview", "--timeout", "30s")
+    await operator.follows("jobs ls")
+    operator.repairs("no such account")
+    await operator.follows("jobs requeue", "--yes")
+    await operator.sees_it_end(done=[1])
+
+
 @follows("job store", "half done")
 async def test_a_half_done_saga_is_undone(operator, shop):
     async def book(number: int) -> None: ...

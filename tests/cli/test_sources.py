@@ -234,7 +234,7 @@ async def test_an_error_names_the_app_in_its_hint(run, mq, acemq_url, as_module)
 
 
 @pytest.mark.full
-async def test_further_stores_of_an_app_are_unread_and_can_be_named(run, as_module, tmp_path):
+async def test_further_stores_of_an_app_are_read_and_can_be_named(run, as_module, tmp_path):
     app, database = App("memory://"), f"sqlite:///{tmp_path}/shop.db"
     first, second = (Jobs(DbJobStore(database, prefix=each)) for each in ("a_", "b_"))
     for jobs, table in ((first, "one"), (second, "two")):
@@ -244,11 +244,15 @@ async def test_further_stores_of_an_app_are_unread_and_can_be_named(run, as_modu
         await outbox.close()
     async with first:
         await first.breakers.open("post", by="amy")
+    async with second:
+        await second.breakers.open("bill", by="amy")
     as_module(app=app, first=first)
 
     items = (await run("overview", *APP, "--timeout", "30s", "--json")).json["items"]
-    assert {each["source"] for each in items if each["what"] == "unknown"} - {"broker"} == {"job store"}
-    assert "acemq jobs breakers --close post --app shop:first" in [each["next_step"] for each in items]
+    assert [each["next_step"] for each in items if each["source"] == "job store"] == [
+        "acemq jobs breakers --close post --app shop:first",
+        "acemq overview --jobs URL --app shop:app",
+    ]
     assert "Only the first outbox" in (await run("outbox", "status", *APP)).out
     assert (await run("outbox", "status", *APP, "--table", "two", "--json")).json["items"][0]["outbox"] == "two"
 

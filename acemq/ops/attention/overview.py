@@ -9,8 +9,10 @@ from functools import partial
 from typing import get_args
 
 import msgspec
+from msgspec.structs import replace
 
 from acemq.core.clock import Duration, check_duration
+from acemq.jobs import Jobs
 from acemq.ops.attention.broker import broker_findings
 from acemq.ops.attention.entries import Entry, Findings, NextStep, What
 from acemq.ops.attention.health import unhealthy_entries
@@ -65,10 +67,11 @@ async def read_overview(
     readers: dict[SourceName, Callable[[], Awaitable[Findings]]] = {}
     if sources.jobs is not None:
         readers["job store"] = partial(job_findings, sources.jobs, check_schedules)
-    broker, readings, outboxes = await asyncio.gather(
+    broker, readings, outboxes, further = await asyncio.gather(
         _read_broker(sources, within, waits_in_full),
         read_each(sources, readers, within),
         read_outboxes(sources, outbox_findings, within),
+        _read_further_jobs(sources, within),
     )
     survey = None if broker is None else broker.value
     if broker is not None:
@@ -78,8 +81,8 @@ async def read_overview(
     for outbox, reading in outboxes:
         readings.append(reading)
         found.append(reading.value or _without_findings(reading.status, outbox.options))
+    found += further
     entries = [entry for each in found for entry in each.entries]
-    entries += [Entry(name, "unknown", "", text, NextStep(_CHECKS[name])) for name, text in sources.unread]
     if survey is not None:
         entries += list(unhealthy_entries(survey.processes.answers, entries))
     entries.sort(key=lambda entry: get_args(What).index(entry.what))
@@ -101,6 +104,22 @@ async def _read_broker(sources: Sources, within: timedelta, waits_in_full: bool)
         reason = reason_of(error, within.total_seconds() + extra_seconds_of(mq))
         return Reading(SourceStatus("broker", "no answer", reason))
     return Reading(connected.status, survey)
+
+
+async def _read_further_jobs(sources: Sources, within: timedelta) -> list[Findings]:
+    """Commands and pages work on one job store, so each entry of another leads to the overview of that store."""
+
+    async def read(number: int, jobs: Jobs, name: str | None) -> Findings:
+        (reading,) = await read_each(sources, {"job store": partial(job_findings, jobs, schedule_findings)}, within)
+        found = reading.value or _without_findings(reading.status, {})
+        store = name or f"job store {number} of the App"
+        step = NextStep("overview", options={"--app": name} if name else {"--jobs": "URL"})
+        entries = (
+            replace(each, subject=store, detail=f"In {store}: {each.detail}", next_step=step) for each in found.entries
+        )
+        return Findings(tuple(entries), tuple(f"In {store}: {note}" for note in found.notes))
+
+    return await asyncio.gather(*(read(number, *each) for number, each in enumerate(sources.further_jobs, 2)))
 
 
 def _without_findings(status: SourceStatus, options: Mapping[str, str]) -> Findings:
