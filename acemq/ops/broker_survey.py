@@ -22,10 +22,14 @@ from acemq.ops.control import ANSWER_WAIT, Processes, read_processes
 from acemq.ops.depths import DepthReader
 from acemq.ops.queue_activity import consumers_by_queue
 from acemq.ops.queues import MAX_QUEUES, consumed_queues
-from acemq.ops.sources import Sources, extra_seconds_of, reason_of
+from acemq.ops.sources import Reading, Sources, SourceStatus, extra_seconds_of, read_each, reason_of
 
 RECOUNT_SECONDS = 0.3
 """Shortest time between the two counts of a queue."""
+_SHARE_FOR_PROCESSES = 0.7
+"""Share of the broker's time in which processes may answer. The rest is for asking them, and for the second counts."""
+_LEAST_SHARE = 1 / 3
+"""Share of the time that processes get even if no consumer is missing."""
 _LOCKED = 405
 """RabbitMQ's code for a queue that is private to another connection."""
 
@@ -53,6 +57,22 @@ class BrokerSurvey(msgspec.Struct, frozen=True):
     unread: tuple[str, ...] = ()
     """Queues that were not counted: the time was over, the broker refused, or they were too many."""
     transport: str = ""
+
+
+async def read_broker(sources: Sources, within: timedelta, *, waits_in_full: bool) -> Reading[BrokerSurvey] | None:
+    """Connecting and the survey each have `within`. The survey keeps its own limit, so what it has read is kept."""
+    if sources.broker is None:
+        return None
+    (connected,) = await read_each(sources, {"broker": sources.broker}, within)
+    if (mq := connected.value) is None:
+        return Reading(connected.status)
+    least = None if waits_in_full else within * _LEAST_SHARE
+    try:
+        survey = await survey_broker(mq, sources, wait=within * _SHARE_FOR_PROCESSES, least_wait=least, within=within)
+    except Exception as error:  # Any error is reported, as it is for the other sources.
+        reason = reason_of(error, within.total_seconds() + extra_seconds_of(mq))
+        return Reading(SourceStatus("broker", "no answer", reason))
+    return Reading(connected.status, survey)
 
 
 async def survey_broker(

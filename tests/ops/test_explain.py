@@ -1,6 +1,9 @@
 """`explain` follows an order through the outbox, the broker and the jobs."""
 
+import asyncio
+
 import pytest
+from msgspec.structs import replace
 
 import acemq
 from acemq import Envelope, FatalError, MemoryJobStore, MemoryOutboxStore, OutboxRecord, Topology
@@ -59,6 +62,34 @@ async def test_the_heading_says_that_a_part_was_not_searched(sources, monkeypatc
         found = await explain(sources, id)
         assert found.heading.text.endswith("but a part was not searched")
         assert found.unsearched == ("Only 1 of the 2 messages of orders.dlq were searched.",)
+
+
+async def test_the_time_for_connecting_is_not_taken_from_the_search(sources, monkeypatch):
+    mq = await sources.broker()
+    connecting, exists = asyncio.ensure_future(asyncio.sleep(2.5, mq)), type(mq).exists
+
+    async def slowly(*arguments):
+        await asyncio.sleep(1)
+        return await exists(*arguments)
+
+    monkeypatch.setattr(type(mq), "exists", slowly)
+    found = await explain(replace(sources, broker=lambda: connecting), "m-2", within=3)
+    assert (found.heading.text, found.unsearched) == ("Dead-lettered in orders.dlq", ())
+
+
+async def test_the_start_of_a_run_is_not_placed_in_the_step_that_failed(sources):
+    async def check(number: int) -> int:
+        return number
+
+    async def charge(number: int) -> None:
+        raise FatalError("declined")
+
+    mq = await sources.broker()
+    async with mq.pipeline("pay", int).step("check", check).step("charge", charge).start() as pay:
+        await pay.send(1, correlation_id="run-1")
+        await until_async(mq.replay("pay.charge.dlq").pending)
+        places = {each.kind: each.where for each in (await explain(sources, "run-1")).events}
+    assert places == {"first seen": "its first step", "failed": "pay.charge", "now": "pay.charge.dlq"}
 
 
 async def test_a_key_from_the_payload_finds_the_dead_letter_of_an_ordered_queue(sources):

@@ -19,24 +19,18 @@ from acemq.ops.attention.health import unhealthy_entries
 from acemq.ops.attention.jobs import job_findings
 from acemq.ops.attention.outbox import outbox_findings
 from acemq.ops.attention.schedules import ScheduleCheck, schedule_findings
-from acemq.ops.broker_survey import BrokerSurvey, survey_broker
+from acemq.ops.broker_survey import BrokerSurvey, read_broker
 from acemq.ops.sources import (
     SOURCE_LIMIT,
     Reading,
     SourceName,
     Sources,
     SourceStatus,
-    extra_seconds_of,
     read_each,
     read_outboxes,
-    reason_of,
 )
 
 _CHECKS: dict[SourceName, str] = {"broker": "doctor", "job store": "jobs check", "outbox": "outbox status"}
-_SHARE_FOR_PROCESSES = 0.7
-"""Share of the broker's time in which processes may answer. The rest is for asking them, and for the second counts."""
-_LEAST_SHARE = 1 / 3
-"""Share of the time that processes get even if no consumer is missing."""
 
 
 class Overview(msgspec.Struct, frozen=True):
@@ -68,7 +62,7 @@ async def read_overview(
     if sources.jobs is not None:
         readers["job store"] = partial(job_findings, sources.jobs, check_schedules)
     broker, readings, outboxes, further = await asyncio.gather(
-        _read_broker(sources, within, waits_in_full),
+        read_broker(sources, within, waits_in_full=waits_in_full),
         read_each(sources, readers, within),
         read_outboxes(sources, outbox_findings, within),
         _read_further_jobs(sources, within),
@@ -88,22 +82,6 @@ async def read_overview(
     entries.sort(key=lambda entry: get_args(What).index(entry.what))
     notes = tuple(note for each in found for note in each.notes)
     return Overview(tuple(entries), tuple(dict.fromkeys(each.status for each in readings)), notes, survey)
-
-
-async def _read_broker(sources: Sources, within: timedelta, waits_in_full: bool) -> Reading[BrokerSurvey] | None:
-    """The survey keeps the limit by itself, so that what it has read is not lost."""
-    if sources.broker is None:
-        return None
-    (connected,) = await read_each(sources, {"broker": sources.broker}, within)
-    if (mq := connected.value) is None:
-        return Reading(connected.status)
-    least = None if waits_in_full else within * _LEAST_SHARE
-    try:
-        survey = await survey_broker(mq, sources, wait=within * _SHARE_FOR_PROCESSES, least_wait=least, within=within)
-    except Exception as error:  # Any error is reported, as it is for the other sources.
-        reason = reason_of(error, within.total_seconds() + extra_seconds_of(mq))
-        return Reading(SourceStatus("broker", "no answer", reason))
-    return Reading(connected.status, survey)
 
 
 async def _read_further_jobs(sources: Sources, within: timedelta) -> list[Findings]:

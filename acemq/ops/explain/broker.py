@@ -99,7 +99,8 @@ def _filter_for(leads: Leads) -> MessageFilter:
 def _events_of_message(message: DeadLetter, source: str) -> Iterator[Event]:
     queue = message.failed_queue or source.rpartition(".")[0]
     if message.first_seen is not None:
-        yield Event(message.first_seen, "first seen", queue, f"type {message.type}" if message.type else "")
+        start = queue if readable_slip(message.headers) is None else "its first step"
+        yield Event(message.first_seen, "first seen", start, f"type {message.type}" if message.type else "")
     if message.replays:
         origin = h.text(message.headers.get(h.REPLAYED_FROM)) or source
         yield Event(replayed_at(message.headers), "replayed", origin, f"replay {message.replays:,}")

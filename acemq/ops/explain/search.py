@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from collections.abc import Sequence
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 from functools import partial
 
 from msgspec.structs import replace
@@ -13,8 +12,7 @@ from msgspec.structs import replace
 from acemq.core.clock import Duration, check_duration
 from acemq.errors import ConfigurationError
 from acemq.jobs.stores.rules import storable
-from acemq.mq import AceMQ
-from acemq.ops.broker_survey import BrokerSurvey, survey_broker
+from acemq.ops.broker_survey import read_broker
 from acemq.ops.explain.broker import traces_in_broker
 from acemq.ops.explain.history import Event, Explanation, Leads, Standing, Trace
 from acemq.ops.explain.jobs import trace_of_job, trace_of_related_jobs
@@ -23,9 +21,6 @@ from acemq.ops.sources import SOURCE_LIMIT, Sources, SourceStatus, read_each, re
 
 MAX_ID_CHARACTERS = 1_000
 NO_RECORD_TEXT = "A message that waits in a queue, is being handled or was handled leaves no record."
-_SHARE_FOR_PROCESSES = 0.4
-"""Share of the broker's time in which processes may answer."""
-_SHARE_FOR_SURVEY = 0.7
 _LEVELS = ("ended", "under way", "stopped")
 
 
@@ -37,14 +32,13 @@ async def explain(sources: Sources, id: str, *, within: Duration = SOURCE_LIMIT)
     if not id.strip() or len(id) > MAX_ID_CHARACTERS or storable(id) != id:
         raise ConfigurationError(f"the id must be a text of 1 to {MAX_ID_CHARACTERS:,} characters; give a whole id")
     within = check_duration("within", within)
-    survey = partial(_survey, sources, time.monotonic() + within.total_seconds())
     outboxes, broker, job_store = await asyncio.gather(
         read_outboxes(sources, partial(trace_of_record, id=id), within),
-        read_each(sources, {"broker": survey} if sources.broker else {}, within),
+        read_broker(sources, within, waits_in_full=False),
         read_each(sources, {"job store": partial(trace_of_job, sources.jobs, id)} if sources.jobs else {}, within),
     )
     statuses = [reading.status for _, reading in outboxes]
-    statuses += [each.status for each in broker] + [each.status for each in job_store]
+    statuses += [each.status for each in (broker, *job_store) if each is not None]
     traces = [reading.value for _, reading in outboxes if reading.value is not None]
     if of_job := [each.value for each in job_store if each.value is not None]:
         # The broker may count each fetch as a delivery, so none is made in vain.
@@ -52,21 +46,14 @@ async def explain(sources: Sources, id: str, *, within: Duration = SOURCE_LIMIT)
 
     answering = [outbox for outbox, reading in outboxes if reading.value is not None]
     traces += await asyncio.gather(*(trace_of_related_records(each, id, within) for each in answering))
-    if broker and broker[0].value is not None:
-        traces += await traces_in_broker(*broker[0].value, sources, _leads(id, traces))
+    if sources.broker and broker and broker.value is not None:
+        traces += await traces_in_broker(await sources.broker(), broker.value, sources, _leads(id, traces))
     if sources.jobs is not None and job_store[0].status.state == "read":
         traces.append(await trace_of_related_jobs(sources.jobs, _leads(id, traces), within))
     unsearched = [note for _, note in sources.unread]
     if not broker and answering:
         unsearched.append("No broker is named, so dead letters were not searched.")
     return _explanation(id, traces, statuses, unsearched, (NO_RECORD_TEXT,))
-
-
-async def _survey(sources: Sources, ends_at: float) -> tuple[AceMQ, BrokerSurvey]:
-    assert sources.broker is not None
-    mq = await sources.broker()
-    left = timedelta(seconds=ends_at - time.monotonic())
-    return mq, await survey_broker(mq, sources, wait=left * _SHARE_FOR_PROCESSES, within=left * _SHARE_FOR_SURVEY)
 
 
 def _leads(text: str, traces: Sequence[Trace]) -> Leads:
