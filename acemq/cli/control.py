@@ -24,6 +24,7 @@ from acemq.jobs.lag import LATE_AFTER
 from acemq.mq import AceMQ
 from acemq.ops import control
 from acemq.ops.attention import remedies
+from acemq.ops.attention.progress import HANG_REMEDY, is_hanging
 from acemq.ops.control import ANSWER_WAIT, NO_ANSWER_TEXT, ControlResult, Processes
 from acemq.ops.partition_load import busiest_key, handler_time, remedy
 from acemq.patterns.control.messages import HaltStatus, plain
@@ -129,13 +130,14 @@ def list_partitions(broker: BrokerAccess, wait: Wait = ANSWER_WAIT) -> None:
     for halt in found.halts:
         output.line()
         _show_halt(halt, output)
+    hanging = {each.queue for answer in found.answers for each in answer.consumers if is_hanging(each)}
     for partition in partitions:
-        _show_if_late(partition, output)
+        _show_if_late(partition, output, has_hang=partition.queue in hanging)
     if found.halts or not found.answers:
         raise typer.Exit(ExitCode.ATTENTION)
 
 
-def _show_if_late(partition: control.PartitionStatus, output: Output) -> None:
+def _show_if_late(partition: control.PartitionStatus, output: Output, *, has_hang: bool) -> None:
     load = partition.load
     lag = timedelta(seconds=partition.lag or 0)
     if load is None or partition.state != "running" or lag <= LATE_AFTER:
@@ -144,7 +146,7 @@ def _show_if_late(partition: control.PartitionStatus, output: Output) -> None:
         ("lag", lag),
         ("busiest key", busiest_key(load)),
         ("handler time", handler_time(load)),
-        ("to catch up", remedy(load)),
+        ("to catch up", f"the handler does not end; {HANG_REMEDY}" if has_hang else remedy(load)),
     ]
     output.line()
     output.table(("LATE", f"{partition.name}, partition {partition.partition}"), facts)

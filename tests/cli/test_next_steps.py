@@ -22,6 +22,7 @@ from acemq import (
     Envelope,
     FatalError,
     HealthPart,
+    MemoryIdempotencyStore,
     MovableClock,
     OutboxRecord,
     PartitionFailure,
@@ -248,6 +249,90 @@ async def test_a_hanging_handler_is_restarted(operator, shop, mq):
     await operator.sees_it_end(done=[0])
 
 
+@follows("broker", "late")
+async def test_the_process_that_holds_a_partition_is_restarted(operator, shop, mq, run, monkeypatch):
+    monkeypatch.setattr("acemq.cli.control.LATE_AFTER", MOMENT)
+    shop.has(lambda process: ledger_of(process).consume()(shop.hang))
+    await shop.start()
+    await mq.send_many("ledger.0", [0, 1])
+
+    async def is_hang_shown():
+        return "the handler does not end" in (await run("ordered", "ls")).out
+
+    await until_async(is_hang_shown)
+    await operator.notices()
+    await operator.follows("consumers ls")
+    operator.repairs("Stop that process")
+    await shop.processes.aclose()
+    await operator.follows("run")
+    await operator.sees_it_end(done=[0, 1])
+    assert shop.done == [0, 1]
+
+
+class Claims(MemoryIdempotencyStore):
+    """A store that cannot be reached while the shop is broken."""
+
+    def __init__(self, shop):
+        super().__init__()
+        self.shop = shop
+
+    def reach(self):
+        if self.shop.is_broken:
+            raise ConnectionError("no route to the claims")
+
+    async def claim(self, *arguments, **options):
+        self.reach()
+        return await super().claim(*arguments, **options)
+
+    async def release(self, *arguments, **options):
+        self.reach()
+        return await super().release(*arguments, **options)
+
+
+@follows("broker", "unhealthy")
+async def test_the_idempotency_store_of_a_queue_is_repaired(operator, shop, mq):
+    shop.has(lambda process: process.app.consume("orders", int, idempotency=Claims(shop))(shop.hang))
+    await shop.start()
+    await mq.send("orders", 1)
+    await operator.notices()
+    await operator.follows("consumers ls")
+    operator.repairs("idempotency store", "no route to the claims")
+    await operator.sees_it_end(done=[1])
+
+
+@follows("broker", "failing")
+async def test_the_idempotency_store_of_a_partition_is_repaired(operator, shop, mq, monkeypatch):
+    monkeypatch.setattr("acemq.patterns.ordered.store_watch.PATIENCE_SECONDS", 1)
+    shop.has(lambda process: ledger_of(process).consume(idempotency=Claims(shop))(shop.hang))
+    await shop.start()
+    await mq.send("ledger.0", 1)
+    await operator.notices()
+    await operator.follows("consumers ls")
+    operator.repairs("reaches its idempotency store", "no route to the claims")
+    await operator.sees_it_end(done=[1])
+
+
+@follows("broker", "unhealthy")
+async def test_a_build_that_reads_the_message_of_a_step_is_deployed(operator, shop, mq, monkeypatch):
+    async def newer(number: str) -> None:
+        shop.done.append(number)
+
+    def pipeline(process):
+        takes, step = (int, shop.fail) if shop.is_broken else (str, newer)
+        process.app.pipeline("flow", takes).step("note", step)
+
+    monkeypatch.setattr("acemq.patterns.pipeline.consumer.LONGEST_PAUSE", timedelta())
+    shop.has(pipeline)
+    await shop.start()
+    await mq.send("flow.note", "one")
+    await operator.notices()
+    await operator.follows("consumers ls")
+    operator.repairs("Deploy a build", "Expected `int`")
+    await shop.processes.aclose()
+    await shop.start()
+    await operator.sees_it_end(done=["one"])
+
+
 @follows("broker", "unserved")
 async def test_a_service_is_started(operator, shop, mq):
     shop.has(lambda process: process.app.consume("orders", int)(shop.hang))
@@ -292,6 +377,18 @@ async def test_a_silent_process_is_restarted(operator, shop, mq):
         operator.repairs("restart it", "acemq doctor --worker")
     await shop.start()
     await operator.sees_it_end(done=[0])
+
+
+@follows("broker", "no answer")
+async def test_the_way_to_a_silent_broker_is_repaired(operator, shop, proxy, proxied):
+    shop.url, operator.timeout = proxied, "1s"
+    proxy.swallow("to_client")
+    await operator.notices()
+    await operator.follows("doctor", "--timeout", "1s")
+    operator.repairs(f"127.0.0.1:{proxy.port}", "that the broker runs", "firewall")
+    proxy.release()
+    operator.timeout = "30s"
+    await operator.sees_it_end()
 
 
 # The outbox

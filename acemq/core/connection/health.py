@@ -198,7 +198,9 @@ class Checks:
         if isinstance(consumer, Consumer) and consumer.stuck:
             return _status("degraded", f"{where}: {len(consumer.stuck)} handlers run at twice their time limit")
         if isinstance(consumer, Consumer) and (failures := consumer.claim_failures.in_a_row):
-            return _status("degraded", f"{where}: the idempotency store fails; {failures} in a row")
+            # The further lines of a database's error have its statement, with the key of a message.
+            cause = without_secrets(consumer.claim_failures.cause.partition("\n")[0])
+            return _status("degraded", f"{where}: the idempotency store fails; {failures} in a row, the last: {cause}")
         if isinstance(consumer, Consumer) and (wait := consumer.claim_failures.long_wait) is not None:
             return _status("degraded", f"{where}: {wait}")
         if isinstance(consumer, Consumer) and consumer.registry_problem is not None:

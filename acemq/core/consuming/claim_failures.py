@@ -29,6 +29,8 @@ class ClaimFailures:
         """When each key was first and last found in another transaction, in the order of the latter."""
         self.in_a_row = 0
         """Number of failed calls since the last successful claim. 0: the store answers."""
+        self.cause = ""
+        """The error of the last failed call."""
         self.unanswered = 0
         """Number of claims that wait for the store's answer."""
         self.store: IdempotencyStore | None = None
@@ -40,12 +42,13 @@ class ClaimFailures:
         if verb == "claim" and self._telemetry.metering:
             self._telemetry.claimed(message.queue, "failed")
         self.in_a_row += 1
+        self.cause = self._report.named(error)
         if self.in_a_row == 1:
             self._report(
                 Diagnostic(
                     IDEMPOTENCY_FAILED,
                     "error",
-                    f"the idempotency store could not {verb}: {self._report.named(error)}",
+                    f"the idempotency store could not {verb}: {self.cause}",
                     message.queue,
                     message_id=message.id,
                     attempt=message.attempt,

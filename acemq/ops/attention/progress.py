@@ -22,6 +22,7 @@ from acemq.ops.wording import counted, quoted
 from acemq.patterns.control.messages import ConsumerStatus
 from acemq.patterns.ordered.keys import queues_of
 
+HANG_REMEDY = "restart its process, or give it a handler_timeout"
 _LISTED_ELSEWHERE = ("halted", "paused")
 _CONSUMERS = NextStep("consumers ls")
 
@@ -117,20 +118,23 @@ def reported_entries(name: str, subject: str, consumers: Sequence[ConsumerStatus
     if activity.lag is None or activity.lag <= LATE_AFTER:
         return
     slowest = max(working, key=attrgetter("longest_run"))
-    is_hanging = slowest.longest_run > LATE_AFTER.total_seconds()
-    if is_hanging:
+    if is_hanging(slowest):
         where = f"{quoted(slowest.handler)} of {quoted(slowest.name)}"
-        detail = f"{name}: the handler {where} does not end; restart its process, or give it a handler_timeout"
+        detail = f"{name}: the handler {where} does not end; {HANG_REMEDY}"
     else:
         waiting = ready + sum(each.held for each in working)  # a stream has no count of ready entries
         detail = f"{name} has at least {counted(waiting, 'waiting message')}, and {activity.running:,} running"
     step = _CONSUMERS
     if load := next((each.load for each in working if each.load is not None), None):
         detail += f". The busiest key is {busiest_key(load)}, and a handler takes {handler_time(load)}"
-        if not (is_hanging or failing):
+        if not (is_hanging(slowest) or failing):
             detail += f"; {remedy(load)}"
-        step = NextStep("ordered ls")
+            step = NextStep("ordered ls")
     yield Entry("broker", "late", subject, detail, step, activity.lag)
+
+
+def is_hanging(consumer: ConsumerStatus) -> bool:
+    return consumer.longest_run > LATE_AFTER.total_seconds()
 
 
 def _as_counted(queue: BrokerQueue, subject: str, expected: Expected, *, is_consumed: bool) -> Entry | None:

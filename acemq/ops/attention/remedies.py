@@ -5,15 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from acemq.core.builds import AWAITS_BUILD
 from acemq.jobs import DeadReason, JobRecord, Jobs, JobState, JobView, QueueView
 from acemq.jobs.builds import BuildWait
 from acemq.jobs.deaths import error_line
 from acemq.jobs.lag import LATE_AFTER, lag_of
 from acemq.jobs.signals import is_stalled
 from acemq.jobs.values.schedules import ScheduleRecord
-from acemq.ops.attention.entries import NextStep
+from acemq.ops.attention.entries import Entry, NextStep
 from acemq.ops.attention.jobs import schedule_entries
-from acemq.ops.attention.progress import reported_entries
+from acemq.ops.attention.progress import is_hanging, reported_entries
 from acemq.ops.control import Processes
 from acemq.ops.job_search import is_retrying
 from acemq.ops.queue_activity import consumers_by_queue
@@ -41,23 +42,31 @@ def for_first_fault(source: str, fault: str, where: Sequence[str]) -> Iterator[R
 def for_consumers(processes: Processes) -> Iterator[Remedy]:
     for queue, consumers in sorted(consumers_by_queue(processes).items()):
         own = [each for each in consumers if each.queue == queue]
-        for entry in reported_entries(queue, queue, own, ready=0):
-            yield Remedy(entry.detail)
-            if entry.what == "failing":
-                yield Remedy("Repair the handler or what it calls. Retries go on, and the log has the traceback.")
-            elif entry.next_step.command == "ordered ls":
-                yield Remedy("To see the partition", entry.next_step)
-            else:
-                yield Remedy("To catch up, raise concurrency= or add a process", NextStep("run", (queue,)))
+        entries = list(reported_entries(queue, queue, own, ready=0))
+        yield from (Remedy(entry.detail) for entry in entries)
+        if entries:
+            yield _for_queue(entries[0], queue, has_hang=any(map(is_hanging, own)))
     for answer in processes.answers:
         for ordered in answer.ordered:
             if ordered.store_failure is not None:
                 cause = quoted(ordered.store_failure)
                 yield Remedy(f"{ordered.name} goes on when {answer.process} reaches its idempotency store: {cause}")
         for part in answer.health or ():
-            if part.status != "up":
+            if AWAITS_BUILD in part.detail:
+                yield Remedy(f"Deploy a build that can read the work, or roll back. In {answer.process}: {part.detail}")
+            elif part.status != "up":
                 yield Remedy(f"Repair {part.name} of {answer.process}, which is {part.status}: {part.detail}")
     yield Remedy("If a process is missing here, restart it, or ask its health port", _ASK_WORKER)
+
+
+def _for_queue(entry: Entry, queue: str, *, has_hang: bool) -> Remedy:
+    if entry.what == "failing":
+        return Remedy("Repair the handler or what it calls. Retries go on, and the log has the traceback.")
+    if has_hang:
+        return Remedy("Stop that process, which returns its messages, and start it again", NextStep("run", (queue,)))
+    if entry.next_step.command == "ordered ls":
+        return Remedy("To see the partition", entry.next_step)
+    return Remedy("To catch up, raise concurrency= or add a process", NextStep("run", (queue,)))
 
 
 # The outbox
