@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import ConfigurationError, JobContext, Rate, Saga, current_job
+from acemq import ConfigurationError, Dedupe, JobContext, Rate, Saga, Until, current_job
 from acemq.jobs.jobs import tasks_of
 from acemq.ops.attention.left_jobs import left_findings
 from tests.jobs.databases import new_database
@@ -74,8 +74,60 @@ async def test_a_job_is_unreadable_after_an_hour_and_waits_anew_after_a_requeue(
         await world.jobs.dead.requeue(handle.id, by="amy")
 
 
+@pytest.mark.parametrize("world", STORES, indirect=True)
+async def test_a_left_job_keeps_its_dedupe_key_so_that_it_cannot_run_after_a_later_call(world):
+    latest = Dedupe("account", until=Until.STARTED, replace=True)
+    first = await deploy(world, new_post).options(dedupe=latest).enqueue(1, "USD")
+    post = deploy(world, old_post)
+    await world.advance(2)
+    second = await post.options(dedupe=latest).enqueue(2)
+    await world.advance(1)
+    assert (second.id, await states(first)) == (first.id, [("succeeded", 1)])
+
+
+async def test_a_backlog_of_left_jobs_does_not_hold_up_other_tasks():
+    sim = Simulation()
+    sim.jobs.task("post")(old_post)
+    post = sim.program().task("post", version=2)(old_post)
+    backlog = [await post.enqueue(number) for number in range(10)]
+
+    @sim.jobs.task("count", keep_result=HOUR)
+    async def count_left() -> int:
+        return (await states(*backlog)).count(("busy", 0))
+
+    handle = await count_left.enqueue()
+    await sim.jobs.work("default", concurrency=1)
+    await sim.advance(1)
+    assert await handle.result() <= 1
+    await sim.close()
+
+
+@pytest.mark.parametrize("has_new_build", [True, False])
+async def test_a_job_that_cannot_read_the_result_of_a_dependency_waits_before_it_begins(world, has_new_build):
+    async def old() -> int: ...
+
+    async def new() -> str:
+        return "10.50"
+
+    async def total(job: JobContext):
+        await world.do("began")
+
+    await world.run(price := await deploy(world, new, keep_result=2 * HOUR).enqueue())
+    deploy(world, old, keep_result=HOUR)
+    handle = await world.jobs.task("total")(total).options(after=[price]).enqueue()
+    await world.advance(30)
+    assert (await states(handle), world.calls) == ([("busy", 0)], [])
+    if has_new_build:
+        deploy(world, new, keep_result=HOUR)
+        world.jobs.task("total")(total)
+    await world.advance(30 if has_new_build else HOUR)
+    assert (await states(handle), world.calls) == ([("succeeded", 1)], ["began"])
+
+
+@pytest.mark.parametrize("world", STORES, indirect=True)
 async def test_a_left_job_uses_none_of_the_rate(world):
     await deploy(world, new_post).enqueue(1, "USD")
+    await world.jobs.queues.limit("default", Rate(1, timedelta(hours=1)))
     handle = await deploy(world, old_post, rate=Rate(1, timedelta(hours=1))).enqueue(2)
     await world.advance(10)
     assert await states(handle) == [("succeeded", 1)]
@@ -84,7 +136,7 @@ async def test_a_left_job_uses_none_of_the_rate(world):
 async def test_a_worker_runs_no_job_above_its_version(world):
     handles = [await deploy(world, old_post, version=version).enqueue(1) for version in (1, 2, 10)]
     deploy(world, old_post, version=2)
-    await world.advance(1)
+    await world.advance(HOUR + 30)
     assert await states(*handles) == [("succeeded", 1), ("succeeded", 1), ("busy", 0)]
     assert "needs version 10 of its task, and this build has version 2" in (await overview(world))[0]
 

@@ -114,6 +114,8 @@ class Start(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     max_age: timedelta | None
     retry_after_crash: bool
     rate: RateLimit | None = None
+    runs_handler: bool = True
+    """False: the job is started only to be snoozed. It should keep its dedupe key, and use none of its queue's rate."""
 
 
 class Progress(msgspec.Struct, frozen=True):

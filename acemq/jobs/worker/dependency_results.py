@@ -48,6 +48,12 @@ class DependencyResults(Mapping[str, Any]):
         codec = (task and task.result_codec) or ResultCodec(Any, self._runtime.codecs)
         return codec.decode(kept.value, f"the result of job {job_id}")
 
+    def check(self) -> None:
+        """Raise `UnreadableResultError` if a result does not fit the annotation that its task has in this build."""
+        for job_id, kept in self._kept.items():
+            if (task := self._runtime.tasks.get(kept.task)) is not None and task.result_codec is not None:
+                task.result_codec.decode(kept.value, f"the result of job {job_id}")
+
     def __contains__(self, job_id: object) -> bool:
         return job_id in self._kept
 

@@ -110,13 +110,17 @@ class JobFetcher:
     async def fetch_and_start(self, worker: WorkerRecord) -> Fetched:
         await self._runs.breakers.follow_operators()
         asked_at = self._clock.monotonic()
-        found = await self._fetch(worker)
+        # Other tasks get every second fetch, or a backlog that this build only leaves could take all of them.
+        left = self._runs.left_jobs.pop_latest_tasks()
+        found = await self._fetch(worker, self._runnable_tasks() - left)
+        if left and not found.jobs:
+            found = await self._fetch(worker, self._runnable_tasks())
         self._outage.responded()
         if found.jobs:
             await self._start(found, asked_at)
         return found
 
-    async def _fetch(self, worker: WorkerRecord) -> Fetched:
+    async def _fetch(self, worker: WorkerRecord, tasks: frozenset[str]) -> Fetched:
         if self._open_fetch is not None and (lost := await self._read_back(self._open_fetch)):
             return Fetched(jobs=tuple(lost), now=await self._store.now())
         self._open_fetch = JobFetchRequest(
@@ -124,7 +128,7 @@ class JobFetcher:
             worker=worker.id,
             node=worker.node,
             queues=worker.queues,
-            tasks=self._runnable_tasks() | {WAKE_TASK},
+            tasks=tasks | {WAKE_TASK},
             most=min(self._room, MAX_JOBS_PER_FETCH),
             lease=self._settings.fetch_lease,
             rotation=self._rotation,
@@ -281,6 +285,8 @@ class JobFetcher:
 
 
 def _start_for_snooze(run: JobRun, lease: timedelta) -> Start:
-    """No handler runs after this start. So it uses none of the task's rate, and a crash leaves nothing half done."""
+    """No handler runs after this start. So it uses no rate, and a crash leaves nothing half done."""
     max_age = run.task.defaults.max_age
-    return Start(job=run.job.job, lease=lease, max_attempts=None, max_age=max_age, retry_after_crash=True)
+    return Start(
+        job=run.job.job, lease=lease, max_attempts=None, max_age=max_age, retry_after_crash=True, runs_handler=False
+    )

@@ -64,6 +64,8 @@ if TYPE_CHECKING:
     from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
     from sqlalchemy.orm import Session
 
+    from acemq.jobs.worker.left_jobs import LeftJobs
+
 log = logging.getLogger("acemq")
 
 OnEnd: TypeAlias = Callable[["JobRun", object], None]
@@ -84,6 +86,7 @@ class JobRun:
     """The outcome of a job that cannot run."""
     is_repeatable = False
     """acemq has ended the run, and not its handler. If the job is unreadable, it is left for another build."""
+    is_above_version = False
     is_in_new_saga_step = False
     """No other build has been in this step of the saga, so none has caused a fault in it."""
     expires_at: datetime | None = None
@@ -132,11 +135,11 @@ class JobRun:
         self.renewed_at = now
         """The moment before the last call that began or renewed its lease, by the worker's clock."""
 
-    def begin(self, context: Context) -> None:
+    def begin(self, context: Context, left_jobs: LeftJobs) -> None:
         """Run until the handler first waits. Most need no timer."""
         self.began_at = self._worker.clock.monotonic()
         self.has_begun = True
-        task = start_eagerly(self._run(), self._worker.loop, name=self.job.task, context=context)
+        task = start_eagerly(self._run(left_jobs), self._worker.loop, name=self.job.task, context=context)
         if not self.is_over:
             self._task = task
             self._set_time_limit()
@@ -198,15 +201,15 @@ class JobRun:
             self._timer.cancel()
             self._timer = None
 
-    async def _run(self) -> None:
+    async def _run(self, left_jobs: LeftJobs) -> None:
         self._has_entered = True
         CURRENT_JOB.set(context := JobContext(self.job, self, self._worker.clock.now()))
         try:
             if self.cancelled is not None:
                 context.raise_if_cancelled()
             is_wrapped = self._worker.middlewares or self.span is not None
-            if self.job.after and not await self._read_results():
-                result: object = Snooze(job=self.job.job, delay=BUSY_DELAY)
+            if self.job.after and (snooze := await self._read_results(left_jobs)):
+                result: object = snooze
             else:
                 with run_scope.on_loop:
                     result = await (self._call_wrapped(context) if is_wrapped else self._call(context))
@@ -274,13 +277,14 @@ class JobRun:
         time_left = None if (max_age := self.task.defaults.max_age) is None else max_age - age
         return is_sure_retry(self.decide(error), self.attempt, self.job.max_attempts, time_left)
 
-    async def _read_results(self) -> bool:
+    async def _read_results(self, left_jobs: LeftJobs) -> Snooze | None:
+        """Return the outcome if the handler is not to run yet."""
         read = partial(read_dependency_results, self.job.after, self._worker.store, self._worker.runtime)
         try:
-            self.results = await try_again(read, self._worker.clock)
+            self.results = results = await try_again(read, self._worker.clock)
         except StoreError:  # A failure of the store is not a failure of the job.
-            return False
-        return True
+            return Snooze(job=self.job.job, delay=BUSY_DELAY)
+        return await left_jobs.check_results(self, results) if self.task.arguments.takes_context else None
 
     async def _call_wrapped(self, context: JobContext) -> object:
         decided = cast("object", None)
@@ -310,7 +314,7 @@ class JobRun:
         if task.arguments.takes_context:
             self.first_entries = {}
             if refusal := await take_over(self._worker.store, self.job, task, self.first_entries):
-                self.is_repeatable = True
+                self.is_repeatable = self.is_above_version = True
                 return refusal
         if task.defaults.idempotency is not None and (instead := await self._claim(task.defaults.idempotency)):
             return instead

@@ -3,6 +3,9 @@
 A job is left if its version is too high, if its arguments do not decode, or if its workflow or saga ends the run with
 an `UnreadableResultError`. It is snoozed, so it keeps its lock and its attempts. Each further try replaces the record
 of the last one: a store keeps only the newest runs, and a saga reads from them how far it has come.
+
+A job of a higher version waits without a limit, like one whose task the worker does not know. Its build may well be
+running, and only be busy with a backlog.
 """
 
 from __future__ import annotations
@@ -15,13 +18,14 @@ import msgspec
 
 from acemq._util.inspection import implements
 from acemq.core.builds import AWAITS_BUILD, FORGET_SECONDS, LONGEST_PAUSE, REPORT_SECONDS, pause_after
-from acemq.errors import StoreError
+from acemq.errors import StoreError, UnreadableResultError
 from acemq.jobs.builds import LEFT_JOBS, BuildWait
 from acemq.jobs.limits import ERROR_LIMIT, cut
 from acemq.jobs.stores.port import ActRecorder
-from acemq.jobs.values import Acted, Actor, Bury, FetchedJob, Snooze
+from acemq.jobs.values import Acted, Actor, Bury, DeadReason, FetchedJob, Snooze
 from acemq.jobs.worker.context import WorkerContext
-from acemq.jobs.worker.failures import BUSY_DELAY
+from acemq.jobs.worker.dependency_results import DependencyResults
+from acemq.jobs.worker.failures import BUSY_DELAY, describe
 from acemq.jobs.worker.job_run import JobRun
 from acemq.jobs.worker.reporter import JobReporter
 
@@ -41,6 +45,7 @@ class LeftJobs:
         self._clock = worker.clock
         self._reporter = JobReporter(worker.runtime)
         self._tasks: dict[str, _LeftTask] = {}
+        self._latest_tasks: set[str] = set()
 
     async def decide(self, run: JobRun, unreadable: Bury) -> Snooze | Bury:
         """Return the outcome that leaves the job, or `unreadable` if it has waited long enough."""
@@ -51,26 +56,37 @@ class LeftJobs:
             now = await self._store.now()
         except StoreError:  # A failure of the store is not a failure of the job.
             return Snooze(job=job.job, delay=BUSY_DELAY)
-        if run.has_begun and not runs:  # This build has written all of the records itself.
+        if run.is_repeatable and not runs:  # This build has written all of the records itself.
             return unreadable
         earlier = BuildWait.after(runs)
         is_back_from_death = earlier is not None and job.is_requeued and job.due_at != runs[-1].retry_at
         since = now if earlier is None or is_back_from_death else earlier.since
-        time_left = since + self._worker.settings.unreadable_after - now
-        if time_left <= timedelta():
+        time_left = None if run.is_above_version else since + self._worker.settings.unreadable_after - now
+        if time_left is not None and time_left <= timedelta():
             return unreadable
         if self._note(job.task, now - since):
             self._reporter.awaits_build(run, unreadable.failure, time_left)
             await self._audit(job)
         return Snooze(
             job=job.job,
-            delay=min(pause_after(now - since), time_left),
+            delay=min(pause_after(now - since), time_left or LONGEST_PAUSE),
             note=cut(BuildWait(since, unreadable.failure.text).note, ERROR_LIMIT),
             replaces=None if earlier is None else runs[-1].fence,
         )
 
+    async def check_results(self, run: JobRun, results: DependencyResults) -> Snooze | None:
+        """Leave a job before its handler begins. After the wait it runs, because it may not need that result."""
+        try:
+            results.check()
+        except UnreadableResultError as error:
+            failure = describe(run.task, DeadReason.UNREADABLE, error)
+            outcome = await self.decide(run, Bury(job=run.job.job, reason=DeadReason.UNREADABLE, failure=failure))
+            return outcome if isinstance(outcome, Snooze) else None
+        return None
+
     def _note(self, name: str, waited: timedelta) -> bool:
         """Note that a job of this task is left. Returns whether to report it, as a backlog must not flood the log."""
+        self._latest_tasks.add(name)
         task = self._tasks.setdefault(name, _LeftTask())
         task.left_at = now = self._clock.monotonic()
         if waited >= LONGEST_PAUSE:
@@ -79,6 +95,11 @@ class LeftJobs:
             return False
         task.reported_at = now
         return True
+
+    def pop_latest_tasks(self) -> set[str]:
+        """Return the tasks of the jobs that were left since the last call."""
+        latest, self._latest_tasks = self._latest_tasks, set()
+        return latest
 
     async def _audit(self, job: FetchedJob) -> None:
         if implements(store := self._store, ActRecorder):

@@ -98,8 +98,9 @@ class JobReporter:
             self._count("idempotency", task=run.job.task, answer=run.claim.answer)
         self._end_span(run, word, has_failed=isinstance(outcome, Retry | Bury))
 
-    def awaits_build(self, run: JobRun, cause: FailureText, time_left: timedelta) -> None:
-        text = f"the job {AWAITS_BUILD}, for {time_left.total_seconds():.0f} s at most: {_named(cause)}"
+    def awaits_build(self, run: JobRun, cause: FailureText, time_left: timedelta | None) -> None:
+        limit = "" if time_left is None else f", for {time_left.total_seconds():.0f} s at most"
+        text = f"the job {AWAITS_BUILD}{limit}: {_named(cause)}"
         self._event(names.AWAITING_BUILD, "warning", text, run)
 
     def start_refused(self) -> None:

@@ -108,6 +108,7 @@ class Runs:
                 run.refusal = _expired(run)
             elif VERSION_HEADER in job.headers:
                 run.refusal = refusal_of_version(job, task, version_of(job.headers))
+                run.is_above_version = run.refusal is not None
             if run.refusal is not None:
                 return run
         if job.attempt and (limit := task.defaults.retry.max_attempts) is not None and job.attempt >= limit:
@@ -160,7 +161,7 @@ class Runs:
             self._telemetry.started(run.job.queue, run.job.task, (fetched_at - run.job.due_at).total_seconds())
         if self._telemetry.tracing:
             run.span = self._telemetry.run_span(run.job)
-        run.begin(self._context.copy())
+        run.begin(self._context.copy(), self.left_jobs)
 
     def forget(self, run: JobRun) -> None:
         self.leased.pop(run.job.job, None)

@@ -78,7 +78,7 @@ class WorkerOperations:
                 holder = data.twin_of(job, keys, now)
                 if holder is not None and job.dedupe.replace:
                     old = rows.get(holder) or data.active.rows.get(holder)
-                    if old is not None and old.dedupe is not None and old.dedupe.until is Until.STARTED:
+                    if old is not None and old.dedupe and old.dedupe.until is Until.STARTED and not old.attempt:
                         replaced.append((old, job))
                     else:
                         holder = None
@@ -201,7 +201,8 @@ class WorkerOperations:
         queue = active.queues[row.queue]
         if queue.paused_at is not None:
             return False
-        if (queue.limit or start.rate) and not self._data.starts.admit(limits_of(queue, start.rate), now):
+        is_limited = start.runs_handler and (queue.limit or start.rate)
+        if is_limited and not self._data.starts.admit(limits_of(queue, start.rate), now):
             return False
         active.move(row, JobState.RUNNING)
         row.attempt += 1
@@ -210,7 +211,8 @@ class WorkerOperations:
         row.max_attempts = start.max_attempts
         row.max_age = start.max_age
         row.retry_after_crash = start.retry_after_crash
-        self._data.free_dedupe_key(row, Until.STARTED)
+        if start.runs_handler:
+            self._data.free_dedupe_key(row, Until.STARTED)
         return True
 
     async def release(self, jobs: Sequence[FencedId]) -> list[bool]:

@@ -129,7 +129,8 @@ def _times_of_start(lease: timedelta, max_age: timedelta | None, rate: RateLimit
 
 def start_of(start: Start) -> dict[str, object]:
     times = _times_of_start(start.lease, start.max_age, start.rate)
-    return {"job": start.job, "max_attempts": start.max_attempts, "retry_after_crash": start.retry_after_crash, **times}
+    limits = {"max_attempts": start.max_attempts, "retry_after_crash": start.retry_after_crash}
+    return {"job": start.job, "runs_handler": start.runs_handler, **limits, **times}
 
 
 def ended_runs(outcomes: Iterable[JobOutcome]) -> list[object]:

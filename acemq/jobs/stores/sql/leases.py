@@ -54,7 +54,8 @@ def start(tx: JobTransaction, starts: Sequence[Start]) -> list[bool]:
             "retry_after_crash": retry_after_crash,
         }
         tx.change(sa.update(j).where(tx.by_id(j, ids)).values(changes))
-    free_keys(tx, [row["id"] for row in locked if row["dedupe_until"] == UNTIL_STARTED and row["id"] in started])
+    handled = started & {each.job.id for each in starts if each.runs_handler}
+    free_keys(tx, [row["id"] for row in locked if row["dedupe_until"] == UNTIL_STARTED and row["id"] in handled])
     return results
 
 
@@ -66,7 +67,7 @@ def _allowed(tx: JobTransaction, starts: Sequence[Start], queues: Mapping[Fenced
     paused = {row["name"] for row in rows if row["paused_at"] is not None}
     rates = {row["name"]: queue_limit(row["name"], row) for row in rows}
     limits = {
-        each.job.id: tuple(filter(None, (rates.get(queue), each.rate)))
+        each.job.id: tuple(filter(None, (rates.get(queue), each.rate))) if each.runs_handler else ()
         for each in starts
         if (queue := queues.get(each.job)) and queue not in paused
     }

@@ -206,7 +206,7 @@ class FastSteps:
 
     async def start(self, now: int | None, starts: Sequence[Start]) -> list[bool] | None:
         """`None`: some of them were not started, for whatever reason. It is safe to start all again."""
-        if any(each.rate for each in starts):
+        if any(each.rate or not each.runs_handler for each in starts):
             return None
         rows = [
             (each.job.id, each.job.fence, *_terms(each.lease, each.max_attempts, each.max_age, each.retry_after_crash))

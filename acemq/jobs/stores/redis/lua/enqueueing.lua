@@ -29,7 +29,7 @@ end
 -- Returns its id, unless it keeps its key beyond its start.
 local function replace_job(id, new)
   local job = Jobs:get(id)
-  if job and job.dedupe_until == 'started' then
+  if job and job.dedupe_until == 'started' and job.attempt == 0 then
     if job.group ~= new.job.group then
       Job.take(job)
       index_member(job, Index.remove)

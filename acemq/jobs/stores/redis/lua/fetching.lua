@@ -119,7 +119,7 @@ local function start_job(start)
     return Job.fenced(start.job, 'running') ~= nil
   end
   local queue = Queues:get(job.queue)
-  local rate_windows = windows_of(queue, start.rate)
+  local rate_windows = start.runs_handler and windows_of(queue, start.rate) or NONE
   if queue.paused_since or not have_room(rate_windows) then
     return false
   end
@@ -131,7 +131,7 @@ local function start_job(start)
   job.max_attempts, job.max_age = start.max_attempts, start.max_age
   job.retry_after_crash = start.retry_after_crash or nil
   Job.put(job, 'running')
-  if job.dedupe_until == 'started' then
+  if start.runs_handler and job.dedupe_until == 'started' then
     Job.free_key(job)
   end
   return true
