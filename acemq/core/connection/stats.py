@@ -163,7 +163,7 @@ class Statistics:
         state = self._transport.state
         depths = self.depths.known(GAUGE_MAX_AGE)
         lags = dict[str, float]()
-        halted = dict[str, int]()
+        halted = {queue: 1 for each in tuple(self._consumers.ordered_queues.values()) for queue in each.offered_queues}
         # A blocked event loop takes no samples and handles no messages, while the exporter's thread goes on.
         blocked = max(time.monotonic() - self._sampled_at - MAX_SAMPLE_AGE_SECONDS, 0.0)
         for each in self._consumers:

@@ -33,6 +33,13 @@ class Pausable(Protocol):
     def resume(self) -> None: ...
 
 
+class Partitioned(Pausable, Protocol):
+    """The consumer of an ordered queue."""
+
+    @property
+    def offered_queues(self) -> list[str]: ...
+
+
 class ConsumerRegistry:
     """The consumers of one connection, in the order in which they were started."""
 
@@ -43,7 +50,7 @@ class ConsumerRegistry:
         self._numbers = itertools.count(1)
         self._stage: Stage | None = None
         """Stage that is being drained. Consumers of this or an earlier stage can no longer start."""
-        self.ordered_queues: dict[str, Pausable] = {}
+        self.ordered_queues: dict[str, Partitioned] = {}
         """Ordered queues that are consumed, by name. A connection can consume each of them only once."""
         self.pipelines: dict[str, tuple[str, ...]] = {}
         """The queues of the steps of each started pipeline, in their order."""

@@ -11,8 +11,9 @@ from acemq._util.urls import without_secrets
 from acemq.core.consuming import Consumer, ConsumerRegistry, MessageStream, Pausable
 from acemq.errors import AcemqError
 from acemq.patterns.control.messages import ActAnswer, Process, Request, plain
-from acemq.patterns.control.status import active_partitions, of_program
-from acemq.patterns.ordered.processor import PartitionProcessor
+from acemq.patterns.control.status import of_program
+from acemq.patterns.ordered.consumer import OrderedConsumer
+from acemq.patterns.ordered.partition import Halt
 from acemq.patterns.streams.reader import StreamConsumer
 
 log = logging.getLogger("acemq.audit")
@@ -84,17 +85,17 @@ def _on_readers(request: Request, consumers: ConsumerRegistry) -> _Work | None:
 def _on_partition(request: Request, consumers: ConsumerRegistry) -> _Work | None:
     if request.partition is None:
         return None
-    consumer = active_partitions(consumers, request.target).get(request.partition)
-    if consumer is None or (halt := consumer.halt) is None:
+    consumer = consumers.ordered_queues.get(request.target)
+    if not isinstance(consumer, OrderedConsumer) or (halt := consumer.halts.get(request.partition)) is None:
         return None
     if plain(halt.message_id) != request.message_id or request.since not in (None, halt.since):
         return None
-    return partial(_resume if request.action == "resume_partition" else _skip, consumer.head)
+    return partial(_resume if request.action == "resume_partition" else _skip, consumer, halt)
 
 
-async def _resume(partition: PartitionProcessor) -> int:
-    return int(partition.try_again())
+async def _resume(consumer: OrderedConsumer, halt: Halt) -> int:
+    return int(consumer.try_again(halt))
 
 
-async def _skip(partition: PartitionProcessor) -> int:
-    return int(await partition.skip() is not None)
+async def _skip(consumer: OrderedConsumer, halt: Halt) -> int:
+    return int(await consumer.skip(halt) is not None)

@@ -21,20 +21,13 @@ MAX_ERROR_CHARS = 240
 
 
 def status_of(process: Process, consumers: ConsumerRegistry, health: Health | None) -> ProcessStatus:
+    ordered = [each for each in consumers.ordered_queues.values() if isinstance(each, OrderedConsumer)]
     return ProcessStatus(
         process=process,
         health=None if health is None else tuple(map(_health_part, health.parts)),
         consumers=tuple(map(_consumer_status, of_program(consumers))),
-        ordered=tuple(
-            _ordered_status(each, consumers)
-            for each in consumers.ordered_queues.values()
-            if isinstance(each, OrderedConsumer)
-        ),
-        halts=tuple(
-            _halt_status(each.head.partition.name, each.halt)
-            for each in consumers
-            if isinstance(each, PartitionConsumer) and each.halt is not None
-        ),
+        ordered=tuple(_ordered_status(each, consumers) for each in ordered),
+        halts=tuple(_halt_status(each.name, halt) for each in ordered for halt in each.halts.values()),
         pipelines=consumers.pipelines,
         stopped_readers=tuple(
             replace(stop, error=plain(without_secrets(stop.error)))
@@ -106,7 +99,7 @@ def _ordered_status(ordered: OrderedConsumer, consumers: ConsumerRegistry) -> Or
     return OrderedStatus(
         name=ordered.name,
         queues=ordered.queues,
-        owned=tuple(sorted(active_partitions(consumers, ordered.name))),
+        owned=tuple(sorted({*active_partitions(consumers, ordered.name), *ordered.halts})),
         store_failure=None if failure is None else plain(without_secrets(failure)),
     )
 

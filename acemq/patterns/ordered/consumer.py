@@ -15,6 +15,7 @@ from acemq.core.consuming import Consumer, DrainResult, MessageProcessor, Shutdo
 from acemq.core.message import Message
 from acemq.core.transport import Sink, Subscription
 from acemq.errors import CapabilityError
+from acemq.patterns.ordered.build_watch import BuildWatch
 from acemq.patterns.ordered.head_queue import PartitionSubscription
 from acemq.patterns.ordered.partition import Halt, PartitionContext, halt_text
 from acemq.patterns.ordered.processor import PartitionProcessor
@@ -118,6 +119,7 @@ class OrderedConsumer(Closable):
         self._served = served = ServedPartitions(self._runtime, name, queues, opening)
         self._own = served.consumers
         self._share = AllPartitions(served) if sharing is None else Balancer(self._runtime, served, sharing)
+        self._builds = BuildWatch(self._runtime, served, self._share.take_over_seconds, self._share.wake)
         self._loops: list[asyncio.Task[None]] = []
         self._stop = ShutdownOnce(shorten=self._within)
 
@@ -131,6 +133,32 @@ class OrderedConsumer(Closable):
         """The failure of the idempotency store for which this process has left its partitions to the others."""
         return self._served.store_failure
 
+    @property
+    def halts(self) -> Mapping[int, Halt]:
+        """The halts by partition, also of a partition that is offered to other builds at this moment."""
+        return self._builds.halts | {number: each.halt for number, each in self._own.items() if each.halt is not None}
+
+    @property
+    def offered_queues(self) -> list[str]:
+        """The queues of the halted partitions that are offered to other builds at this moment."""
+        return [self.queues[number] for number in self._builds.halts]
+
+    def try_again(self, halt: Halt) -> bool:
+        """Try the halted messages of a partition again. False: it is no longer halted."""
+        if halt.partition in self._builds.halts:
+            self._builds.withdraw(halt.partition)
+            return True
+        return self._own[halt.partition].head.try_again()
+
+    async def skip(self, halt: Halt) -> str | None:
+        """Skip a halted message and return its id. `None`: it no longer halts its partition in this process."""
+        if halt.partition in self._builds.halts:
+            await self._builds.withdraw(halt.partition).wait()
+        consumer = self._own.get(halt.partition)
+        if consumer is None or consumer.halt is None or consumer.halt.message_id != halt.message_id:
+            return None
+        return await consumer.head.skip()
+
     async def start(self) -> None:
         if not self._runtime.scope_rules.may_consume(self.name):
             return
@@ -143,6 +171,7 @@ class OrderedConsumer(Closable):
         self._loops = [
             self._runtime.run_background(self._share.run(), f"shares {self.name}"),
             self._runtime.run_background(watch.run(), f"watches the claims of {self.name}"),
+            self._runtime.run_background(self._builds.run(), f"offers {self.name} to other builds"),
         ]
 
     def pause(self) -> None:

@@ -15,6 +15,7 @@ from typing import Any, Literal
 
 from acemq._util.aio import Pauses, shielded
 from acemq.core import headers as h
+from acemq.core.builds import AWAITS_BUILD
 from acemq.core.clock import Timer
 from acemq.core.consuming import Case, Decision, MessageProcessor
 from acemq.core.message import Message, envelope_of
@@ -57,6 +58,10 @@ class FailedMessage:
     def may_crash(self) -> bool:
         """Whether it has halted the partition by its number of deliveries."""
         return self.halt is not None and self.decision is not None and self.decision.outcome.case is Case.DELIVERY_LIMIT
+
+    @property
+    def is_undecodable(self) -> bool:
+        return self.halt is not None and self.halt.is_undecodable
 
     @property
     def has_failed(self) -> bool:
@@ -181,7 +186,10 @@ class Failures:
         partition = self._partition
         case = decision.outcome.case
         is_retried = partition.retries_halts and case in (Case.EXHAUSTED, Case.TOO_OLD)
-        is_known = is_retried and self.halted is not None
+        offered = partition.offered_halts.get(partition.number)
+        is_back = offered is not None and offered.message_id == failed.message_id
+        earlier = partition.offered_halts.pop(partition.number) if is_back else failed.halt
+        is_known = is_back or (is_retried and self.halted is not None)
         failed.decision = decision
         failed.reason = None
         failed.is_due = False
@@ -191,7 +199,7 @@ class Failures:
             key,
             _error_of(decision),
             failed.tries,
-            since=self._clock.now() if failed.halt is None else failed.halt.since,
+            since=self._clock.now() if earlier is None else earlier.since,
             is_undecodable=case is Case.UNDECODABLE,
             is_retried=is_retried,
         )
@@ -240,7 +248,7 @@ def _error_of(decision: Decision) -> str:
     reason = decision.reason or "no reason given"
     match decision.outcome.case:
         case Case.UNDECODABLE:
-            return f"{decision.error_header}; a version that can decode it continues by itself"
+            return f"{decision.error_header}; it {AWAITS_BUILD} that can decode it"
         case Case.DELIVERY_LIMIT:
             return f"{reason}, as after crashes; its handler was not called this time"
         case _:

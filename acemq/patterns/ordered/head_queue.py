@@ -94,6 +94,8 @@ class PartitionSubscription:
     ) -> None:
         """`ensure`: creates queues, if the connection may. `excuse`: see `PoisonDetector.excuse`."""
         self.queue = partition
+        self.is_refused = False
+        """Whether a message with a high count has had to stay in the partition."""
         self._name = head_queue_of(partition)
         self._sink, self._env, self._settler, self._ensure, self._excuse = sink, env, settler, ensure, excuse
         self._transport = env.transport
@@ -393,6 +395,7 @@ class PartitionSubscription:
         if result.outcome is not Published.ROUTED:
             if refusal is None and may_have_gap(self._from_head):
                 raise result.error or TransportError("the copy was refused")  # later ones may be there already
+            self.is_refused = True
             await save_from_limit(self._settler, delivery, self._name, result)
             return False
         await self._settler.acknowledge(delivery)

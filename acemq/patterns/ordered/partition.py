@@ -85,6 +85,8 @@ class PartitionContext(msgspec.Struct, frozen=True):
     ensure: Ensure
     batch_size: int
     """The most messages that one call of the handler gets."""
+    offered_halts: dict[int, Halt] = msgspec.field(default_factory=dict[int, Halt])
+    """The halts at which partitions were offered to other builds. One that comes back is not a new halt."""
 
     def key_in(self, message: Message[Any]) -> str | None:
         """Return the key of a message, for an operator. `None`: neither its headers nor its payload tell it."""

@@ -138,6 +138,18 @@ class PartitionProcessor(Processor):
         return {each.message_id for each in self._failures if each.tries and each.halt is None and each.place != "lost"}
 
     @property
+    def awaits_build(self) -> bool:
+        """Whether it is halted at a body that it cannot decode, and can move to another process without harm."""
+        if self.halt is None or not self.halt.is_undecodable or self.between_attempts:
+            return False
+        if any(each.halt and not (each.halt.is_retried or each.is_undecodable) for each in self._failures):
+            return False
+        # Each move counts as a delivery. Only a head queue makes a high count harmless.
+        if isinstance(subscription := self._subscriber.subscription, PartitionSubscription):
+            return not subscription.is_refused
+        return not any(self._messages.poison.progress(each.delivery) for each in self._failures)
+
+    @property
     def blocked_by(self) -> str | None:
         """Why the partition waits for a message that has not halted it. `None`: it does not."""
         for failed in self._failures if self.owns else ():
@@ -474,6 +486,8 @@ class PartitionProcessor(Processor):
             return await self._wait(delivery, turn)
         # The broker limits the time for which a delivery may stay unacknowledged, and failures have no limit.
         left = failed.here_since + self.partition.hold.total_seconds() - self._clock.monotonic()
+        if failed.is_undecodable and self._messages.poison.progress(delivery):
+            left = 0  # offers have raised its count, and the mark of a return explains that even after a crash
         limit = self._clock.call_later(max(left, 0), lambda: None if turn.done() else turn.set_result(True))
         try:
             return await self._wait(delivery, turn)

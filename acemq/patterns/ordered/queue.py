@@ -411,18 +411,16 @@ class OrderedQueue(Generic[T]):
     @property
     def halted_partitions(self) -> Mapping[int, Halt]:
         """The halted partitions among those that this process consumes."""
-        return {number: consumer.halt for number, consumer in self._partitions().items() if consumer.halt is not None}
+        return {} if self._consumer is None else self._consumer.halts
 
     def resume(self, partition: int | None = None) -> None:
         """Try the halted message again, from its first attempt. `None`: in all partitions that are halted here.
 
         Raises `ConfigurationError` for a partition that is not halted here.
         """
-        if partition is None:
-            for number in self.halted_partitions:
-                self._partitions()[number].head.try_again()
-        elif not self._halted(partition).head.try_again():
-            raise self._not_halted(partition)
+        for number in self.halted_partitions if partition is None else (partition,):
+            consumer, halt = self._halted(number)
+            consumer.try_again(halt)
 
     async def skip(self, partition: int) -> str:
         """Dead-letter the halted message and return its id. The partition then goes on with the next one.
@@ -432,19 +430,20 @@ class OrderedQueue(Generic[T]):
         Raises `ConfigurationError` for a partition that is not halted here, and `ClosedError` if its message was
         released.
         """
-        skipped = await self._halted(partition).head.skip()
+        consumer, halt = self._halted(partition)
+        skipped = await consumer.skip(halt)
         if skipped is None:
             raise self._not_halted(partition)
         return skipped
 
-    def _halted(self, partition: int) -> PartitionConsumer:
+    def _halted(self, partition: int) -> tuple[OrderedConsumer, Halt]:
         if partition not in range(len(self.queues)):
             raise ConfigurationError(
                 f"ordered queue {self.name!r} has partitions 0 to {len(self.queues) - 1}, not {partition!r}"
             )
-        if partition not in self.halted_partitions:
+        if self._consumer is None or partition not in self.halted_partitions:
             raise self._not_halted(partition)
-        return self._partitions()[partition]
+        return self._consumer, self.halted_partitions[partition]
 
     def _not_halted(self, partition: int) -> AcemqError:
         if self._consumer is None:

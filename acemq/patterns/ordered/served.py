@@ -28,6 +28,8 @@ class ServedPartitions:
         self.consumers: dict[int, PartitionConsumer] = {}
         self.leaving: dict[int, asyncio.Task[None]] = {}
         """Partitions that are released when their handlers have ended."""
+        self.withheld: set[int] = set()
+        """Partitions that are left to other builds. Only the `BuildWatch` takes them back."""
         self.is_paused = False
         self.store_failure: str | None = None
         """Why the process cannot reach its idempotency store. `None`: it can."""
@@ -42,8 +44,8 @@ class ServedPartitions:
 
     @property
     def missing(self) -> list[int]:
-        """The partitions without a consumer in this process."""
-        return [partition for partition in range(len(self.queues)) if partition not in self.consumers]
+        """The partitions without a consumer in this process, except those that are withheld."""
+        return sorted(set(range(len(self.queues))) - self.consumers.keys() - self.withheld)
 
     async def take(self, partition: int) -> None:
         """Open a consumer. It is on standby while another process has the partition."""

@@ -47,6 +47,9 @@ class Sharing(msgspec.Struct, frozen=True):
 class AllPartitions:
     """Without sharing, a process consumes each partition or is on standby for it."""
 
+    take_over_seconds = 4.0
+    """Time within which a consumer on standby takes a free partition."""
+
     def __init__(self, served: ServedPartitions) -> None:
         self._served = served
         self._is_due = asyncio.Event()
@@ -81,6 +84,8 @@ class Balancer:
         self._clock = runtime.clock
         self._served = served
         self._sharing = sharing
+        self.take_over_seconds = sharing.take_over_after.total_seconds() + 2 * CHECK_SECONDS[1]
+        """Time within which a process takes a free partition, even above its share."""
         self._members = Members(runtime, served.name, self.wake) if sharing.at_most is None else None
         self._taking: set[int] = set()
         self._free_since: dict[int, float] = {}

@@ -1,0 +1,139 @@
+"""Offers a partition to the other processes while it is halted at a body that this build cannot decode.
+
+The process releases the partition, and takes it back only if it stays free. Each old process that gets it does the
+same, so it reaches a new one, even one that has its share already. Until another process has taken the partition, this
+one still reports the halt and obeys an operator.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from datetime import timedelta
+
+from acemq._util.inspection import implements
+from acemq.core.builds import LONGEST_PAUSE, UNREADABLE_AFTER
+from acemq.core.connection import HealthPart, Runtime
+from acemq.core.transport import Claims
+from acemq.errors import AcemqError
+from acemq.patterns.ordered.partition import Halt, PartitionContext, halt_text
+from acemq.patterns.ordered.served import ServedPartitions
+
+CHECK_SECONDS = 1.0
+FIRST_OFFER_AFTER = timedelta(seconds=1)
+TAKEN_SECONDS = 1.5 * LONGEST_PAUSE.total_seconds()
+"""A process that keeps the partition for so long has decoded the message, or it would have offered it, too."""
+DELIVERY_SECONDS = 5.0
+"""Longest wait for the halted message of a partition that was taken back."""
+_DELIVERY_CHECK_SECONDS = 0.05
+
+
+class _Offer:
+    def __init__(self, halt: Halt, release: asyncio.Task[None]) -> None:
+        self.halt = halt
+        self.release = release
+        self.was_taken = False
+        self.withdrawn = asyncio.Event()
+        self.ended = asyncio.Event()
+
+
+class BuildWatch:
+    def __init__(
+        self, runtime: Runtime, served: ServedPartitions, take_over_seconds: float, on_change: Callable[[], None]
+    ) -> None:
+        """`take_over_seconds`: the time within which another process takes a free partition."""
+        self._runtime = runtime
+        self._served = served
+        self._take_over_seconds = take_over_seconds
+        self._on_change = on_change
+        self._offers: dict[int, _Offer] = {}
+        self._kept_until: dict[int, float] = {}
+
+    @property
+    def halts(self) -> dict[int, Halt]:
+        """The halts of the offered partitions that no other process has taken."""
+        offers = self._offers.copy()  # the thread of a metrics exporter reads this, too
+        return {partition: offer.halt for partition, offer in offers.items() if not offer.was_taken}
+
+    def withdraw(self, partition: int) -> asyncio.Event:
+        """Take an offered partition back at once. The event is set when the offer has ended."""
+        offer = self._offers[partition]
+        offer.withdrawn.set()
+        return offer.ended
+
+    async def run(self) -> None:
+        async with asyncio.TaskGroup() as offers:
+            while True:
+                await asyncio.sleep(CHECK_SECONDS)
+                for partition, consumer in self._served.consumers.items():
+                    if (halt := consumer.halt) is not None and consumer.head.awaits_build and self._is_due(halt):
+                        self._offers[partition] = offer = _Offer(halt, self._served.release(partition))
+                        offers.create_task(self._follow(offer, consumer.head.partition))
+
+    def _is_due(self, halt: Halt) -> bool:
+        served = self._served
+        if not served.may_take or halt.partition in served.leaving or halt.partition in self._offers:
+            return False
+        is_kept = time.monotonic() < self._kept_until.get(halt.partition, 0.0)
+        return not is_kept and FIRST_OFFER_AFTER <= self._runtime.clock.now() - halt.since < UNREADABLE_AFTER
+
+    async def _follow(self, offer: _Offer, context: PartitionContext) -> None:
+        served = self._served
+        halt = offer.halt
+        partition = halt.partition
+        name = f"offer of {served.queues[partition]}"
+
+        async def health() -> HealthPart:
+            return HealthPart(name, "up") if offer.was_taken else HealthPart(name, "degraded", halt_text(context, halt))
+
+        context.offered_halts[partition] = halt
+        served.withheld.add(partition)
+        self._runtime.checks.add(name, health)
+        try:
+            await offer.release
+            if await self._stays_free(partition, offer) and served.may_take:
+                await served.each([partition], self._take_back)
+        finally:
+            self._runtime.checks.drop(name)
+            served.withheld.remove(partition)
+            del self._offers[partition]
+            offer.ended.set()
+        self._on_change()
+
+    async def _stays_free(self, partition: int, offer: _Offer) -> bool:
+        """Wait until no process takes the partition any more, or until one keeps it."""
+        free_at = taken_at = time.monotonic()
+        while True:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(CHECK_SECONDS):
+                    await offer.withdrawn.wait()
+            if await self._is_claimed(partition):
+                offer.was_taken = True
+                taken_at = time.monotonic()
+            else:
+                free_at = time.monotonic()
+            if offer.withdrawn.is_set():
+                return not offer.was_taken
+            if free_at - taken_at >= self._take_over_seconds:
+                return True
+            if taken_at - free_at >= TAKEN_SECONDS:
+                return False
+
+    async def _is_claimed(self, partition: int) -> bool:
+        """A wrong `False` does no harm, because the broker gives a partition to only one consumer."""
+        transport = self._runtime.transport
+        with suppress(AcemqError, TimeoutError):
+            async with asyncio.timeout(self._take_over_seconds):
+                return implements(transport, Claims) and await transport.is_claimed(self._served.queues[partition])
+        return False
+
+    async def _take_back(self, partition: int) -> None:
+        await self._served.take(partition)
+        consumer = self._served.consumers[partition]
+        now = time.monotonic()
+        self._kept_until[partition] = now + LONGEST_PAUSE.total_seconds()
+        # The offer reports the halt until the new consumer does.
+        while consumer.halt is None and time.monotonic() < now + DELIVERY_SECONDS:
+            await asyncio.sleep(_DELIVERY_CHECK_SECONDS)
