@@ -26,6 +26,14 @@ class Reversed:
     number: int
 
 
+@dataclass
+class Fee:
+    number: int
+    amount: int = 0
+    cents: int = 0
+    memo: str = ""
+
+
 class Build:
     def __init__(self, mq, jobs, *, is_new, note=None):
         """`note` takes the change, the number of the work, and its effect. Without it, the build only sends."""
@@ -66,6 +74,56 @@ async def payload_field_and_class(build, do):
 
     if build.is_worker:
         await queue.consume(book)
+    return send
+
+
+async def removed_and_renamed_field(build, do):
+    """This is the second deploy. The old build already has a default for `memo`, and reads both names of the amount."""
+    queue = await build.mq.ordered("fees", Fee).partitions(1).declare()
+
+    async def book(fee: Fee):
+        await do(fee.number, f"{fee.cents or fee.amount}{fee.memo}")
+
+    async def send(number):
+        fields = {"cents": 5} if build.is_new else {"amount": 5, "memo": " late"}
+        await queue.send({"number": number, **fields}, key=key_of(number))
+        return [["5" if build.is_new else "5 late"]]
+
+    if build.is_worker:
+        await queue.consume(book)
+    return send
+
+
+async def renamed_task_without_a_parameter(build, do):
+    """No stored job has the parameter any more."""
+
+    async def old(number: int, is_urgent: bool = False):
+        await do(number, "told")
+
+    async def new(number: int):
+        await do(number, "told")
+
+    task = build.jobs.task("notify", aliases=["mail"])(new) if build.is_new else build.jobs.task("mail")(old)
+
+    async def send(number):
+        await task.enqueue(number)
+        return [["told"]]
+
+    return send
+
+
+async def removed_workflow_step(build, do):
+    @build.jobs.task("onboard", version=build.version, retry_after_crash=True)
+    async def onboard(job: JobContext, number: int):
+        if not build.is_new:
+            await job.step("fax", do, number, "faxed")
+        await job.sleep("pause", 3)
+        await job.step("greet", do, number, "greeted")
+
+    async def send(number):
+        await onboard.enqueue(number)
+        return [["greeted"]] if build.is_new else [["greeted"], ["faxed", "greeted"]]
+
     return send
 
 
@@ -179,6 +237,9 @@ CHANGES = (
     field_of_an_argument,
     workflow_step,
     workflow_step_without_a_version,
+    removed_and_renamed_field,
+    renamed_task_without_a_parameter,
+    removed_workflow_step,
     saga_step,
     pipeline_step_and_type,
 )

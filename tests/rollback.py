@@ -28,6 +28,7 @@ async def play_rollback(stage, mq, make_jobs, *, together_seconds, rate):
     old_processes = [await stage.start(is_new=False) for _ in range(2)]
     new_process = await stage.start(is_new=True)
     await load.send([old, new, old], together_seconds)
+    beside_old = await load.seconds_until_done()
     await stage.stop(new_process)
     await load.send([new], 5 / rate)  # The last senders of the new build end after its workers.
     await load.send([old], ALONE_SECONDS)
@@ -38,8 +39,7 @@ async def play_rollback(stage, mq, make_jobs, *, together_seconds, rate):
     await asyncio.gather(*map(stage.stop, old_processes))
     new_processes.append(await stage.start(is_new=True))
     await load.send([new], 5 / rate)
-    while load.wrong() and time.time() < back_at + PATIENCE_SECONDS:
-        await asyncio.sleep(1)
+    await load.seconds_until_done()
     await asyncio.gather(*map(stage.stop, new_processes))
 
     wrong = load.wrong()
@@ -48,6 +48,7 @@ async def play_rollback(stage, mq, make_jobs, *, together_seconds, rate):
         Figure(f"{NAME}: keys out of order", load.reordered(), 0),
         Figure(f"{NAME}: dead jobs", len(await _dead_ids(new.jobs) - dead_before), 0),
         Figure(" ".join([f"{NAME}: reports without the cause", *silent]), len(silent), 0),
+        Figure(f"{NAME}: all work is done beside the old build, s", beside_old, 60),
         Figure(f"{NAME}: all work is done after the next one, s", stage.effects()[-1][-1] - back_at, 60),
     ]
 
@@ -67,6 +68,12 @@ class _Load:
             for change, send in builds[self._number % len(builds)].senders.items():
                 self._right[change, self._number] = await send(self._number)
             await asyncio.sleep(1 / self._rate)
+
+    async def seconds_until_done(self):
+        began = time.time()
+        while self.wrong() and time.time() < began + PATIENCE_SECONDS:
+            await asyncio.sleep(1)
+        return time.time() - began
 
     def wrong(self):
         """Return the change of each piece of work whose effects are not right."""

@@ -181,6 +181,13 @@ def test_a_message_that_comes_back_first_does_not_pass_the_one_before_it():
     assert MESSAGES.violations_of(Scenario(863610499199, "leased", 1, flows, sends, events)) == []
 
 
+def test_a_message_that_expires_while_its_sender_reconnects_is_not_handled():
+    sends = (Send("flow0", 1, at=1, process=1), Send("flow0", 6, at=7.3, expires_in=2))
+    events = (Event("broker_restart", at=2.2, seconds=0.2, times=3),)
+    flows = (Queue("flow0", attempts=2, backoff="listed"),)
+    assert MESSAGES.violations_of(Scenario(1116, "memory", 3, flows, sends, events)) == []
+
+
 def test_a_message_that_expires_while_its_batch_waits_for_a_count_to_be_set_back_is_not_handled():
     sends = (
         Send("flow0", 0, work_seconds=6, trouble="fail"),
