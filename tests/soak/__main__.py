@@ -55,8 +55,8 @@ def passes(broker, options):
         pace = {"seconds": options.minutes * 60, "rate": options.rate, "kills_per_minute": options.kills}
         result = asyncio.run(Soak(servers, folder, seed=options.seed, **pace).run())
         if broker != WITHOUT_DISK:
-            figures = asyncio.run(play_bad_day(servers, folder, outage_seconds=min(options.minutes, 10) * 60))
-            figures += asyncio.run(play_with_processes(servers, folder, together_seconds=min(options.minutes, 5) * 60))
+            figures = asyncio.run(play_with_processes(servers, folder, together_seconds=min(options.minutes, 5) * 60))
+            figures += asyncio.run(play_bad_day(servers, folder, outage_seconds=min(options.minutes, 10) * 60))
             result = replace(result, bad_day=tuple(figures))
     print(result, end="\n\n", flush=True)
     if options.store:
