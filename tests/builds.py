@@ -85,9 +85,9 @@ async def removed_and_renamed_field(build, do):
         await do(fee.number, f"{fee.cents or fee.amount}{fee.memo}")
 
     async def send(number):
-        fields = {"cents": 5} if build.is_new else {"amount": 5, "memo": " late"}
+        fields = {"cents": 5} if build.is_new else {"amount": 5, "memo": "-late"}
         await queue.send({"number": number, **fields}, key=key_of(number))
-        return [["5" if build.is_new else "5 late"]]
+        return [["5" if build.is_new else "5-late"]]
 
     if build.is_worker:
         await queue.consume(book)
