@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import PartitionFailure
+from acemq import PartitionFailure, connect
 from acemq.core.connection import runtime_of
 from acemq.core.transport import Settlement, Verb
 from tests.waiting import until
@@ -61,3 +61,18 @@ async def test_a_stop_does_not_get_the_message_behind_one_that_crashes_skipped(m
     async with ledger.consume(apply, prefetch=6):
         await until(lambda: 5 in handled)
     assert handled == [1, 2, 3, 4, 5]
+
+
+@pytest.mark.slow
+async def test_an_undecodable_message_moves_to_a_new_build_on_standby(rabbit_url, name):
+    async def apply(message):
+        handled.append(message.payload)
+
+    handled = []
+    async with connect(rabbit_url) as old, connect(rabbit_url) as new:
+        for mq, payload in ((old, int), (new, int | str)):
+            ledger = await mq.ordered(name, payload).partitions(1).keyed_by(lambda _: "all").declare()
+            await ledger.consume(apply)
+        await ledger.send_many([1, "two", 3])
+        await until(lambda: len(handled) == 3, within=120)
+    assert handled == [1, "two", 3]
