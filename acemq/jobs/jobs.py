@@ -322,8 +322,6 @@ class Jobs:
         """
         check_kind("saga", saga, Saga)
         check_option_names("saga", options, SagaOptions.__annotations__)
-        if check_policy(options.get("retry") or self._retry).max_attempts is None:
-            raise ConfigurationError(f"saga {saga.name!r} would never undo its steps; give retry= a limit of attempts")
         handler = SagaHandler(saga, self._runtime)
         task: Task[..., Any] = self.task(SAGA_PREFIX + saga.name, retry_after_crash=True, **options)(handler.function)
         handler.adopt(task, optional_span("timeout", options.get("timeout")), self._timeout)

@@ -37,6 +37,7 @@ from tests.waiting import until_async
 ORDER = Order("o-1")
 MINUTE, HOUR, DAY = timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
 ONCE, TWICE = RetryPolicy.none(), RetryPolicy.fixed(2, MINUTE)
+FOREVER = RetryPolicy.forever(first=MINUTE).with_jitter(0)
 AWAY, REFUSED = ConnectionError("away"), FatalError("refused")
 
 
@@ -90,6 +91,23 @@ async def test_each_step_and_undo_function_has_the_time_of_the_policy(minutes):
     async with JobsHarness(jobs) as harness:
         job = await harness.run(await place.enqueue(ORDER), DAY)
     assert (job.reason, str(shop)) == ("compensated", f"a a {'b ' * (minutes + 1)}-a -a")
+
+
+@pytest.mark.parametrize(
+    ("options", "calls"),
+    [
+        ({"retry": FOREVER}, 11),
+        ({"retry": FOREVER.give_up_after(8 * MINUTE)}, 9),
+        ({"retry": FOREVER, "timeout": 7.5 * MINUTE}, 8),
+    ],
+)
+async def test_a_policy_needs_no_limit_of_attempts(shop, options, calls):
+    jobs = Jobs(MemoryJobStore())
+    shop.troubles = {"b": [AWAY] * 10 + [REFUSED], "-a": [AWAY] * 7}
+    place = jobs.saga(shop.saga(), **options)
+    async with JobsHarness(jobs) as harness:
+        job = await harness.run(await place.enqueue(ORDER), DAY)
+    assert (job.reason, str(shop)) == ("compensated", "a" + " b" * calls + " -a" * 8)
 
 
 async def test_after_the_last_attempt_of_a_step_the_others_are_undone_in_reverse(jobs, harness, shop, told):
@@ -515,11 +533,19 @@ async def lose_a_run(jobs, clock):
     clock.ahead += HOUR
 
 
-@pytest.mark.parametrize(("lost_runs", "end", "calls"), [(5, "succeeded", "a b b c d"), (6, "exhausted", "a b")])
-async def test_lost_runs_never_count_as_the_failure_of_a_step(shop, lost_runs, end, calls):
+@pytest.mark.parametrize(
+    ("retry", "lost_runs", "end", "calls"),
+    [
+        (ONCE, 5, "succeeded", "a b b c d"),
+        (ONCE, 6, "exhausted", "a b"),
+        (FOREVER.give_up_after(MINUTE), 6, "succeeded", "a b b c d"),
+        (FOREVER.give_up_after(MINUTE), 7, "exhausted", "a b"),
+    ],
+)
+async def test_lost_runs_never_count_as_the_failure_of_a_step(shop, retry, lost_runs, end, calls):
     clock = AheadClock()
     async with Jobs(MemoryJobStore(clock=clock)) as jobs:
-        handle = await jobs.saga(shop.saga(), retry=ONCE).enqueue(ORDER)
+        handle = await jobs.saga(shop.saga(), retry=retry).enqueue(ORDER)
         await interrupt_at(jobs, shop, "b")
         for _ in range(lost_runs):
             await lose_a_run(jobs, clock)
@@ -689,7 +715,6 @@ async def of_two(job, order): ...
     [
         ("place", {}, ConfigurationError, "Saga"),
         (Saga("place", Order), {}, ConfigurationError, "has no steps"),
-        (Shop().saga(), {"retry": RetryPolicy.forever()}, ConfigurationError, "a limit of attempts"),
         (Shop().saga(), {"max_age": HOUR}, (ConfigurationError, TypeError), "max_age"),
         (Shop().saga(), {"timeout": True}, ConfigurationError, "timeout"),
         (Shop().saga(["x" * 91]), {}, JobRefusedError, "90 characters"),

@@ -94,7 +94,7 @@ class SagaJobRun:
     async def run(self) -> object:
         """Return the outcome of the job, or the result of the last step if all are done."""
         self._restore(await self._journal.read())
-        if self._tries > (self._plan.rules.defaults.retry.max_attempts or 1) + SPARE_RUNS:
+        if await self._has_used_spare_runs():
             return self._dead(DeadReason.EXHAUSTED, f"{self._tries - 1} runs in a row have ended at the same step")
         if self._cause is None:
             if await self._has_expired():
@@ -165,6 +165,20 @@ class SagaJobRun:
         since = self._log[-1].attempt if self._log else 1
         return self._run.attempt - since + 1 if since <= self._run.attempt else self._run.attempt
 
+    async def _has_used_spare_runs(self) -> bool:
+        """Whether more than `SPARE_RUNS` have begun since the policy ended, by its attempts or by its time."""
+        policy = self._plan.rules.defaults.retry
+        if policy.max_attempts is not None and self._tries > policy.max_attempts + SPARE_RUNS:
+            return True
+        if policy.max_age is None or len(failures := await self._failures()) <= SPARE_RUNS:
+            return False
+        time_of_spare_runs = await self._journal.now() - failures[SPARE_RUNS].ended_at
+        return await self._time_of_retries() - time_of_spare_runs >= policy.max_age
+
+    async def _failures(self) -> list[AttemptRecord]:
+        """Return the counted runs of the current step or undo function, the newest first."""
+        return [run for run in reversed(await self._journal.earlier_runs()) if run.counted][: self._tries - 1]
+
     async def _decide(self, error: BaseException) -> JobOutcome | None:
         """Apply the saga's retry policy to the failure of a step or an undo function."""
         outcome = decide(self._job, error, self._plan.rules, self._tries, None)
@@ -190,8 +204,7 @@ class SagaJobRun:
 
     async def _time_of_retries(self) -> timedelta:
         """Return the time since the first failure of the current step or undo function."""
-        newest_first = [run for run in reversed(await self._journal.earlier_runs()) if run.counted]
-        failures = newest_first[: self._tries - 1]
+        failures = await self._failures()
         recorded = await self._journal.now() - failures[-1].ended_at if failures else timedelta()
         # A store keeps only the newest runs. Each older one counts with the wait of the policy.
         forgotten = range(1, self._tries - len(failures))
