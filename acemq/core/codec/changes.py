@@ -7,9 +7,10 @@ from __future__ import annotations
 
 import logging
 from collections import deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from enum import Enum
-from typing import Any, Literal, NamedTuple, TypeAlias
+from functools import lru_cache
+from typing import Any, Literal, NamedTuple, TypeAlias, get_args, get_origin
 
 import msgspec
 
@@ -18,9 +19,11 @@ from acemq.core.codec.class_parts import (
     COLLECTIONS,
     MAX_CACHED_CLASSES,
     field_names,
+    field_types,
     is_model,
     is_pydantic,
     is_record,
+    union_members,
     without_parameters,
 )
 from acemq.core.codec.pydantic_models import layout_of
@@ -61,6 +64,8 @@ class _Part(NamedTuple):
     """The caller has given data for a record in another form, such as a dict. Its values are meant to be converted."""
     is_private: bool = False
     """A private attribute of a model is never sent, so it can be lost but not garbled."""
+    declared: Sequence[Any] = ()
+    """The annotations that may apply to a part within a record."""
 
 
 def are_equal(given: object, decoded: object) -> bool:
@@ -150,8 +155,14 @@ def _other_value(part: _Part, *, is_single: bool) -> Change | None:
 
 
 def _is_other_form(part: _Part) -> bool:
-    """Outside of a record, a caller may give a tuple for a list, and a dict or a similar class for a record."""
+    """Outside of a record, a caller may give a tuple for a list, and a dict or a similar class for a record.
+
+    Within a record, a tuple may become a list only if the annotation promises neither of them.
+    """
     given, arrived = _classes_of(part)
+    if part.is_in_record and (given, arrived) == (tuple, list):
+        is_abstract = any((get_origin(each) or each) in (Sequence, Collection) for each in part.declared)
+        return is_abstract and len(part.given) == len(part.arrived)
     if part.is_in_record or given is arrived:
         return False
     return is_record(arrived) or {given, arrived} == {list, tuple}
@@ -202,7 +213,9 @@ def _inner_parts(part: _Part) -> Iterator[_Part] | None:
         return _field_parts(part)
     else:
         return None
-    return (part._replace(place=f"{part.place}[…]", given=given, arrived=arrived) for given, arrived in pairs)
+    declared = [member for outer in part.declared for inner in get_args(outer) for member in union_members(inner)]
+    item = part._replace(place=f"{part.place}[…]", declared=declared)
+    return (item._replace(given=given, arrived=arrived) for given, arrived in pairs)
 
 
 def _paired(given: Any, arrived: Any) -> list[tuple[Any, Any]]:
@@ -222,7 +235,17 @@ def _field_parts(part: _Part) -> Iterator[_Part]:
         other = arrived.get(name)
         if value.__class__ not in _SCALARS or not are_equal(value, other):
             is_private = part.is_private or (is_model(kind) and name.startswith("_"))
-            yield _Part(f"{part.place}.{name}", value, other, (kind, name), True, is_in_model, is_converted, is_private)
+            place = f"{part.place}.{name}"
+            declared = _declared_in(arrived_kind).get(name, ())
+            yield _Part(place, value, other, (kind, name), True, is_in_model, is_converted, is_private, declared)
+
+
+@lru_cache(MAX_CACHED_CLASSES)
+def _declared_in(kind: Any) -> Mapping[str, Sequence[Any]]:
+    """Return the members of each field's annotation, under the names that `_fields` uses."""
+    types = field_types(kind)
+    names = getattr(kind, "__struct_encode_fields__", types)
+    return dict(zip(names, map(union_members, types.values()), strict=True))
 
 
 def _fields(value: Any) -> dict[Any, object]:

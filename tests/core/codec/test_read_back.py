@@ -1,9 +1,11 @@
 """Each way of sending writes the type of its payload, and refuses or warns of one that would not arrive as it is."""
 
-from dataclasses import dataclass
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, make_dataclass
 from datetime import date
-from typing import Literal
+from typing import Any, Literal
 
+import msgspec
 import pytest
 from pydantic import AliasChoices, BaseModel, ConfigDict, Field, computed_field, create_model, field_validator
 
@@ -207,6 +209,28 @@ async def test_one_warning_names_the_fields_that_change_and_none_of_their_values
     (text,) = caplog.messages
     assert all(part in text for part in ("Fee", ".cents`", ".note`", ".due` is of class date, and would arrive as str"))
     assert not any(part in text for part in ("account", "hunter2", "500"))
+
+
+@pytest.mark.parametrize(
+    ("family", "annotation", "value", "warns"),
+    [
+        *((family, Sequence[int], (1,), False) for family in ("dataclass", "struct", "model")),
+        ("dataclass", Collection[int] | None, (), False),
+        ("dataclass", dict[str, Sequence[Sequence[int]]], {"a": ((1,),)}, False),
+        ("dataclass", Sequence[Any], ((1,),), True),
+        ("dataclass", Sequence[str], (date(2027, 1, 2),), True),
+        ("dataclass", list[int], (1,), True),
+    ],
+)
+async def test_a_tuple_may_arrive_as_a_list_where_both_are_declared(mq, family, annotation, value, warns, caplog):
+    if family == "model":
+        kind = create_model("Cart", all_items=(annotation, ...))
+    elif family == "struct":
+        kind = msgspec.defstruct("Cart", [("all_items", annotation)], rename="camel")
+    else:
+        kind = make_dataclass("Cart", [("all_items", annotation)])
+    await mq.publisher("", "q", kind).publish(kind(all_items=value))
+    assert bool(caplog.messages) == warns
 
 
 @pytest.mark.parametrize(
