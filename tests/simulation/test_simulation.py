@@ -250,7 +250,7 @@ def forget_successes(patch):
 
 
 def retry_at_the_end_of_the_partition(patch):
-    patch.delitem(processor._KEEPS_PLACE, Case.RETRY)
+    patch.delitem(processor.KEEPS_PLACE, Case.RETRY)
 
 
 def skip_the_second_step(patch):

@@ -30,6 +30,18 @@ log = logging.getLogger("acemq")
 HALT_PAUSE_SECONDS = (5.0, 60.0)
 """Shortest and longest pause before a halted message is tried again by itself."""
 
+KEEPS_PLACE: dict[Case, Literal["again", "halt"]] = {
+    Case.RETRY: "again",
+    Case.IN_PROGRESS: "again",
+    Case.RELEASED: "again",
+    Case.EXHAUSTED: "halt",
+    Case.TOO_OLD: "halt",
+    Case.FATAL: "halt",
+    Case.BAD_ANSWER: "halt",
+    Case.REFUSED: "halt",
+}
+"""Outcomes that keep a message in its place. After any other, the next message is handled."""
+
 
 class FailedMessage:
     """A message that keeps its place after a try. Later messages of its key wait for it."""
@@ -102,6 +114,12 @@ class Failures:
         """The message to show to an operator: the first that needs one, or else the first that is halted."""
         halts = {each: each.halt for each in self if each.halt is not None and each.place != "lost"}
         return min(halts, key=lambda each: halts[each].is_retried, default=None)
+
+    @property
+    def need_only_build(self) -> bool:
+        """Whether some halts do not end by themselves, and all of those are at undecodable bodies."""
+        lasting = [each for each in self if each.halt is not None and not each.halt.is_retried]
+        return bool(lasting) and all(each.is_undecodable for each in lasting)
 
     # Where the messages are
 

@@ -22,7 +22,7 @@ import time
 from collections.abc import AsyncGenerator, Collection
 from contextlib import asynccontextmanager
 from datetime import timedelta
-from typing import Any, Literal
+from typing import Any
 
 from msgspec.structs import replace
 from opentelemetry.trace import Span
@@ -49,7 +49,7 @@ from acemq.core.transport import (
     SubscriptionState,
 )
 from acemq.errors import DecodeError
-from acemq.patterns.ordered.failures import FailedMessage, Failures
+from acemq.patterns.ordered.failures import KEEPS_PLACE, FailedMessage, Failures
 from acemq.patterns.ordered.head_queue import PartitionSubscription
 from acemq.patterns.ordered.partition import Halt, PartitionContext, PartitionFailure
 from acemq.patterns.ordered.redelivery import Redelivery
@@ -64,18 +64,6 @@ MIN_RETRY_DELAY = timedelta(seconds=1)
 
 A retry after a failure has its own delay, which may be shorter.
 """
-
-_KEEPS_PLACE: dict[Case, Literal["again", "halt"]] = {
-    Case.RETRY: "again",
-    Case.IN_PROGRESS: "again",
-    Case.RELEASED: "again",
-    Case.EXHAUSTED: "halt",
-    Case.TOO_OLD: "halt",
-    Case.FATAL: "halt",
-    Case.BAD_ANSWER: "halt",
-    Case.REFUSED: "halt",
-}
-"""Outcomes that keep a message in its place. After any other, the next message is handled."""
 
 
 class PartitionProcessor(Processor):
@@ -140,9 +128,7 @@ class PartitionProcessor(Processor):
     @property
     def awaits_build(self) -> bool:
         """Whether it is halted at a body that it cannot decode, and can move to another process without harm."""
-        if self.halt is None or not self.halt.is_undecodable or self.between_attempts:
-            return False
-        if any(each.halt and not (each.halt.is_retried or each.is_undecodable) for each in self._failures):
+        if not (self.owns and self._failures.need_only_build) or self.between_attempts:
             return False
         # Each move counts as a delivery. Only a head queue makes a high count harmless.
         if isinstance(subscription := self._subscriber.subscription, PartitionSubscription):
@@ -354,7 +340,7 @@ class PartitionProcessor(Processor):
         self, decision: Decision, message: Message[Any], span: Span | None, began: float
     ) -> bool:
         """Settle the message, or keep it in its place. Return whether it blocks the partition."""
-        effect = _KEEPS_PLACE.get(decision.outcome.case)
+        effect = KEEPS_PLACE.get(decision.outcome.case)
         is_skipped = effect == "halt" and self.partition.failure is PartitionFailure.SKIP
         if effect is None or is_skipped or self._settlements.is_taken_back(message.delivery):
             await self._settle_and_unblock(decision, message, span, began, is_skipped=is_skipped)
@@ -443,7 +429,7 @@ class PartitionProcessor(Processor):
             failed.tries += 1
         if failed.skipping is not None:
             return failed  # an operator has decided during this try
-        if _KEEPS_PLACE[case] == "halt":
+        if KEEPS_PLACE[case] == "halt":
             self._failures.halt(failed, decision, self.partition.key_in(message))
             return failed
         if case is Case.RETRY:
