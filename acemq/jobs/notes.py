@@ -44,6 +44,8 @@ class Note(msgspec.Struct, frozen=True, omit_defaults=True):
     """How long the handler has run before it made or cancelled the call."""
     entry: str = ""
     saga_step: str | None = None
+    version: int = 1
+    """The version of the task that has made the note."""
 
 
 class StepRetry(msgspec.Struct, frozen=True):

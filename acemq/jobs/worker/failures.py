@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import logging
 import math
+from collections.abc import Sequence
 from contextlib import suppress
 from datetime import timedelta
 from typing import TYPE_CHECKING, ClassVar, Literal, TypeGuard
 
 import msgspec
+from msgspec.structs import replace
 
 from acemq.core.ack import Ack, Verdict
 from acemq.core.clock import Duration, convert_durations
@@ -282,6 +284,18 @@ def describe(task: Task[..., object], reason: str, error: BaseException | str | 
         traceback="" if trace is None else cut(traceback_text(error, trace), TRACEBACK_LIMIT),
         fault=fault_id(task.name, reason, *causes, text=""),
     )
+
+
+def with_failed_steps(death: Bury, steps: Sequence[str]) -> Bury:
+    """Add to the error of a dead workflow what a requeue cannot repair."""
+    if death.failure is None:
+        return death
+    others = f" and {len(steps) - 1} more" if len(steps) > 1 else ""
+    text = (
+        f"{death.failure.text}; a requeue does not repeat the failed step {steps[0]!r}{others}, as the code has "
+        "gone on since. If that work is still needed, enqueue a new job for it, and check the step's own retry="
+    )
+    return replace(death, failure=replace(death.failure, text=cut(text, ERROR_LIMIT)))
 
 
 def _cause(error: BaseException, task: Task[..., object]) -> str:

@@ -53,7 +53,7 @@ from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.dependency_results import read_dependency_results
 from acemq.jobs.worker.duplicates import Duplicate
-from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned, GivenUp, decide, is_sure_retry
+from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned, GivenUp, decide, is_sure_retry, with_failed_steps
 from acemq.jobs.worker.versions import take_over
 from acemq.jobs.worker.workflow.branches import Branches, Suspended, is_suspension
 from acemq.jobs.worker.workflow.workflow import Workflow
@@ -114,6 +114,8 @@ class JobRun:
     has_new_attempts = False
     """The run has recorded progress, after which the store counts it as the first attempt."""
     given_up: tuple[GivenUp, ...] = ()
+    failed_steps: Sequence[str] = ()
+    """The steps whose failures are final, if the handler has raised an error."""
     taken_signals: set[str] | None = None
     """The entries of the signals that the job has read, if it has waits."""
     first_entries: dict[str, EncodedResult] | None = None
@@ -268,7 +270,9 @@ class JobRun:
         """Return what becomes of the job. A step that has used up its own retries gets none of the task's."""
         outcome = decide(self.job.job, result, self.task, self.attempt, self.cancelled)
         if isinstance(outcome, Retry) and any(each.is_in(result) for each in self.given_up):
-            return Bury(job=outcome.job, reason=outcome.reason, failure=outcome.failure)
+            outcome = Bury(job=outcome.job, reason=outcome.reason, failure=outcome.failure)
+        if self.failed_steps and isinstance(outcome, Bury):
+            return with_failed_steps(outcome, self.failed_steps)
         return outcome
 
     def will_retry(self, error: Exception) -> bool:
@@ -383,7 +387,11 @@ class JobRun:
 
     def _raise_fault(self) -> None:
         if (fault := self.fault) is not None:
-            raise fault
+            context = fault.__context__
+            try:
+                raise fault
+            finally:
+                fault.__context__ = context  # Python has replaced it with the exception that has left the handler.
 
     def _succeeded(self, _: JobContext, result: object) -> bool:
         """Whether dependencies may commit. A result counts after a cancel, but not when another run may have begun."""

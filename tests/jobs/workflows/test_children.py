@@ -25,7 +25,7 @@ HOUR, DAY = timedelta(hours=1), timedelta(days=1)
 
 @pytest.mark.parametrize("form", ["batch", "loop", "thread"])
 async def test_a_step_that_runs_again_neither_doubles_nor_loses_a_job(world, jobs, start, form):
-    child, lists = jobs.task("child")(world.do).options(lock="one"), ["aab", "cbaa" if form == "batch" else "baac"]
+    child, lists = jobs.task("child")(world.do).options(lock="one"), ["aab", "cbaa"]
 
     async def fan_out():
         names = lists.pop(0)
@@ -62,21 +62,21 @@ async def test_new_ids_give_a_failing_step_no_new_attempts(world, jobs, start):
     assert ((await world.run(await start(handler), HOUR)).reason, len(world.calls)) == ("transient", 5)
 
 
-async def test_a_repeated_call_with_other_arguments_is_refused_until_a_requeue(world, jobs, start):
-    child = jobs.task("child")(world.do)
+async def test_a_step_that_runs_again_may_skip_the_rows_that_it_has_marked(world, jobs, start, caplog):
+    child, unmarked = jobs.task("child")(world.do), list("abcd")
 
     async def fan_out(job):
-        await child.enqueue(f"payout at {world.clock.now()}")
-        if job.fence == 1:
-            raise ConnectionError
+        for row in unmarked.copy():
+            await child.enqueue(row)
+            if (row, job.fence) == ("b", 1):
+                raise ConnectionError
+            unmarked.remove(row)
 
     async def handler(job: JobContext):
         await job.step("start", fan_out, job)
 
-    job = await world.run(handle := await start(handler))
-    assert (job.reason, "with other arguments" in job.last_error, len(world.calls)) == ("fatal", True, 1)
-    await jobs.dead.requeue(handle.id, by="amy")
-    assert (await world.result(handle), len(world.calls)) == (None, 2)
+    await world.result(await start(handler))
+    assert (sorted(world.calls), caplog.text.count("with other arguments")) == (list("abcd"), 1)
 
 
 async def test_with_an_encrypting_codec_repeats_are_found_and_errors_are_hidden():

@@ -1,6 +1,7 @@
 """A failure counts only if the code has acted on it, and a replay keeps calls and outcomes in their order."""
 
 import asyncio
+import sys
 from contextlib import suppress
 from datetime import timedelta
 
@@ -259,3 +260,93 @@ async def test_a_failure_that_the_code_has_put_behind_it_is_not_retried(world, r
         await job.step("mail", world.do, "mail")
 
     assert ((await run(code)).state, world.calls) == ("succeeded", ["try", "mail"])
+
+
+@pytest.mark.parametrize("how", ["timeout", "other work"])
+async def test_a_replay_that_decides_a_race_differently_begins_nothing(world, start, how):
+    async def rival(job):
+        await job.step("rival", asyncio.sleep, 0)
+        await asyncio.sleep(1)
+
+    async def handler(job: JobContext):
+        check = asyncio.create_task(job.step("check", asyncio.sleep, 2))
+        if how == "timeout":
+            done, _ = await asyncio.wait([check], timeout=1)
+        else:
+            done, _ = await asyncio.wait([check, asyncio.create_task(rival(job))], return_when=asyncio.FIRST_COMPLETED)
+        await check
+        name = "ship" if check in done else "refund"
+        await job.step(name, world.do, name)
+        await job.sleep("nap", 60)
+
+    handle = await start(handler)
+    await world.advance(61)
+    assert world.calls == ["refund"]
+    assert "race" in (await world.link.attempts(handle.id))[-1].text
+
+
+@pytest.mark.parametrize("at_once", [1, 9])
+@pytest.mark.parametrize("failing", "abc")
+async def test_a_retry_may_leave_out_the_branches_of_rows_that_are_done(world, start, at_once, failing):
+    async def handler(job: JobContext):
+        async def send(row):
+            if (row, job.fence) == (failing, 1):
+                raise ConnectionError
+            await world.do(row)
+
+        async def visit(row):
+            async with room:
+                await job.step(row, send, row)
+
+        room = asyncio.Semaphore(at_once)
+        await asyncio.gather(*(visit(row) for row in "abc" if row not in world.calls))
+
+    await world.result(await start(handler))
+    assert sorted(world.calls) == list("abc")
+
+
+async def test_a_swallowed_error_behind_a_time_limit_leads_to_the_deposit_or_the_refund(world, run):
+    """Python 3.11 makes a branch for `wait_for`, so the step is retried there."""
+
+    async def code(job):
+        is_paid = False
+        with suppress(ConnectionError):
+            await asyncio.wait_for(job.step("deposit", deposit, world), 9)
+            is_paid = True
+        if not is_paid:
+            await job.step("refund", world.do, "refund")
+
+    assert (await run(code)).state == "succeeded"
+    assert world.calls == ["try", "try" if sys.version_info < (3, 12) else "refund"]
+
+
+async def test_a_death_names_the_failures_that_a_requeue_does_not_repeat(world, start):
+    async def handler(job: JobContext):
+        errors = []
+        for name in "ab":
+            try:
+                await job.step(name, deposit, world, 99)
+            except ConnectionError as error:
+                errors.append(error)
+        raise ExceptionGroup("some rows have failed", errors)
+
+    job = await world.run(await start(handler))
+    assert "a requeue does not repeat the failed step 'a', as" in job.last_error
+
+
+async def test_an_error_that_is_retried_before_its_refund_keeps_its_context(world, start):
+    async def look_up():
+        try:
+            return {}["account"]
+        except KeyError:
+            return int("wrong")
+
+    async def handler(job: JobContext):
+        try:
+            await job.step("deposit", look_up)
+        except ValueError as error:
+            world.calls.append(error)
+            await job.step("refund", world.do, "refund")
+
+    await world.result(await start(handler))
+    assert type(world.calls[0].__context__) is KeyError

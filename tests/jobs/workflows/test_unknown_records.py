@@ -6,6 +6,7 @@ from contextlib import suppress
 import pytest
 
 from acemq import JobContext, Jobs, MemoryJobStore, MovableClock, Saga, current_job
+from acemq.ops.attention.left_jobs import left_findings
 from acemq.testing import JobsHarness
 
 MINUTE = 60
@@ -21,6 +22,16 @@ class Deploys:
 
     async def _do(self, name):
         self.effects.append(name)
+
+    async def overview(self):
+        async with Jobs(self._store):
+            return str(await left_findings(self._store, self._clock.now()))
+
+    async def requeue(self):
+        async with Jobs(self._store) as jobs:
+            dead = await jobs.get(self._id)
+            await jobs.dead.requeue(self._id, by="amy")
+        return dead
 
     async def run(self, names, minutes, **options):
         async def code(subject):
@@ -62,9 +73,30 @@ async def test_a_higher_version_changes_its_steps_at_once(deploys):
     assert await deploys.run("mail reserve ok ship", 2, version=2) == ("succeeded", "reserve check mail ship")
 
 
-async def test_changed_steps_go_on_at_once_if_they_pass_no_wait_for_a_signal(deploys):
+@pytest.mark.parametrize("form", ["task", "saga"])
+async def test_changed_steps_go_on_at_once_if_they_pass_no_wait_for_a_signal(form):
+    deploys = Deploys(form)
     await deploys.run("ok reserve check nap ship", 3)
     assert await deploys.run("ok mail reserve nap ship", 2) == ("succeeded", "reserve check mail ship")
+
+
+async def test_changed_steps_after_the_outcome_of_a_branch_need_a_higher_version():
+    deploys = Deploys("branch")
+    await deploys.run("reserve check nap ship", 1)
+    assert await deploys.run("reserve nap ship", 2) == ("busy", "reserve check")
+    assert await deploys.run("reserve nap ship", 1, version=2) == ("succeeded", "reserve check ship")
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("new", ["reserve mail ok", "reserve mail"])
+async def test_a_forgotten_version_is_named_everywhere_and_can_be_made_up_for(deploys, new, caplog):
+    await deploys.run("reserve ok", 1)
+    await deploys.run(new, 2)
+    assert "version=" in caplog.text
+    assert "version=" in await deploys.overview()
+    assert await deploys.run(new, 61) == ("dead", "reserve")
+    assert "version=" in (await deploys.requeue()).last_error
+    assert await deploys.run(new, 1, version=2) == ("succeeded", "reserve mail")
 
 
 @pytest.mark.full

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import json
+import logging
 from collections import Counter
 from collections.abc import Generator, Sequence
 from contextlib import contextmanager, suppress
 from datetime import datetime, timedelta
 from functools import partial
 from hashlib import blake2b
-from operator import methodcaller
 from typing import TYPE_CHECKING, Any, cast
 
 import msgspec
@@ -19,7 +19,6 @@ from msgspec.structs import replace
 from acemq._util.inspection import implements
 from acemq.errors import (
     DecodeError,
-    FatalError,
     JobRefusedError,
     NotWaitingError,
     StoreFullError,
@@ -36,11 +35,12 @@ from acemq.jobs.stores.signals import ENQUEUED, PREFIX, WAKE_TASK, as_entry, rec
 from acemq.jobs.task import Task, TaskOptions
 from acemq.jobs.values import EncodedResult, JobRecord, JobState, NewJob, Signal
 from acemq.jobs.worker.workflow.journal import Journal
-from acemq.jobs.worker.workflow.step_errors import Refuse
 
 if TYPE_CHECKING:
     from acemq.jobs.worker.context import WorkerContext
     from acemq.jobs.worker.job_run import JobRun
+
+log = logging.getLogger("acemq")
 
 MAX_IDS_PER_ENTRY = 600
 LONGEST_INTERVAL = timedelta(hours=12)
@@ -54,16 +54,16 @@ class ChildIds:
     """Gives each call that a step enqueues the same id in each run of the step. The id is recorded before the job.
 
     A call is known by its task and arguments. By its position, a run that enqueues in another order would lose jobs.
-    A new call that comes while an earlier job of its task is unmatched may be that job with a fresh timestamp, or
-    another one, so it is refused. A dedupe key ends that doubt, as it stands for the arguments.
+    So a call with other arguments is another job, unless it has a dedupe key, which stands for the arguments.
     """
 
-    def __init__(self, step: str, run: JobRun, worker: WorkerContext, journal: Journal, refuse: Refuse) -> None:
-        self._step, self._run, self._worker, self._journal, self._refuse = step, run, worker, journal, refuse
+    def __init__(self, step: str, worker: WorkerContext, journal: Journal) -> None:
+        self._step, self._worker, self._journal = step, worker, journal
         self._counts = Counter[str]()
         self._ids: dict[str, str] | None = None
         """The ids that earlier runs have recorded, and that this one has not used yet."""
         self._is_over = False
+        self._has_new_calls = False
 
     @contextmanager
     def in_force(self) -> Generator[None]:
@@ -73,6 +73,12 @@ class ChildIds:
         finally:
             self._is_over = True  # A task that the step has started keeps the context.
             IDS_OF_STEP.reset(token)
+            if self._ids and self._has_new_calls:
+                log.warning(
+                    "step %r of job %s has run again, and has enqueued calls with other arguments as further jobs; "
+                    "if they stand for its earlier calls, compute the arguments in a step before it",
+                    self._step, self._journal.job.id,
+                )  # fmt: skip
 
     async def _with_ids(self, jobs: Sequence[NewJob]) -> Sequence[NewJob]:
         loop = self._worker.loop
@@ -90,31 +96,18 @@ class ChildIds:
             after = tuple(changed[each].id if each in changed else each for each in job.after)
             if (key := self._key_of(job, after)) not in self._ids:
                 new.append((key, job.id))
+                self._has_new_calls = True
             changed[job.id] = replace(job, id=self._ids.pop(key, job.id), after=after)
-        if new and not self._run.job.is_requeued:
-            tasks = {_task_of(key) for key, job_id in new if changed[job_id].dedupe is None}
-            await self._refuse_unmatched(tasks, self._ids)
         parts = [new[first : first + MAX_IDS_PER_ENTRY] for first in range(0, len(new), MAX_IDS_PER_ENTRY)]
         await self._journal.write_all({prefix + part[0][1]: as_entry(part) for part in parts})
         return list(changed.values())
 
-    async def _refuse_unmatched(self, tasks: set[str], unused: dict[str, str]) -> None:
-        for job_id in [job_id for key, job_id in unused.items() if _task_of(key) in tasks]:
-            # A run may have ended between the record of an id and the insert of its job.
-            if await self._journal.ask(methodcaller("get", job_id)) is not None:
-                why = (
-                    f"step {self._step!r} has enqueued job {job_id}, and now calls its task with other arguments; "
-                    "compute the arguments and their order in an earlier step, or give each call a dedupe key. "
-                    "If both jobs are meant, requeue"
-                )
-                self._refuse(FatalError(why))
-
     def _key_of(self, job: NewJob, after: tuple[str, ...]) -> str:
-        """Return the digests of a call's task and of the whole call, and its number among equal calls."""
+        """Return the digest of a call, and its number among equal calls."""
         subject = job.dedupe.key if job.dedupe else self._arguments_of(job)
         call = _digest(job.task, subject, job.queue, job.lock, job.group, after)
         self._counts[call] += 1
-        return f"{_digest(job.task)} {call} {self._counts[call]}"
+        return f"{call} {self._counts[call]}"
 
     def _arguments_of(self, job: NewJob) -> object:
         """Return the arguments in a form that is the same in each process."""
@@ -240,10 +233,6 @@ def make_wake_task(worker: WorkerContext) -> Task[..., Any]:
         queue="default", priority=0, retry=JOB_RETRY, max_age=None, timeout=TIMEOUT, retry_after_crash=True
     )
     return Task(WAKE_TASK, wake, options, Enqueuer(worker.runtime))
-
-
-def _task_of(key: str) -> str:
-    return key.partition(" ")[0]
 
 
 def _in_one_order(plain: Any, value: Any) -> object:

@@ -108,6 +108,10 @@ class Journal:
         notes = (note for each in self._notes.values() for note in each if note.saga_step == self.saga_step)
         return sorted(notes, key=attrgetter("number"))
 
+    def failed_steps(self) -> list[str]:
+        """Return the names of the steps that have a recorded failure and no result."""
+        return [name for name in self._notes if name not in self.entries and self.notes(name, "failed")]
+
     async def earlier_runs(self) -> Sequence[AttemptRecord]:
         if self._earlier_runs is None:
             self._earlier_runs = await self.ask(lambda store: store.attempts(self.job.id))
@@ -153,7 +157,8 @@ class Journal:
 
     def note(self, kind: NoteKind, name: str, data: EncodedResult = _NO_DATA, **details: Unpack[_Details]) -> Note:
         self._last_number += 1
-        note = Note(self._last_number, kind, name, data, saga_step=self.saga_step, **details)
+        version = self._run.task.defaults.version
+        note = Note(self._last_number, kind, name, data, saga_step=self.saga_step, version=version, **details)
         self._notes[name].append(note)
         self._new_notes.append(note)
         return note

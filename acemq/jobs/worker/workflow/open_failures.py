@@ -54,6 +54,10 @@ class OpenFailures:
     def add(self, failure: StepFailure) -> None:
         self._failures.append(failure)
 
+    def clear(self) -> None:
+        """The traceback of an error leads back here, so it would keep the variables of its step in memory."""
+        self._failures.clear()
+
     def add_call(self, call: WorkflowCall) -> None:
         for failure in [each for each in self._failures if each.is_visible_to(call)]:
             self._failures.remove(failure)

@@ -59,6 +59,7 @@ class HandlerReplay:
         if not is_saga:  # A result does not say to which step of its saga it belongs.
             recorded.update(name for name in journal.entries if not name.startswith(PREFIX))
         self._unreached = recorded - excused.keys()
+        self._may_have_raced = False
         self.is_lenient = False
         """The run goes on although its code does not come to all records."""
 
@@ -73,6 +74,10 @@ class HandlerReplay:
     def missing(self) -> list[str]:
         """Return the names of the records to which the run has not come."""
         return sorted(self._unreached.union(note.name for note in self._expected.values()))
+
+    def calls_missed_after_race(self) -> list[Note]:
+        """Return the missing calls, if a branch has got a recorded outcome. It came sooner than in the first run."""
+        return [note for note in self._expected.values() if note.kind == "called"] if self._may_have_raced else []
 
     def is_beyond_records(self, call: WorkflowCall) -> bool:
         """Whether no earlier run has made this call, or any that is still to come."""
@@ -106,6 +111,8 @@ class HandlerReplay:
         """`entry` has the result. A failure has a note of its own instead."""
         if self.was_handed_over(call):
             self._expected.pop(("outcome", call.name, call.visit), None)
+            if call.branch is not None and call.branch.parent is not None:
+                self._may_have_raced = True
         elif self.is_lenient and self._expected:  # A deploy has put this call before others with earlier notes.
             self._journal.note("excused", call.name)
         elif entry is not None and self.is_ordered(call):

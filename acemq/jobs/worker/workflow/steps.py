@@ -201,7 +201,7 @@ class Steps:
             RUNNING_STEP.reset(token)
 
     def enqueueing_once(self, step: str) -> AbstractContextManager[None]:
-        return ChildIds(step, self._run, self._worker, self._journal, self._refuse).in_force()
+        return ChildIds(step, self._worker, self._journal).in_force()
 
     async def _call(self, step: Step) -> CallOutcome:
         try:

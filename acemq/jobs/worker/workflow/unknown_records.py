@@ -2,7 +2,8 @@
 
 This build may be older than the records, or a deploy may have put a new step before them. Only a higher version tells
 these cases apart for certain. So nothing else lets a run pass a wait for signals or jobs, whose answer may be a
-refusal. Other records hold it up only while a younger worker that has run the job is alive, as during a roll-out.
+refusal, or a call that has followed the outcome of a branch, since the replay may have decided a race differently.
+Other records hold it up only while a younger worker that has run the job is alive, as during a roll-out.
 """
 
 from __future__ import annotations
@@ -26,31 +27,40 @@ if TYPE_CHECKING:
 
 log = logging.getLogger("acemq")
 
+_AFTER_DEPLOY = "if a deploy has changed the steps on purpose, raise the version= of the task"
+
 
 async def pass_unknown_records(run: JobRun, worker: WorkerContext, journal: Journal, replay: HandlerReplay) -> None:
     """Let the run go on, or raise the error by which the worker leaves the job for another build."""
     if not (missing := replay.missing()):
         return
+    version = run.task.defaults.version
+    if missed := [note for note in replay.calls_missed_after_race() if note.version >= version]:
+        raise UnreadableResultError(
+            f"the code would go on without the recorded {_describe(missed[0].name)}; {_AFTER_DEPLOY}. "
+            "Otherwise a race or a value outside of steps has changed the path, and belongs in a step"
+        )
     questions = [
         BEGAN + name_of_wait(key)
         for key, wait in begun_waits(journal.entries).items()
-        if (wait.type or wait.jobs) and wait.version >= run.task.defaults.version
+        if (wait.type or wait.jobs) and wait.version >= version
     ]
     name = min(set(questions).intersection(missing) or missing, key=lambda each: (each.startswith(BEGAN), each))
-    record = f"wait {name.removeprefix(BEGAN)!r}" if name.startswith(BEGAN) else f"step {name!r}"
+    record = _describe(name)
     runs = await journal.earlier_runs()
     started_at = worker.describe().started_at
     has_all_runs = all(each.worker == worker.id and each.ended_at >= started_at for each in runs)
     if not has_all_runs and (name in questions or await _awaits_younger_worker(runs, worker, journal)):
-        raise UnreadableResultError(
-            f"the code would go on without the recorded {record}; "
-            "if a deploy has changed the steps on purpose, raise the version= of the task"
-        )
+        raise UnreadableResultError(f"the code would go on without the recorded {record}; {_AFTER_DEPLOY}")
     log.warning(
         "job %s goes on before it has come to its recorded %s. If a deploy has renamed a step, it runs again",
         journal.job.id, record,
     )  # fmt: skip
     replay.is_lenient = True
+
+
+def _describe(name: str) -> str:
+    return f"wait {name.removeprefix(BEGAN)!r}" if name.startswith(BEGAN) else f"step {name!r}"
 
 
 async def _awaits_younger_worker(runs: Sequence[AttemptRecord], worker: WorkerContext, journal: Journal) -> bool:

@@ -169,6 +169,8 @@ class Workflow:
             return await self._conclude(result)
         except (Exception, JobStoppedError, asyncio.CancelledError) as error:
             return error
+        finally:
+            self.turns.failures.clear()
 
     async def _conclude(self, result: object) -> object:
         if (fault := self.turns.fault) is not None:
@@ -178,6 +180,7 @@ class Workflow:
         if isinstance(result, BaseException) and not (self.turns.snooze and is_suspension(result)):
             await self.waits.renew_after(result)
             await self.turns.reopen_failures(result)
+            self._run.failed_steps = self.journal.failed_steps()
             return result
         if self.turns.snooze is None and not self._run.task.defaults.is_saga and is_success(result):
             await self.check_records_are_known()
