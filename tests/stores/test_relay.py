@@ -26,6 +26,7 @@ from acemq.stores import OutboxBatch
 from acemq.transports.memory import MemoryBroker
 from tests.services import MariaDB
 from tests.stores.places import DATABASES, Place, Sql, engine_for, place_at, url_for
+from tests.transports.sql import bulk_rows
 from tests.transports.sql.engines import explain_on
 from tests.waiting import NEVER, until, until_async
 
@@ -776,12 +777,31 @@ async def test_with_statistics_of_a_held_key_a_claim_goes_through_no_table(place
     assert not re.search(r"Seq Scan on acemq|SCAN [rf]'|BLOOM", plan), plan
 
 
+async def work_of_a_claim(place: Sql, store: DbOutboxStore) -> int:
+    """Count the rows that a server reads on the pool's only connection, or the steps that SQLite takes."""
+    if place.name == "sqlite":
+        steps, due = [], {"ceiling": store.max_attempts, "most": 100, "lease": 1, "looked_at": 400}
+        with closing(sqlite3.connect(place.engine.url.database)) as file:
+            file.set_progress_handler(lambda: steps.append(1), 100)
+            assert not file.execute(store._statements.fetch.text, due).fetchall()
+        return len(steps)
+
+    async def reads() -> int:
+        if place.name == "postgresql":
+            return await bulk_rows.rows_read(place.engine, store.name)
+        return sum(int(count) for _, count in await place.execute("SHOW SESSION STATUS LIKE 'Handler_read%'"))
+
+    before = await reads()
+    assert not (await store.claim(100)).records
+    return await reads() - before
+
+
 @pytest.mark.slow
 @EACH
-async def test_a_claim_takes_no_longer_for_what_waits_behind_a_retired_record(place: Sql) -> None:
+async def test_a_claim_does_no_more_work_for_what_waits_behind_a_retired_record(place: Sql) -> None:
     store = await place.outbox(max_attempts=1, lease=timedelta(milliseconds=1))
     columns = "id, order_key, exchange_name, routing_key, body, headers, created_at, attempts"
-    took: list[float] = []
+    work: list[int] = []
     for letter, count in (("a", 1), ("b", 49)):
         name = f"CONCAT('{letter}-', n, '-', m)" if place.name == "mariadb" else f"'{letter}-' || n || '-' || m"
         await place.execute(
@@ -792,13 +812,8 @@ async def test_a_claim_takes_no_longer_for_what_waits_behind_a_retired_record(pl
         )
         await place.execute("UPDATE acemq_outbox SET attempts = 1 WHERE id = 'a-1-1'")
         await place.execute({"mariadb": "ANALYZE TABLE acemq_outbox"}.get(place.name, "ANALYZE"))
-        times: list[float] = []
-        for _ in range(9):
-            began = time.perf_counter()
-            await store.claim(100)
-            times.append(time.perf_counter() - began)
-        took.append(min(times))  # Other processes can only add time.
-    assert took[1] < 8 * took[0]
+        work.append(await work_of_a_claim(place, store))
+    assert 0 < work[1] < 2 * work[0]
 
 
 @pytest.mark.full

@@ -324,14 +324,16 @@ class _DueRecords:
             f"r.attempts < :ceiling AND (r.leased_until IS NULL OR r.leased_until <= {now}) "
             f"AND (r.not_before IS NULL OR r.not_before <= {now})"
         )
-        self._is_due = f"{self.is_free} AND r.created_at < {DELAYED}"
+        # SQLite compares a plain number with its samples, if it has any. It then ignores `unlikely`, and the index.
+        delayed = f"{DELAYED} + 0" if kind == "sqlite" else DELAYED
+        self._is_due = f"{self.is_free} AND r.created_at < {delayed}"
         self.is_available = f"{_IS_PENDING_WITHOUT_INDEX.format('r.')} AND {self._is_due}"
         self.is_first_of_key = f"(r.order_key IS NULL OR r.seq = {self._first_of_key('r.order_key')})"
 
     def oldest(self, index: str = "") -> str:
         # This condition is always true, and only makes SQLite use the index by age. An empty index has no statistics,
         # so SQLite would otherwise sort the whole of a table that was small when it was analysed.
-        by_age = f" AND {self.unlikely('r.created_at > -9e999')}" if self._kind == "sqlite" else ""
+        by_age = f" AND {self.unlikely('r.created_at > -9e999 + 0')}" if self._kind == "sqlite" else ""
         return (
             f"(SELECT r.seq, r.created_at, r.id FROM {self._table} r{index} WHERE r.published_at IS NULL{by_age} "
             f"AND {self._is_due} ORDER BY r.created_at, r.id LIMIT :looked_at) o"
@@ -396,9 +398,10 @@ class _DueRecords:
         # Asked for an order, MySQL and MariaDB may read and sort all records of the key. The forced index has them in
         # the order of `seq` anyway, and `first_of_keys` checks the result.
         order = "" if self._kind == "mysql" else " ORDER BY f.seq"
+        has_key = self.unlikely(f"f.order_key = {key}")
         return (
             f"(SELECT f.seq FROM {self._table} f{self._by_key} "
-            f"WHERE f.order_key = {key} AND {self._is_pending.format('f')}{order} LIMIT 1)"
+            f"WHERE {has_key} AND {self._is_pending.format('f')}{order} LIMIT 1)"
         )
 
 
