@@ -130,14 +130,16 @@ def list_partitions(broker: BrokerAccess, wait: Wait = ANSWER_WAIT) -> None:
     for halt in found.halts:
         output.line()
         _show_halt(halt, output)
-    hanging = {each.queue for answer in found.answers for each in answer.consumers if is_hanging(each)}
+    consumers = [each for answer in found.answers for each in answer.consumers]
+    causes = {each.queue: each.blocked_by for each in consumers if each.blocked_by}
+    causes |= {each.queue: f"the handler does not end; {HANG_REMEDY}" for each in consumers if is_hanging(each)}
     for partition in partitions:
-        _show_if_late(partition, output, has_hang=partition.queue in hanging)
+        _show_if_late(partition, output, cause=causes.get(partition.queue))
     if found.halts or not found.answers:
         raise typer.Exit(ExitCode.ATTENTION)
 
 
-def _show_if_late(partition: control.PartitionStatus, output: Output, *, has_hang: bool) -> None:
+def _show_if_late(partition: control.PartitionStatus, output: Output, *, cause: str | None) -> None:
     load = partition.load
     lag = timedelta(seconds=partition.lag or 0)
     if load is None or partition.state != "running" or lag <= LATE_AFTER:
@@ -146,7 +148,7 @@ def _show_if_late(partition: control.PartitionStatus, output: Output, *, has_han
         ("lag", lag),
         ("busiest key", busiest_key(load)),
         ("handler time", handler_time(load)),
-        ("to catch up", f"the handler does not end; {HANG_REMEDY}" if has_hang else remedy(load)),
+        ("to catch up", cause or remedy(load)),
     ]
     output.line()
     output.table(("LATE", f"{partition.name}, partition {partition.partition}"), facts)

@@ -14,8 +14,9 @@ from acemq.core.connection import runtime_of
 from acemq.core.transport import Outgoing
 from acemq.ops.attention.broker import broker_findings
 from acemq.ops.attention.overview import read_overview
+from acemq.ops.attention.remedies import for_consumers
 from acemq.ops.broker_survey import BrokerQueue, BrokerSurvey
-from acemq.ops.control import Processes
+from acemq.ops.control import Processes, read_processes
 from acemq.ops.sources import Sources
 from acemq.ops.trend import Trend
 from acemq.patterns.control.messages import ConsumerStatus, Process, ProcessStatus
@@ -117,6 +118,22 @@ async def test_hot_keys_are_hidden_neither_by_earlier_runs_nor_by_each_other(mq,
     (entry,) = await entries(mq)
     await consumer.close()
     assert expected in entry.detail
+
+
+@pytest.mark.virtual_time
+async def test_a_partition_that_waits_for_a_claim_is_not_blamed_on_its_key(mq):
+    store = acemq.MemoryIdempotencyStore()
+    await store.claim("ledger:m-5", lease=timedelta(hours=1))
+    ledger = await mq.ordered("ledger", int).partitions(1).declare()
+    for number in range(20):
+        await ledger.send(number, key="a", message_id=f"m-{number}")
+    async with ledger.consume(lasting(0.5), idempotency=store):
+        await live(mq, 75)
+        late, *_ = await entries(mq)
+        advice = " ".join(each.text for each in for_consumers(await read_processes(mq)))
+    assert (late.what, late.next_step.command) == ("late", "consumers ls")
+    assert "waits for message m-5: another consumer has its idempotency claim" in late.detail
+    assert not [wrong for wrong in ("busiest key", "concurrency", "does not end") if wrong in advice]
 
 
 @pytest.mark.virtual_time

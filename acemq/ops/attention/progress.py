@@ -125,7 +125,9 @@ def reported_entries(name: str, subject: str, consumers: Sequence[ConsumerStatus
         waiting = ready + sum(each.held for each in working)  # a stream has no count of ready entries
         detail = f"{name} has at least {counted(waiting, 'waiting message')}, and {activity.running:,} running"
     step = _CONSUMERS
-    if load := next((each.load for each in working if each.load is not None), None):
+    if blocked_by := next((each.blocked_by for each in working if each.blocked_by), None):
+        detail += f"; {quoted(blocked_by)}"
+    elif load := next((each.load for each in working if each.load is not None), None):
         detail += f". The busiest key is {busiest_key(load)}, and a handler takes {handler_time(load)}"
         if not (is_hanging(slowest) or failing):
             detail += f"; {remedy(load)}"
@@ -134,7 +136,8 @@ def reported_entries(name: str, subject: str, consumers: Sequence[ConsumerStatus
 
 
 def is_hanging(consumer: ConsumerStatus) -> bool:
-    return consumer.longest_run > LATE_AFTER.total_seconds()
+    """A message that waits in its place counts towards `longest_run`, but is not in flight."""
+    return consumer.in_flight > 0 and consumer.longest_run > LATE_AFTER.total_seconds()
 
 
 def _as_counted(queue: BrokerQueue, subject: str, expected: Expected, *, is_consumed: bool) -> Entry | None:

@@ -19,6 +19,7 @@ from acemq.ops.control import Processes
 from acemq.ops.job_search import is_retrying
 from acemq.ops.queue_activity import consumers_by_queue
 from acemq.ops.wording import quoted
+from acemq.patterns.control.messages import ConsumerStatus
 
 _ASK_WORKER = NextStep("doctor", options={"--worker": "HOST:PORT"})
 
@@ -45,7 +46,7 @@ def for_consumers(processes: Processes) -> Iterator[Remedy]:
         entries = list(reported_entries(queue, queue, own, ready=0))
         yield from (Remedy(entry.detail) for entry in entries)
         if entries:
-            yield _for_queue(entries[0], queue, has_hang=any(map(is_hanging, own)))
+            yield _for_queue(entries[0], queue, own)
     for answer in processes.answers:
         for ordered in answer.ordered:
             if ordered.store_failure is not None:
@@ -59,11 +60,13 @@ def for_consumers(processes: Processes) -> Iterator[Remedy]:
     yield Remedy("If a process is missing here, restart it, or ask its health port", _ASK_WORKER)
 
 
-def _for_queue(entry: Entry, queue: str, *, has_hang: bool) -> Remedy:
+def _for_queue(entry: Entry, queue: str, consumers: Sequence[ConsumerStatus]) -> Remedy:
     if entry.what == "failing":
         return Remedy("Repair the handler or what it calls. Retries go on, and the log has the traceback.")
-    if has_hang:
+    if any(map(is_hanging, consumers)):
         return Remedy("Stop that process, which returns its messages, and start it again", NextStep("run", (queue,)))
+    if any(each.blocked_by for each in consumers):
+        return Remedy("Repair what that message waits for. The partition then goes on by itself.")
     if entry.next_step.command == "ordered ls":
         return Remedy("To see the partition", entry.next_step)
     return Remedy("To catch up, raise concurrency= or add a process", NextStep("run", (queue,)))

@@ -113,6 +113,8 @@ class ConsumerStatus(msgspec.Struct, frozen=True, kw_only=True):
     """See `RunHistory.last`."""
     load: PartitionLoad | None = None
     """Only the active consumer of a partition reports it."""
+    blocked_by: str | None = None
+    """Why its partition waits for one message, such as for a claim that another process has."""
 
     @property
     def dead_lettered(self) -> int:

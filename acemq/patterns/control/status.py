@@ -64,6 +64,7 @@ def _consumer_status(consumer: AnyConsumer) -> ConsumerStatus:
         state = "standby"
     history = consumer.settler.recorder.history
     runs, failed = history.by_minute()
+    blocked_by = consumer.blocked_by if isinstance(consumer, Consumer) else None
     return ConsumerStatus(
         queue=consumer.queue,
         name=plain(consumer.name),
@@ -82,6 +83,7 @@ def _consumer_status(consumer: AnyConsumer) -> ConsumerStatus:
             for to, run in history.last.items()
         },
         load=_load_of(consumer),
+        blocked_by=blocked_by and plain(without_secrets(blocked_by))[:MAX_ERROR_CHARS],
     )
 
 
