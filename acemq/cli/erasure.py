@@ -33,6 +33,9 @@ def erase(
     access: SourcesAccess,
     value: Annotated[str, typer.Argument(metavar="VALUE", help="A text that names only this person.")],
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Show what is found, and delete nothing.")] = False,
+    sole_reader: Annotated[
+        bool, typer.Option("--sole-reader", help="No other process holds dead letters. RabbitMQ does not tell.")
+    ] = False,
     yes: Yes = False,
     by: By = None,
 ) -> None:
@@ -40,7 +43,7 @@ def erase(
     output = access.output
     actor = operator(by)
     began = time.monotonic()
-    erasure = Erasure(value)
+    erasure = Erasure(value, is_sole_reader=sole_reader)
     with progress_bar("search", None, output) as update:
         access.run(lambda sources: erasure.search(sources, access.timeout, lambda searched: update(searched, 0)))
     check_any_source(bool(erasure.looked or erasure.gaps))
@@ -64,7 +67,8 @@ def erase(
     took = timedelta(seconds=time.monotonic() - began)
     output.json_result(affected, skipped={}, took=took, similar=erasure.similar, **facts)
     if left or erasure.gaps:
-        output.line("This is not all. Deal with the rest as advised above, then repeat the command.")
+        verdict = "This is not all" if left else "This may not be all"
+        output.line(f"{verdict}. Deal with the rest as advised above, then repeat the command.")
         raise typer.Exit(ExitCode.PARTLY)
 
 

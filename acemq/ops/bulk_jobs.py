@@ -24,6 +24,7 @@ from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.half_done import HALF_DONE_FAULT
 from acemq.jobs.values import Cursor, Requeue
 from acemq.ops.bulk import MAX_EXAMPLES, MAX_ITEMS, UNLIMITED, BulkResult, BulkScope, Pace, Preview, Tally
+from acemq.ops.job_references import ids_referred_to
 from acemq.ops.jobs import list_jobs
 
 JobVerb: TypeAlias = Literal["cancel", "requeue", "purge"]
@@ -120,14 +121,25 @@ async def cancel(
 async def purge(
     jobs: Jobs, selection: JobSelection, scope: BulkScope, *, by: Actor, pace: Pace = UNLIMITED
 ) -> BulkResult:
-    """Delete ended jobs, with their history. A half done saga is deleted only by its id, or by its fault."""
+    """Delete ended jobs, with their history. A half done saga is deleted only by its id, or by its fault.
+
+    A succeeded job stays while an unfinished one refers to it.
+    """
     place, _ = selection.search("purge", scope.before)
+    call_seconds = None if pace.per_call is None else pace.per_call.total_seconds()
+    referred_to = await ids_referred_to(jobs, call_seconds) if selection.succeeded else set[str]()
+    takes_half_done = selection.ids or selection.match.fault == HALF_DONE_FAULT
+
+    def reason_to_spare(job: JobRecord) -> str | None:
+        if job.fault == HALF_DONE_FAULT and not takes_half_done:
+            return "half_done"
+        return "referred_to" if job.id in referred_to else None
 
     async def delete(batch: Sequence[JobRecord]) -> Acted:
-        is_meant = selection.ids or selection.match.fault == HALF_DONE_FAULT
-        ids = [job.id for job in batch if is_meant or job.fault != HALF_DONE_FAULT]
+        spared = {job.id: reason for job in batch if (reason := reason_to_spare(job))}
+        ids = [job.id for job in batch if job.id not in spared]
         acted = await purge_by_ids(jobs, place, ids, by=by) if ids else Acted()
-        return replace(acted, skipped=dict(Counter(acted.skipped) + Counter(half_done=len(batch) - len(ids))))
+        return replace(acted, skipped=dict(Counter(acted.skipped) + Counter(spared.values())))
 
     return await _newest_first(jobs, "purge", selection, scope, pace, delete, per_call=JOBS_PER_TRANSACTION)
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import re
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Sequence
 from contextlib import contextmanager
 from datetime import timedelta
@@ -26,9 +25,11 @@ from acemq.ops import bulk_jobs, bulk_messages, looks
 from acemq.ops.audit import audit_act
 from acemq.ops.broker_survey import dead_letter_depths, survey_broker
 from acemq.ops.bulk import MAX_ITEMS, BulkScope
+from acemq.ops.job_references import ids_referred_to
 from acemq.ops.mentions import Mention, PayloadReader
 from acemq.ops.sources import NamedOutbox, Sources, SourceStatus, read_each, read_outboxes, reason_of
 from acemq.ops.wording import counted
+from acemq.patterns.replay.sources import source_depths
 from acemq.stores.outbox import OutboxErasing
 
 T = TypeVar("T")
@@ -36,7 +37,6 @@ T = TypeVar("T")
 ITEMS_PER_CALL = 50
 CALL_SECONDS = 30
 STORED_PAYLOADS = "stored payloads"
-_JOB_ID = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 
 Delete: TypeAlias = Callable[[Sources, Sequence[str], Actor], Awaitable[int]]
 
@@ -57,8 +57,10 @@ class Erasure:
     Each of the two gets the sources anew, so that no connection stays open while the operator decides.
     """
 
-    def __init__(self, value: str) -> None:
+    def __init__(self, value: str, *, is_sole_reader: bool = False) -> None:
         self._mention = Mention(value)
+        self._is_sole_reader = is_sole_reader
+        self._may_miss_held = False
         self._has_job_store = False
         self._progress: Callable[[int], None] = lambda searched: None
         self._searched = 0
@@ -178,6 +180,11 @@ class Erasure:
             with self._noting_failure(f"{source} was searched only in part"):
                 if depth is not None or await mq.exists(source):
                     await self._search_queue(mq, source, depth or 0)
+        if self._may_miss_held and not self._is_sole_reader:
+            self.gaps.append(
+                "This broker does not say whether another reader, such as a replay or the Deck, holds dead letters. "
+                "Stop such readers, check that these queues have no unacknowledged message, and add --sole-reader."
+            )
 
     async def _search_queue(self, mq: AceMQ, source: str, depth: int) -> None:
         covered = set[int]()
@@ -198,6 +205,8 @@ class Erasure:
         extent = await looks.look(mq, source, see, known=depth)
         if extent.unread:
             self.gaps.append(f"Only {extent.read:,} of the {extent.total:,} messages of {source} were searched.")
+        if any(each.held is None for each in (await source_depths(mq, source)).values()):
+            self._may_miss_held = True
         self._note_searched(source, payloads)
 
     # Jobs
@@ -206,11 +215,9 @@ class Erasure:
         self._has_job_store = True
         store = await opened_store(jobs)
         payloads = PayloadReader(job_runtime_of(jobs).codecs)
-        awaited = set[str]()
         async for job, fields in _jobs_with_fields(store, Place.ACTIVE, payloads):
-            # A workflow has the ids of its children in its steps, and may still ask for their results.
-            awaited.update(job.after, _JOB_ID.findall(repr((fields["arguments"], fields["steps"]))))
             self._examine("unfinished jobs", "let them end, or cancel them", job.id, fields)
+        awaited = await ids_referred_to(jobs, CALL_SECONDS)
         for place, name in ((Place.DEAD, "dead jobs"), (Place.ARCHIVE, "succeeded jobs")):
             async for job, fields in _jobs_with_fields(store, place, payloads):
                 if job.fault == HALF_DONE_FAULT:

@@ -52,6 +52,7 @@ SKIP_REASONS = {
     "half_done": "a saga that is neither done nor undone; requeue it, or purge it by its id",
     "key_held": "another job holds the dedupe key",
     "needs_inspection": "the work may be half done; check its effects, then add --inspected",
+    "referred_to": "an unfinished job may still need its result; let that one end, or purge this one by its id",
 }
 """Explanations of the keys of `Acted.skipped`."""
 

@@ -27,7 +27,7 @@ from acemq.core.transport import Outgoing
 from acemq.jobs import JobContext, Jobs
 from acemq.ops.mentions import Mention
 from tests.jobs.databases import DATABASES, new_database, sync_engine
-from tests.waiting import LIMIT
+from tests.waiting import LIMIT, until_async
 
 AMY, OTHER = "amy@example.org", "t.amy@example.org"
 TOPOLOGY = Topology().queue("orders", dead_letter=True)
@@ -232,3 +232,48 @@ async def test_succeeded_jobs_are_purged_only_with_done(run, tmp_path, monkeypat
         for selection in ([first.id], ["--group", "b"]):
             assert (await run("jobs", "purge", "--done", *selection, "--yes")).code == 0
         assert [each for each in (first, second, third) if await jobs.get(each.id)] == [third]
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("codec", [JsonCodec(), CODEC], ids=["plain", "encrypted"])
+async def test_a_purge_spares_a_result_until_its_workflow_has_ended(run, tmp_path, monkeypatch, codec):
+    monkeypatch.setenv("ACEMQ_JOBS_URL", url := f"sqlite:///{tmp_path}/jobs.db")
+    words = "jobs", "purge", "--done", "--task", "payout", "--yes", "--json", *PATIENT
+    paid = []
+    async with Jobs(url, codec=codec) as jobs:
+
+        @jobs.task("payout", keep_result=600)
+        async def payout() -> int:
+            return 7
+
+        @jobs.task("payday", retry_after_crash=True)
+        async def payday(job: JobContext):
+            children = await job.step("start", jobs.enqueue_many, [payout.options(queue="bank").call()])
+            paid.extend(await job.wait_for_jobs("payouts", children))
+
+        await jobs.enqueue_many([payday.call(), payout.call()])
+        for queue in ("default", "bank"):
+            await jobs.run(queue, until_idle=True)
+        ended = await run(*words)
+        await jobs.run("default", until_idle=True)
+    assert paid == [7]
+    assert (ended.code, ended.json["affected"], ended.json["skipped"]) == (5, 1, {"referred_to": 1})
+    assert (await run(*words)).json["affected"] == 1
+
+
+@pytest.mark.slow
+async def test_a_dead_letter_that_rabbitmq_hides_is_not_taken_as_erased(run, rabbit_url, name, monkeypatch):
+    topology = Topology().queue(name, dead_letter=True)
+    monkeypatch.setitem(sys.modules, "shop", SimpleNamespace(topology=topology))
+    monkeypatch.setenv("ACEMQ_URL", rabbit_url)
+    words = "erase", AMY, "--topology", "shop:topology", "--yes", *PATIENT
+    async with acemq.connect(rabbit_url) as mq:
+        await mq.declare(topology)
+        await mq.send(f"{name}.dlq", AMY)
+        held = await mq.pull(f"{name}.dlq", bytes, wait=LIMIT)
+        ended = await run(*words)
+        assert (ended.code, "--sole-reader" in ended.out) == (5, True)
+        await held.release()
+        await until_async(mq.replay(f"{name}.dlq").pending)
+    ended = await run(*words, "--sole-reader")
+    assert (ended.code, "1 of 1 deleted" in ended.out) == (0, True)
