@@ -112,6 +112,10 @@ class ExclusiveLease:
         """End of the lease, by the transport's clock. `inf` while it is not held."""
         return self._ends_at if self.is_held else inf
 
+    def seconds_to_renewal(self) -> float:
+        """Return how long the holder may sleep. It is never zero, because a renewal stays due during an outage."""
+        return max(self._renew_at - self._parts.loop.time(), EXCLUSIVE_RENEW_SECONDS / 5)
+
     def renew_soon(self) -> None:
         """Renew it before the next fetch: another consumer may have taken over during an outage."""
         self._renew_at = 0.0

@@ -10,7 +10,7 @@ from acemq._util.aio import shielded
 from acemq.core.transport import LostBy, NotConnected, QueueMissing, Sink, SubscriptionPhase, TransportError
 from acemq.transports.base.subscription import LeasedSubscription
 
-from .exclusive import EXCLUSIVE_RENEW_SECONDS, ExclusiveLease
+from .exclusive import ExclusiveLease
 from .fetch import FetchResult, to_deliveries
 from .settle import DeliveryHandle, SettleCommand
 
@@ -250,7 +250,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         else:
             wait = self._idle_poll_seconds
         if self.exclusive is not None:
-            wait = min(wait, EXCLUSIVE_RENEW_SECONDS)
+            wait = min(wait, self.exclusive.seconds_to_renewal())
         if self._next_due_at is not None:
             wait = min(wait, max(self._next_due_at - self._clock.monotonic(), 0.001))
         return wait
@@ -259,7 +259,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         """Seconds until a consumer that fetches nothing checks again; `None`: until a wake-up."""
         if self.exclusive is None or not self._needs_exclusivity:
             return None
-        return EXCLUSIVE_RENEW_SECONDS if self.exclusive.is_held else STANDBY_POLL_SECONDS
+        return self.exclusive.seconds_to_renewal() if self.exclusive.is_held else STANDBY_POLL_SECONDS
 
     # Exclusive queues
 

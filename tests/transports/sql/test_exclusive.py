@@ -15,7 +15,7 @@ import acemq
 from acemq import AceMQ, Message, Topology
 from acemq.core.connection import runtime_of
 from acemq.core.transport import Claims, NotConnected, Settled, Settlement, Verb
-from acemq.transports.sql import exclusive, port, subscription
+from acemq.transports.sql import exclusive, port
 from acemq.transports.sql.fetch import FetchRequest, fetch_messages
 from acemq.transports.sql.settle import settle
 from tests.cut_off import check_starts_nothing_when_cut_off
@@ -50,13 +50,36 @@ async def test_an_idle_exclusive_consumer_renews_its_right_between_two_looks_for
     mq: AceMQ, url: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(exclusive, "EXCLUSIVE_RENEW_SECONDS", 0.2)
-    monkeypatch.setattr(subscription, "EXCLUSIVE_RENEW_SECONDS", 0.2)
 
     async def take(message: Message[int]) -> None: ...
 
     patient = f"{url}{'&' if '?' in url else '?'}poll=60"
     async with acemq.connect(patient) as one, one.consume("q", int, take, exclusive=True):
         await renewed_twice(url)
+
+
+async def test_a_delivery_does_not_put_off_the_next_renewal(
+    mq: AceMQ, name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    sleeps: list[float] = []
+    await mq.declare(Topology().queue(name))
+
+    async def take(message: Message[int]) -> None:
+        await until(lambda: sleeps)
+
+    async with mq.consume(name, int, take, exclusive=True, prefetch=1) as consumer:
+        (holder,) = (each for each in parts_of(mq).subscriptions if each.queue == name)
+        wait = type(holder.wake_up).wait
+
+        async def noted_wait(wake_up: Any, seconds: float) -> Any:
+            if wake_up is holder.wake_up and holder.held:
+                sleeps.append(seconds)
+            return await wait(wake_up, seconds)
+
+        monkeypatch.setattr(type(holder.wake_up), "wait", noted_wait)
+        await mq.send(name, 1)
+        await until(lambda: consumer.counters.acked == 1)
+    assert 0 < max(sleeps) < exclusive.EXCLUSIVE_RENEW_SECONDS
 
 
 async def test_a_consumer_that_is_cancelled_while_it_starts_leaves_its_exclusive_queue_to_others(
@@ -178,7 +201,6 @@ async def test_who_has_lost_its_queue_in_an_outage_stops_its_handlers_at_once(
 ) -> None:
     monkeypatch.setattr(exclusive, "EXCLUSIVE_LEASE_SECONDS", 1.0)
     monkeypatch.setattr(exclusive, "EXCLUSIVE_RENEW_SECONDS", 0.3)
-    monkeypatch.setattr(subscription, "EXCLUSIVE_RENEW_SECONDS", 0.3)
     proxy = proxied.proxy
     begun: list[int] = []
     cancelled: list[int] = []
@@ -214,7 +236,6 @@ async def test_who_has_lost_its_queue_in_an_outage_stops_its_handlers_at_once(
 
 async def test_an_exclusive_consumer_that_stops_renews_its_lease_until_its_handler_has_ended(mq, url, monkeypatch):
     monkeypatch.setattr(exclusive, "EXCLUSIVE_RENEW_SECONDS", 0.05)
-    monkeypatch.setattr(subscription, "EXCLUSIVE_RENEW_SECONDS", 0.05)
     may_end = asyncio.Event()
 
     async def handle(message):
@@ -234,7 +255,6 @@ async def test_an_exclusive_consumer_that_stops_renews_its_lease_until_its_handl
 
 async def test_a_renewal_that_meets_the_close_of_its_consumer_does_not_keep_the_queue(mq, monkeypatch):
     monkeypatch.setattr(exclusive, "EXCLUSIVE_RENEW_SECONDS", 0.05)
-    monkeypatch.setattr(subscription, "EXCLUSIVE_RENEW_SECONDS", 0.05)
     consumer = await mq.consume("q", int, print, exclusive=True)
     database, steps = parts_of(mq).database, []
     run = database.run

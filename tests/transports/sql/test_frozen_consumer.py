@@ -39,7 +39,6 @@ def short_limits(monkeypatch):
     monkeypatch.setattr(idle_limit, "IDLE_SECONDS", 3)
     monkeypatch.setattr(exclusive, "EXCLUSIVE_LEASE_SECONDS", 3.0)
     monkeypatch.setattr(exclusive, "EXCLUSIVE_RENEW_SECONDS", 0.5)
-    monkeypatch.setattr(subscription, "EXCLUSIVE_RENEW_SECONDS", 0.5)
     monkeypatch.setattr(reconnector, "PROBE_AFTER_SECONDS", 600.0)  # a frozen process closes no socket
 
 

@@ -7,7 +7,7 @@ import pytest
 import acemq
 from acemq import Topology
 from acemq.core.consuming import leases
-from acemq.transports.sql import exclusive, subscription
+from acemq.transports.sql import exclusive
 from tests.transports.busy_handlers import LEASE_SECONDS, MESSAGES, starts_beside_a_standby, starts_of_busy_handlers
 from tests.transports.sql.engines import engine_for
 from tests.waiting import until
@@ -37,6 +37,5 @@ async def test_the_transport_works_while_the_pool_of_its_engine_is_used_up(postg
 async def test_a_busy_event_loop_keeps_its_exclusive_queue(url, monkeypatch):
     monkeypatch.setattr(exclusive, "EXCLUSIVE_LEASE_SECONDS", LEASE_SECONDS)
     monkeypatch.setattr(leases, "_WATCHED_LEASE_SECONDS", LEASE_SECONDS)
-    for module in (exclusive, subscription):
-        monkeypatch.setattr(module, "EXCLUSIVE_RENEW_SECONDS", LEASE_SECONDS / 3)
+    monkeypatch.setattr(exclusive, "EXCLUSIVE_RENEW_SECONDS", LEASE_SECONDS / 3)
     assert await starts_beside_a_standby(url) == ["active"]
