@@ -49,5 +49,7 @@ default_pool_size = 4
         with subprocess.Popen(
             [program, "-q", f"{folder}/pgbouncer.ini"], stderr=subprocess.DEVNULL, **run_as
         ) as pooler:
-            yield f"127.0.0.1:{port}{server.path}"
-            pooler.terminate()
+            try:
+                yield f"127.0.0.1:{port}{server.path}"
+            finally:
+                pooler.terminate()

@@ -16,6 +16,10 @@ KEEPALIVE: dict[int, int] = {
     if hasattr(socket, name)
 }
 """With these options, the kernel ends a quiet connection after 45 s if the other machine does not answer."""
+UNACKNOWLEDGED_SECONDS = 45
+_UNANSWERED_PACKETS = 3
+_TCP_INFO = struct.Struct("2xBB52xI")
+"""These are `tcpi_retransmits`, `tcpi_probes` and `tcpi_last_ack_recv` of Linux."""
 _LINGER_FOR_NO_TIME = struct.pack("HH" if sys.platform == "win32" else "ii", 1, 0)
 
 
@@ -40,6 +44,19 @@ def keep_alive(number: int) -> None:
                 socket.IPPROTO_TCP, option, min(value, borrowed.getsockopt(socket.IPPROTO_TCP, option) or value)
             )
         borrowed.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+
+
+def is_unacknowledged(number: int) -> bool:
+    """Whether Linux keeps sending to a machine that does not answer. It would go on for 15 minutes, without keepalive.
+
+    `TCP_USER_TIMEOUT` would also end a large write to a healthy server that reads nothing while it waits for a lock.
+    """
+    if sys.platform == "linux":
+        with suppress(OSError, ValueError), borrow_socket(number) as borrowed:  # It may be closed, or a Unix socket.
+            info = borrowed.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, _TCP_INFO.size)
+            repeats, probes, milliseconds = _TCP_INFO.unpack(info)
+            return bool(repeats + probes >= _UNANSWERED_PACKETS and milliseconds >= 1000 * UNACKNOWLEDGED_SECONDS)
+    return False
 
 
 @contextmanager

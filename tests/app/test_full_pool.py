@@ -57,7 +57,7 @@ async def test_the_relay_and_the_jobs_go_on_and_close_their_connections(engine, 
                 await outbox.bind(connection).send("orders", order)
             await until(lambda order=order: order in seen)
         assert opened
-        assert all(each.is_closed() for each in opened)
+        await until(lambda: all(each.is_closed() for each in opened))  # The probe of the watch closes last.
 
 
 @pytest.mark.full

@@ -1,12 +1,15 @@
 """The watch of an engine, with each driver and a real server. Its ticks are short here."""
 
 import asyncio
+import ctypes
 import gc
 import os
 import socket
+import struct
+import sys
 import time
 import weakref
-from contextlib import asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
 
 import pytest
 import sqlalchemy as sa
@@ -14,13 +17,15 @@ from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 
 import acemq
 from acemq import DbIdempotencyStore, RetryPolicy, Topology
+from acemq._drivers import sockets
 from acemq._drivers.sql.database import drop_idle, run_transaction
 from acemq._drivers.sql.watch import inspector, logins, statements, thread
 from acemq._drivers.sql.watch.engines import note_worker, watch_of
+from acemq.core.consuming import stalls
 from acemq.core.consuming.lease_standby import is_standby_thread
 from tests.pooler import is_listening, pooler_of
 from tests.proxy import Proxy
-from tests.waiting import LIMIT_SECONDS, until
+from tests.waiting import LIMIT_SECONDS, until, until_async
 
 pytestmark = [pytest.mark.full, pytest.mark.real_time]
 
@@ -39,14 +44,28 @@ def short_ticks(monkeypatch):
     monkeypatch.setattr(statements, "HEARTBEAT_SECONDS", 2)
 
 
+@contextmanager
+def pooler_before(direct):
+    for pooled in pooler_of(direct):
+        while not is_listening(pooled):
+            time.sleep(0.01)
+        yield sa.make_url(f"postgresql+psycopg_async://test@{pooled}")
+
+
+@pytest.fixture
+def second_port(url, request):
+    """Another writable server, which has a database of the same name."""
+    server = request.getfixturevalue("start_mariadb" if "my" in url.drivername else "start_postgresql")()
+    server.create_database(url.database)
+    return server.port
+
+
 @pytest.fixture
 def url(request):
     direct = request.getfixturevalue("mariadb_url" if "my" in request.param else "postgres_url")
     if request.param == "pgbouncer":
-        for pooled in pooler_of(direct):
-            while not is_listening(pooled):
-                time.sleep(0.01)
-            yield sa.make_url(f"postgresql+psycopg_async://test@{pooled}")
+        with pooler_before(direct) as pooled:
+            yield pooled
     else:
         yield sa.make_url(direct.replace(":", f"+{request.param}:", 1))
 
@@ -184,6 +203,30 @@ async def test_the_transaction_of_once_outlasts_a_pause_but_not_the_silence_of_i
 
 
 @on("asyncpg")
+async def test_a_stuck_transaction_that_the_watch_spares_degrades_the_health(url, name, monkeypatch):
+    monkeypatch.setattr(stalls, "CHECKS_UNTIL_STALLED", 2)
+    monkeypatch.setattr(inspector, "SILENCE_TICKS", 10**6)
+
+    async def book(message, unit):
+        proxy.swallow("to_server")
+        await unit.session.execute(sa.text("SELECT 1"))
+
+    async def is_reported():
+        health = await mq.health()
+        return health.status == "degraded" and "has held up a transaction" in str(health.parts)
+
+    async with proxied(url) as (engine, proxy), acemq.connect(f"memory://{name}") as mq:
+        await mq.declare(Topology().queue("q"))
+        once = mq.once(book, session=async_sessionmaker(engine), inbox=DbIdempotencyStore(engine))
+        async with mq.consume("q", int, once) as consumer:
+            await mq.send("q", 1)
+            await until_async(is_reported)
+            proxy.release()
+            await until(lambda: consumer.counters.acked)
+            assert not await is_reported()
+
+
+@on("asyncpg")
 async def test_a_later_listener_of_the_program_still_changes_the_login(url):
     engine = create_async_engine(url.set(database="missing"))
     store = DbIdempotencyStore(engine)
@@ -219,9 +262,6 @@ async def test_a_worker_whose_probe_is_refused_is_not_taken_for_frozen(url, name
 
     async with proxied(url) as (engine, _), proxied(url) as (other, _), acemq.connect(f"memory://{name}") as mq:
         sa.event.listen(engine.sync_engine, "do_connect", refuse_probe)
-        note_worker(engine.sync_engine)
-        await run(engine)
-        await until(lambda: "cannot be watched" in caplog.text)
         await become_worker(other)
         await mq.declare(Topology().queue("q"))
         once = mq.once(pause, session=async_sessionmaker(engine), inbox=DbIdempotencyStore(engine))
@@ -229,6 +269,54 @@ async def test_a_worker_whose_probe_is_refused_is_not_taken_for_frozen(url, name
             await mq.send("q", 1)
             await until(lambda: consumer.counters.acked or len(runs) > 1)
             assert runs == [1]
+    assert "cannot be watched" in caplog.text
+
+
+@on("pgbouncer")
+@pytest.mark.slow
+async def test_a_worker_whose_pooler_is_full_is_not_taken_for_frozen(url, postgres_url):
+    with pooler_before(postgres_url) as second:
+        async with proxied(url) as (engine, _), proxied(second) as (other, _), AsyncExitStack() as stack:
+            await become_worker(engine)
+            await become_worker(other)
+            mark = sa.text(f"SELECT {statements.MARK_TRANSACTION}").bindparams(watch=watch_of(engine.sync_engine).id)
+            for _ in range(4):
+                holder = await stack.enter_async_context(engine.begin())
+                await holder.execute(mark)
+            await rounds(other, 2 * inspector.FROZEN_ROUNDS + 3)
+
+
+@on("asyncpg", "asyncmy")
+@pytest.mark.slow
+async def test_among_several_writable_servers_only_the_silence_of_its_own_ends_a_connection(url, second_port):
+    async with proxied(url) as (engine, proxy), proxied(url.set(port=second_port)) as (other, _):
+        await become_worker(engine)
+        await become_worker(other)
+        async with engine.begin() as first:
+            await first.exec_driver_sql("SELECT 1")
+            proxy.lead_to(second_port)
+            async with engine.begin() as second:
+                await second.exec_driver_sql("SELECT 1")
+                await rounds(other, inspector.FROZEN_ROUNDS + 3)
+            await first.exec_driver_sql("SELECT 1")
+            proxy.strand()
+            with pytest.raises(sa.exc.DBAPIError):
+                await asyncio.wait_for(first.exec_driver_sql("SELECT 1"), LIMIT_SECONDS)
+            await first.rollback()
+        proxy.cut()
+
+
+@on("pymysql")
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells this")
+async def test_a_connection_whose_packets_are_not_acknowledged_is_ended(url, monkeypatch):
+    monkeypatch.setattr(sockets, "UNACKNOWLEDGED_SECONDS", 1)
+    attach_filter, drop_all = 26, ctypes.create_string_buffer(struct.pack("HBBI", 6, 0, 0, 0))
+    async with proxied(url) as (engine, _):
+        with engine.connect() as connection:
+            line = connection.connection.driver_connection._sock
+            await asyncio.to_thread(connection.close)
+        line.setsockopt(socket.SOL_SOCKET, attach_filter, struct.pack("HP", 1, ctypes.addressof(drop_all)))
+        assert await is_lost(engine)
 
 
 @on("asyncpg")

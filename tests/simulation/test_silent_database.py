@@ -30,23 +30,25 @@ class Server:
 
 
 class Connection:
-    user, deadline, is_doubted, is_marked, is_open, claim = None, inf, False, True, True, None
+    user, deadline, is_doubted, is_unreachable, is_open, claim = None, inf, False, False, True, None
 
-    def __init__(self, server, process):
-        self.server, self.process, self.session = server, process, next(server.numbers)
+    def __init__(self, server, process, is_direct):
+        self.host, self.process, self.session = server, process, next(server.numbers)
+        self.server = server.name if is_direct and not server.is_frozen else None
         self.opened_at = self.used_since = process.inspector.now
         server.sessions[self.session] = self
         process.inspector.connections.add(self)
+        process.inspector.begin_heartbeat()
 
     def end(self, reason=None):
         self.is_open = False
-        self.server.sessions.pop(self.session, None)
+        self.host.sessions.pop(self.session, None)
 
     async def execute(self):
         await asyncio.sleep(0.3)
-        while self.server.is_frozen and self.is_open:
+        while self.host.is_frozen and self.is_open:
             await asyncio.sleep(0.3)
-        if self.session not in self.server.sessions:
+        if self.session not in self.host.sessions:
             raise ConnectionError
 
 
@@ -60,8 +62,8 @@ class Probe:
         if server.is_frozen:
             return
         server.heartbeats[self._process] = now = time.time()
-        alive = {process for process, at in server.heartbeats.items() if now - at <= HEARTBEAT_SECONDS}
-        orphans = {(session, 0) for session, each in server.sessions.items() if each.process not in alive}
+        stopped = {process for process, at in server.heartbeats.items() if now - at > HEARTBEAT_SECONDS}
+        orphans = {(session, 0) for session, each in server.sessions.items() if each.process in stopped}
         self.outcome = Survey(server.name, self._is_direct, dict.fromkeys(server.sessions, False), orphans)
         for session, _ in frozen & orphans:
             del server.sessions[session]
@@ -96,14 +98,14 @@ class WatchedStage(Stage):
 
     @contextmanager
     def _session(self, process):
-        connection = Connection(self.server, process)
+        connection = Connection(self.server, process, self.is_direct)
         try:
             yield connection
         finally:
             connection.end()
 
     async def _book_once(self, connection, entry):
-        if all(each.claim != entry for each in connection.server.sessions.values()):
+        if all(each.claim != entry for each in connection.host.sessions.values()):
             connection.claim = entry
         await connection.execute()
         if connection.claim:

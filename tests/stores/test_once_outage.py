@@ -9,6 +9,7 @@ from sqlalchemy.ext.asyncio import async_sessionmaker
 from sqlalchemy.orm import Session
 
 from acemq import DbIdempotencyStore, PartitionFailure, RetryPolicy, Topology
+from acemq.core.consuming.lease_standby import is_standby_thread
 from acemq.stores import IdempotencyClaim
 from tests.proxy import Proxy
 from tests.stores.places import engine_for
@@ -122,7 +123,7 @@ async def test_a_connection_to_a_read_only_server_is_not_used_again(billing, mq)
     async with billing.engine.begin() as connection:
         await connection.execute(text("SET default_transaction_read_only = on"))
     opened = []
-    event.listen(billing.engine.sync_engine, "connect", lambda *_: opened.append(1))
+    event.listen(billing.engine.sync_engine, "connect", lambda *_: is_standby_thread() or opened.append(1))
 
     async def handle(message, unit):
         await bill(unit)

@@ -6,6 +6,8 @@ import selectors
 from contextlib import suppress
 from typing import Any
 
+LOGIN_READ_TIMEOUT = 10.0
+"""PyMySQL limits a login only by `read_timeout`. The identity of this object tells it from a setting of the program."""
 _COMMAND_IN_PROGRESS = 1
 """`PQTRANS_ACTIVE` of libpq."""
 
@@ -69,6 +71,12 @@ def session_id(raw: Any) -> int | None:
             return int(raw.get_server_pid())
         return int(raw.thread_id() if hasattr(raw, "thread_id") else raw.info.backend_pid)
     return None
+
+
+def lift_read_timeout(raw: Any) -> None:
+    """Let the queries of PyMySQL take any time, unless the program has limited them."""
+    if getattr(raw, "_read_timeout", None) is LOGIN_READ_TIMEOUT:
+        raw._read_timeout = None
 
 
 def user_name(raw: Any) -> object:

@@ -11,6 +11,7 @@ from django.db import connections
 
 from acemq._drivers.sql.asyncmy_driver import URL_OPTIONS
 from acemq._drivers.sql.borrowed_connection import is_driver_connection
+from acemq._drivers.sql.driver_connection import LOGIN_READ_TIMEOUT
 from acemq.errors import ConfigurationError
 
 VENDORS = ("postgresql", "mysql", "sqlite")
@@ -80,6 +81,8 @@ def _of_mysql(options: Mapping[str, Any], host: str) -> dict[str, str]:
     tls = options.get("ssl")
     files: Mapping[str, Any] = cast("Mapping[str, Any]", tls) if isinstance(tls, Mapping) else {}
     given = {**options, **{f"ssl_{key}": value for key, value in files.items()}}
+    if given.get("read_timeout") is LOGIN_READ_TIMEOUT:
+        del given["read_timeout"]
     if tls and not given.keys() & {"ssl_ca", "ssl_capath"}:  # Django's connection is encrypted, so this one must be
         given.setdefault("ssl_mode", "required")
     # The store needs its own character set, and its own way to end transactions.

@@ -11,6 +11,7 @@ from django.db import connections
 from django.db.backends.signals import connection_created
 
 from acemq._drivers.django import watches
+from acemq._drivers.sql.driver_connection import LOGIN_READ_TIMEOUT, lift_read_timeout
 from acemq._drivers.sql.watch.connections import WatchedConnection
 from acemq._drivers.sql.watch.probe import Probe
 from acemq._drivers.sql.watch.thread import Watch
@@ -27,21 +28,28 @@ def watch_alias(alias: str) -> None:
         watches[alias].is_worker = True
 
 
+def _lift_read_timeout(connection: Any, **_: object) -> None:
+    lift_read_timeout(connection.connection)
+
+
 class DjangoWatch(Watch):
     def __init__(self, alias: str) -> None:
-        database = connections[alias]
+        database: Any = connections[alias]
         super().__init__(repr(alias), database.vendor, self._connect_probe, is_async=False)
         self._alias = alias
         self._states: WeakKeyDictionary[object, WatchedConnection] = WeakKeyDictionary()
         database.settings_dict["OPTIONS"].setdefault("connect_timeout", CONNECT_TIMEOUT_SECONDS)
         connection_created.connect(self._on_connect)
+        if database.Database.__name__ == "pymysql":
+            connection_created.connect(_lift_read_timeout)
+            database.settings_dict["OPTIONS"].setdefault("read_timeout", LOGIN_READ_TIMEOUT)
 
     def state_of(self, raw: object) -> WatchedConnection:
         if (connection := self._states.get(raw)) is None:
             connection = self._states[raw] = self.add(raw)
-        if self.has_outdated_mark(connection):
+        if connection.is_of_worker is not self.is_worker:
             with suppress(Exception):  # A cluster may refuse the lock. The next query reports a lost connection.
-                self.update_mark(connection, raw)
+                self.introduce(connection, raw)
         return connection
 
     def _on_connect(self, connection: Any, **_: object) -> None:
@@ -64,6 +72,7 @@ class DjangoWatch(Watch):
         database: Any = connections[self._alias]
         with closing(database.Database.connect(**database.get_connection_params())) as connection:
             probe.note_login(connection)
+            lift_read_timeout(connection)
             if database.vendor == "postgresql":
                 connection.autocommit = True
             else:

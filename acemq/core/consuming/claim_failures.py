@@ -33,6 +33,8 @@ class ClaimFailures:
         """The error of the last failed call."""
         self.unanswered = 0
         """Number of claims that wait for the store's answer."""
+        self.in_transaction: dict[object, Message[Any]] = {}
+        """The runs of `once()` that have their claim, each with its message. Threads change it, too."""
         self.store: IdempotencyStore | None = None
         """The store in which the consumer claims its messages, once that is known."""
 

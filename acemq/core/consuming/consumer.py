@@ -236,13 +236,16 @@ class Consumer(AnyConsumer):
         return None
 
     @property
-    def holders(self) -> Mapping[Message[Any], asyncio.Task[Any]]:
-        """The messages in work that hold up a partition or a key, each with its worker."""
-        return {}
+    def holders(self) -> Mapping[Message[Any], asyncio.Task[Any] | None]:
+        """The messages in work that hold up a partition, a key or a transaction, each with its worker if that is known.
+
+        A transaction whose connection is stuck in a proxy looks like one whose handler pauses, so only a limit ends it.
+        """
+        return {} if self._has_time_limit else dict.fromkeys(self.claim_failures.in_transaction.copy().values())
 
     def held_by(self, message: Message[Any]) -> str:
         """Return what one of the `holders` holds up, for an operator."""
-        return f"queue {self.queue!r}"
+        return "a transaction of the database"
 
     def running_tasks(self) -> Iterable[asyncio.Task[Any]]:
         """Return the tasks that handle messages: the busy workers, and the tasks of their handlers."""

@@ -98,7 +98,8 @@ def _has_work(consumer: Consumer) -> bool:
 
 
 def _wait_of(message: Message[Any], consumer: Consumer) -> str:
-    if noted := consumer.waits.of_work(message) or consumer.waits.of(consumer.holders[message]):
+    worker = consumer.holders.get(message)
+    if noted := consumer.waits.of_work(message) or (worker and consumer.waits.of(worker)):
         return noted
     return "the broker to take its acknowledgement" if message.is_over else f"its handler {consumer.handler!r}"
 

@@ -60,7 +60,7 @@ class OnceRun:
         async with self._end as end:
             self._work = self._database.new_work(self._function, self._stages, end)
             self._note(self._begin_wait)
-            end.callback(self._note, self._end_wait)
+            end.callback(self._note, self._end_run)
             # The dependency of the session may already wait for the pool, which must cost the message no attempt.
             end.enter_context(self._until_claim).enter_context(self._place.outside_time_limit())
             self._until_claim.enter_context(waiting_in_block("a connection to the database, or its claim there"))
@@ -102,6 +102,12 @@ class OnceRun:
             self._is_waiting = False
             failures.unanswered -= 1
 
+    def _end_run(self, failures: ClaimFailures) -> None:
+        if self in failures.in_transaction:
+            del failures.in_transaction[self]
+        else:
+            self._end_wait(failures)
+
     async def _claim_and_work(self, **_: object) -> Ack | None:
         self._has_sessions = True
         with self._until_claim:
@@ -118,6 +124,8 @@ class OnceRun:
             return UNCLAIMED if "in_progress" in answers else DUPLICATE
         keys = [key for key in self._by_key if claims[key].answer == "claimed"]
         self.claimed = [self._by_key[key] for key in keys]
+        if self._failures is not None:
+            self._failures.in_transaction[self] = self._message
         return await self._handle(claims[keys[0]].token)
 
     async def _claim_all(self) -> dict[str, IdempotencyClaim]:

@@ -11,7 +11,7 @@ from contextlib import suppress
 from math import inf
 from typing import Any
 
-from acemq._drivers.sockets import borrow_socket, keep_alive, shut_down
+from acemq._drivers.sockets import borrow_socket, is_unacknowledged, keep_alive, shut_down
 from acemq._drivers.sql.driver_connection import session_id, socket_number, user_name
 
 
@@ -28,8 +28,10 @@ class WatchedConnection:
         self.deadline = inf
         self.is_doubted = False
         """Whether it is older than a failover, and has completed no work since."""
-        self.is_marked: bool | None = None
-        """Whether other processes may end its session if this one freezes. It is `None` before the attempt to mark."""
+        self.server: str | None = None
+        """The server of its session. It is `None` before the introduction, and behind a pooler."""
+        self.is_of_worker: bool | None = None
+        """Whether it was introduced as a connection of a worker. It is `None` before the introduction."""
         self.end_reason: str | None = None
         self._number = socket_number(raw)
         self.identity = _identity_of(self._number)
@@ -38,6 +40,10 @@ class WatchedConnection:
     @property
     def is_open(self) -> bool:
         return self.end_reason is None and self.identity is not None and _identity_of(self._number) == self.identity
+
+    @property
+    def is_unreachable(self) -> bool:
+        return is_unacknowledged(self._number)
 
     def end(self, reason: str) -> None:
         self.end_reason = reason

@@ -63,9 +63,9 @@ class EngineWatch(Watch):
     def ensure_marked(self, pooled: PoolProxiedConnection) -> WatchedConnection:
         """Return the state of a connection, which may have left its pool before this process was a worker."""
         connection = self._state_of(pooled)
-        if self.has_outdated_mark(connection):
+        if connection.is_of_worker is not self.is_worker:
             with suppress(Exception):  # A cluster may refuse the lock. The next statement reports a lost connection.
-                self.update_mark(connection, pooled)
+                self.introduce(connection, pooled)
         return connection
 
     def note_held_claim_of(self, engine: sa.Engine) -> None:
@@ -107,10 +107,10 @@ class EngineWatch(Watch):
         if connection.end_reason is not None:
             raise exc.DisconnectionError(connection.end_reason)
         self.wake()
-        if self.is_worker and self.has_outdated_mark(connection):
+        if connection.is_of_worker is not self.is_worker:
             try:
                 try:
-                    self.update_mark(connection, of_pep_249)
+                    self.introduce(connection, of_pep_249)
                 finally:
                     of_pep_249.commit()  # A rollback would undo the settings that the program has made on connecting.
             except Exception as error:  # A cluster may refuse the lock, and the connection then works without it.

@@ -1,11 +1,13 @@
 """The rules of a watch. The duration of a statement is never a reason to end it.
 
-A probe asks the server for its sessions in each round. A connection is ended in three cases:
+A probe asks one server for its sessions in each round. An address may lead to several, so the probe decides nothing
+about a connection to another server. A connection is ended in four cases:
 
-- The server at the address does not have its session.
+- Its server does not have its session.
 - The probe gets no answer, and neither do new logins.
-- Another server answers, or only a new probe gets answers. Older connections then have one round to complete their
-  work, unless the server is running their statement. This case needs no sessions, so it holds behind a pooler.
+- The probe gets no answer, and then a new probe or another server does answer. Older connections have one round to
+  complete their work, unless the server is running their statement. This case also holds behind a pooler.
+- The other machine no longer acknowledges its packets.
 
 Time is counted in ticks of about a second, so a process that was itself frozen does not blame the server.
 """
@@ -55,7 +57,8 @@ class Inspector:
         self._heard_at = 0
         self._failures = 0
         self._latest: Survey | None = None
-        self._latest_at = 0
+        self._has_missed_answer = False
+        """Whether a probe that had logged in was overdue since the latest survey."""
         self._orphan_rounds: dict[Orphan, int] = {}
 
     @property
@@ -76,10 +79,16 @@ class Inspector:
         if is_worker and self._is_silent:  # A plain handler keeps its partition for as long as its login waits.
             self._give_up_logins(before=self.now - ROUND_TICKS)
         if self.now >= self._next_round_at:
+            self._end((each for each in self.connections.copy() if each.is_unreachable), "their packets are lost")
             if is_worker or self._has_long_use():
                 self._begin_round()
             else:
                 self.rest()
+
+    def begin_heartbeat(self) -> None:
+        """Any thread may ask for the first round at the next tick, because an earlier freeze would go unnoticed."""
+        if self._current is None and self._latest is None and not self._failures:
+            self._next_round_at = self.now
 
     def rest(self) -> None:
         """Close the probes, and forget their answers."""
@@ -112,7 +121,7 @@ class Inspector:
             self._note_no_answer(self._current)
         overdue = self._overdue
         if overdue is not None and overdue.probe.has_logged_in and self._is_silent:
-            self._end(self._opened_before(self.now - 1), f"it has not answered for {SILENCE_TICKS} s")
+            self._end(self._probed_before(self.now - 1), f"it has not answered for {SILENCE_TICKS} s")
         inquiry = self._current = self._current or _Inquiry(self._open_probe(), self.now)
         inquiry.asked_at = self.now
         inquiry.is_read = False
@@ -123,6 +132,7 @@ class Inspector:
 
     def _note_no_answer(self, inquiry: _Inquiry) -> None:
         self._orphan_rounds = {}
+        self._has_missed_answer |= inquiry.probe.has_logged_in
         if self._overdue is None:
             self._overdue = inquiry
             self._current = None
@@ -184,46 +194,48 @@ class Inspector:
     def _judge(self, inquiry: _Inquiry, survey: Survey) -> None:
         self._heard_at = self.now
         self._orphan_rounds = {each: self._orphan_rounds.get(each, 0) + 1 for each in survey.orphans}
-        running = {session for session, is_running in survey.sessions.items() if is_running and survey.is_direct}
-        stuck = (each for each in self.connections.copy() if each.is_doubted and each.session not in running)
+        running = {(survey.server, session) for session, is_running in survey.sessions.items() if is_running}
+        doubted = (each for each in self.connections.copy() if each.is_doubted)
+        stuck = (each for each in doubted if (each.server, each.session) not in running)
         self._end(stuck, "only newer connections get answers, as after a failover")
         self._give_up_logins(before=min(inquiry.opened_at, self.now - ROUND_TICKS))
         self._doubt_after_failover(inquiry, survey)
         self._latest = survey
-        self._latest_at = inquiry.asked_at
+        self._has_missed_answer = False
         if survey.is_direct:
             self._end_without_session(inquiry, survey)
+        servers = {each.server for each in self.connections.copy()} - {None}
+        if servers and survey.server not in servers:  # The next probe may reach a server that this process uses.
+            self._close_current()
 
     def _doubt_after_failover(self, inquiry: _Inquiry, survey: Survey) -> None:
         doubted: list[WatchedConnection] = []
-        if self._latest is not None and self._latest.server != survey.server:
-            doubted += self._opened_before(self._latest_at if survey.is_direct else inquiry.asked_at)
+        if self._has_missed_answer and self._latest is not None and self._latest.server != survey.server:
+            doubted += self._probed_before(inquiry.asked_at)
         overdue = self._overdue
         if overdue is not None and overdue.probe.has_logged_in and not overdue.is_overtaken:
             overdue.is_overtaken = True
-            doubted += self._opened_before(overdue.asked_at + 1 if survey.is_direct else inquiry.asked_at)
+            doubted += self._probed_before(overdue.asked_at + 1 if survey.is_direct else inquiry.asked_at)
         else:
             self._close_overdue()
         for each in doubted:
             each.is_doubted = True
 
     def _end_without_session(self, inquiry: _Inquiry, survey: Survey) -> None:
-        visible = (each for each in self._opened_before(inquiry.asked_at) if each.user == survey.user)
-        missing = [each for each in visible if each.session not in survey.sessions and each.is_open]
-        if all(each.opened_at < inquiry.opened_at for each in missing):
-            self._end(missing, "the server at this address does not have their sessions, as after a failover")
-        else:
-            # The probe itself may be on a former server, so a new one must confirm this.
-            self._close_current()
-            self._next_round_at = self.now
+        visible = (each for each in self._probed_before(inquiry.asked_at) if each.user == survey.user)
+        # A new connection has one round to tell its server.
+        located = (each for each in visible if each.server or each.opened_at < inquiry.asked_at - ROUND_TICKS)
+        self._end((each for each in located if each.session not in survey.sessions), "it does not have their sessions")
 
     def _give_up_logins(self, *, before: int) -> None:
         for login in self.logins.copy():
             if login.began_at < before:
                 login.give_up()
 
-    def _opened_before(self, tick: int) -> list[WatchedConnection]:
-        return [each for each in self.connections.copy() if each.opened_at < tick]
+    def _probed_before(self, tick: int) -> list[WatchedConnection]:
+        """Return the older connections, except those to another server than that of the latest survey."""
+        server = None if self._latest is None else self._latest.server
+        return [each for each in self.connections.copy() if each.opened_at < tick and each.server in (None, server)]
 
     def _end(self, connections: Iterable[WatchedConnection], reason: str) -> None:
         ending = [each for each in connections if each.is_open]

@@ -37,7 +37,7 @@ class Survey(msgspec.Struct, frozen=True):
 
     server: str
     is_direct: bool
-    """Whether connections have their sessions on this server. With a pooler or among replicas, they need not."""
+    """Whether the probe has a session of its own on a writable server. Behind a pooler, it has none."""
     sessions: Mapping[int, bool]
     """Says for each session whether it is running a statement. A wait for a lock counts as running."""
     orphans: Set[Orphan]
@@ -90,8 +90,6 @@ class Probe:
     def _serve(self) -> None:
         question = self._questions.get()
         with self._connect(self) as connection:
-            for statement in self._statements.set_up():
-                execute(connection, statement)
             before: Set[int] = set()
             while question is not None and not self._is_closed:
                 own, frozen = question

@@ -1,8 +1,9 @@
 """The statements of a watch. They need no table and no right beyond the login.
 
 A worker *marks* its sessions with an advisory lock, and its probe holds further locks as a heartbeat. A marked session
-without a heartbeat is an *orphan*, and so is one whose worker has closed the connection without the server noticing.
-The sessions of other programs and of older versions have no mark.
+is an *orphan* if that heartbeat has grown old although the probe could renew it, or if its worker has closed the
+connection without the server noticing. A missing heartbeat proves nothing, as the probe may be refused or on another
+server. The sessions of other programs and of older versions have no mark.
 """
 
 from __future__ import annotations
@@ -34,21 +35,20 @@ def execute(connection: Any, statement: str) -> list[Any]:
 
 
 class PostgresStatements:
-    def set_up(self) -> list[str]:
-        return []
+    _SERVER = "extract(epoch FROM pg_postmaster_start_time())::text"
 
-    def mark(self, watch: int, session: int) -> str:
-        return f"SELECT pg_try_advisory_lock_shared({_MARK}, {watch}) WHERE pg_backend_pid() = {session}"
-
-    def unmark(self, watch: int, session: int) -> str:
-        return f"SELECT pg_advisory_unlock_shared({_MARK}, {watch})"
+    def introduce(self, watch: int, session: int, *, marks: bool) -> str:
+        """Return the server of a session, and mark that if asked to. Behind a pooler, there is no row and no mark."""
+        mark = f"pg_try_advisory_lock_shared({_MARK}, {watch})" if marks else "0"
+        return f"SELECT {self._SERVER}, {mark} WHERE pg_backend_pid() = {session}"
 
     def survey(self, watch: int, own: Set[int], closed: Set[int]) -> str:
         """Renew the heartbeat, and return a row for each session.
 
         The columns are the server, the own session unless this is a replica, a session, whether that is running, and
         its transaction if it is an orphan. Behind a pooler, heartbeats stay on any session, so each survey releases
-        the old ones that it finds on its own.
+        those on its own that are no longer evidence. A full pooler also stops a heartbeat. It is known to have room if
+        a session with that heartbeat is idle, or has served this watch, too.
         """
         second = "floor(extract(epoch FROM clock_timestamp()))::bigint"
         return f"""
@@ -56,22 +56,30 @@ WITH locks AS (
     SELECT pid, classid::bigint AS kind, objid::bigint AS watch FROM pg_locks
     WHERE locktype = 'advisory' AND objsubid = 2 AND mode = 'ShareLock'
 ), heartbeats AS (
-    SELECT *, (({second} - kind) & 65535) > {HEARTBEAT_SECONDS} AS is_old FROM locks
+    SELECT *, ({second} - kind) & 65535 AS age FROM locks
     WHERE kind - {_HEARTBEAT} BETWEEN 0 AND 65535
+), marks AS (
+    SELECT * FROM locks WHERE kind IN ({_MARK}, {_TRANSACTION_MARK})
+), stopped AS (
+    SELECT * FROM heartbeats WHERE watch <> {watch} AND watch IN (SELECT watch FROM marks)
+    AND watch NOT IN (SELECT watch FROM heartbeats WHERE age <= {HEARTBEAT_SECONDS})
+), frozen AS (
+    SELECT watch FROM stopped JOIN pg_stat_activity USING (pid)
+    WHERE state = 'idle' OR pid IN (SELECT pid FROM heartbeats WHERE watch = {watch})
 )
-SELECT extract(epoch FROM pg_postmaster_start_time())::text,
+SELECT {self._SERVER},
     CASE WHEN NOT pg_is_in_recovery() THEN pg_backend_pid() END,
     pid,
     wait_event_type IS DISTINCT FROM 'Client',
     CASE WHEN pid IN (
-        SELECT pid FROM locks WHERE kind IN ({_MARK}, {_TRANSACTION_MARK}) AND watch NOT IN (0, {watch})
-        AND watch NOT IN (SELECT watch FROM heartbeats WHERE NOT is_old)
+        SELECT pid FROM marks JOIN frozen USING (watch)
         UNION ALL
         SELECT pid FROM locks WHERE kind = {_MARK} AND watch = {watch} AND pid <> ALL(ARRAY{sorted(own)}::int[])
     ) AND datname = current_database() THEN (extract(epoch FROM xact_start) * 1000)::bigint END,
     (SELECT pg_try_advisory_lock_shared(({_HEARTBEAT} + ({second} & 65535))::int, {watch})),
     (SELECT count(pg_advisory_unlock_shared(kind::int, watch::int)) FROM heartbeats
-        WHERE is_old AND pid = pg_backend_pid())
+        WHERE pid = pg_backend_pid() AND age > {2 * HEARTBEAT_SECONDS}
+        AND (watch = {watch} OR pid NOT IN (SELECT pid FROM stopped)))
 FROM pg_stat_activity"""
 
     def end(self, session: int, transaction: int) -> str:
@@ -84,33 +92,53 @@ FROM pg_stat_activity"""
 class MySqlStatements:
     """MySQL shows transactions only to administrators, so the idle sessions of a frozen worker are orphans, too."""
 
-    def set_up(self) -> list[str]:
-        """The heartbeat ends with the session of the probe."""
-        return [f"SET wait_timeout = {HEARTBEAT_SECONDS}"]
+    _SERVER = "CONCAT_WS(' ', @@hostname, @@port, @@server_id)"
 
-    def mark(self, watch: int, session: int) -> str:
-        return f"SELECT GET_LOCK('acemq session {session}', 0) FROM DUAL WHERE CONNECTION_ID() = {session}"
-
-    def unmark(self, watch: int, session: int) -> str:
-        return f"SELECT RELEASE_LOCK('acemq session {session}')"
+    def introduce(self, watch: int, session: int, *, marks: bool) -> str:
+        probe = f"COALESCE(IS_USED_LOCK('acemq watch {watch}'), 0)"
+        mark = f"{_take(_mark_name(session, watch))}, {_take(_link_name(session, probe))}" if marks else "0"
+        return f"SELECT {self._SERVER}, {mark} FROM DUAL WHERE CONNECTION_ID() = {session}"
 
     def survey(self, watch: int, own: Set[int], closed: Set[int]) -> str:
-        """Return the same columns as on PostgreSQL. The probe holds one lock for each session of its process."""
-        name = "'acemq heartbeat {}'".format
-        locks = [f"IF(IS_FREE_LOCK({name(each)}), GET_LOCK({name(each)}, 0), 0)" for each in own]
-        locks += [f"RELEASE_LOCK({name(each)})" for each in closed]
+        """Return the same columns as on PostgreSQL. The age of a heartbeat is the idle time of its probe.
+
+        MySQL cannot list locks, so a further one links each marked session to its probe. The later of the two takes it.
+        """
+        this = "CONNECTION_ID()"
+        locks = [_take(f"'acemq watch {watch}'"), _take(f"CONCAT('acemq probe ', {this})")]
+        locks += [f"IF(IS_USED_LOCK({_mark_name(each, watch)}), {_take(_link_name(each, this))}, 0)" for each in own]
+        locks += [f"RELEASE_LOCK({_link_name(each, this)})" for each in closed]
+        is_linked = f"IS_USED_LOCK({_link_name('sessions.id', 'probe')})"
         return f"""
-SELECT CONCAT_WS(' ', @@hostname, @@port, @@server_id),
-    IF(CONCAT(@@read_only) IN ('0', 'OFF') AND NOT @@innodb_read_only, CONNECTION_ID(), NULL),
+WITH probes AS (
+    SELECT DISTINCT id AS probe, command = 'Sleep' AND time > {HEARTBEAT_SECONDS} AS is_old
+    FROM information_schema.processlist WHERE IS_USED_LOCK(CONCAT('acemq probe ', id))
+)
+SELECT {self._SERVER},
+    IF(CONCAT(@@read_only) IN ('0', 'OFF') AND NOT @@innodb_read_only, {this}, NULL),
     id,
     command <> 'Sleep' OR time < 1,
-    IF(db = DATABASE() AND IS_USED_LOCK(CONCAT('acemq session ', id)) = id
-        AND IS_FREE_LOCK(CONCAT('acemq heartbeat ', id)), 0, NULL),
-    IF(id = CONNECTION_ID(), CONCAT_WS('', {", ".join(locks) or 0}), NULL)
-FROM information_schema.processlist"""
+    CASE WHEN IS_USED_LOCK({_mark_name("id", watch)}) THEN IF(id IN ({", ".join(map(str, own)) or 0}), NULL, 0)
+        WHEN db = DATABASE() AND EXISTS (SELECT 1 FROM probes WHERE is_old AND {is_linked})
+        THEN IF(EXISTS (SELECT 1 FROM probes WHERE NOT is_old AND {is_linked}), NULL, 0) END,
+    IF(id = {this}, CONCAT_WS('', {", ".join(locks)}), NULL)
+FROM information_schema.processlist AS sessions"""
 
     def end(self, session: int, transaction: int) -> str:
         return f"KILL {session}"
+
+
+def _mark_name(session: int | str, watch: int) -> str:
+    return f"CONCAT('acemq session ', {session}, ' of watch {watch}')"
+
+
+def _link_name(session: int | str, probe: str) -> str:
+    return f"CONCAT('acemq session ', {session}, ' of probe ', {probe})"
+
+
+def _take(name: str) -> str:
+    """MySQL counts how often a session has taken a lock, and would need as many releases."""
+    return f"IF(IS_FREE_LOCK({name}), GET_LOCK({name}, 0), 0)"
 
 
 WatchStatements: TypeAlias = PostgresStatements | MySqlStatements

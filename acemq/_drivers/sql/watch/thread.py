@@ -51,23 +51,22 @@ class Watch:
 
     @property
     def mark_of_claims(self) -> int:
-        """The value for `CLAIMING_WATCH`."""
+        """The value for `CLAIMING_WATCH`. Behind a pooler, the last heartbeat of a refused probe stays and ages."""
         return 0 if self.inspector.is_refused else self.id
 
-    def has_outdated_mark(self, connection: WatchedConnection) -> bool:
-        """A process that can send no heartbeat must have no marks, or the others would take it for frozen."""
-        return bool(connection.is_marked) if self.inspector.is_refused else connection.is_marked is None
-
-    def update_mark(self, connection: WatchedConnection, of_pep_249: object) -> None:
-        """Set the mark that is missing, or remove the one that is there. Raises the error of the driver."""
+    def introduce(self, connection: WatchedConnection, of_pep_249: object) -> None:
+        """Learn the server of a connection, and mark the session of a worker. Raises the error of the driver."""
+        connection.is_of_worker = self.is_worker  # A refusal is not tried again.
         if connection.session is None or not connection.is_open:
-            connection.is_marked = False
-        elif connection.is_marked:
-            execute(of_pep_249, self._statements.unmark(self.id, connection.session))
-            connection.is_marked = None
-        else:
-            connection.is_marked = False  # A refusal is not tried again.
-            connection.is_marked = bool(execute(of_pep_249, self._statements.mark(self.id, connection.session)))
+            return
+        try:
+            rows = execute(of_pep_249, self._statements.introduce(self.id, connection.session, marks=self.is_worker))
+        except Exception:
+            connection.server = connection.server or "a server that no probe finds"
+            raise
+        connection.server = rows[0][0] if rows else None
+        if self.is_worker:
+            self.inspector.begin_heartbeat()
 
     @contextmanager
     def claiming(self, connection: WatchedConnection) -> Generator[None]:

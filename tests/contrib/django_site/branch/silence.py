@@ -1,12 +1,15 @@
 """A failover: the open connection of the handler goes silent, and new ones reach the server."""
 
 import asyncio
+import socket
 
+import pytest
 from bank.models import Booking
-from django.db import connection
+from django.db import OperationalError, connection
 
 from acemq import App, RetryPolicy, Topology
 from acemq._drivers.sql.watch import thread
+from acemq.contrib.django.watch import CONNECT_TIMEOUT_SECONDS
 from tests.proxy import Proxy
 from tests.waiting import until
 
@@ -47,8 +50,22 @@ async def fail_over_in_handler(database):
     database["PORT"] = port
 
 
+def log_in_to_frozen_server(database):
+    connection.close()
+    port = database["PORT"]
+    with socket.create_server((database["HOST"], 0)) as frozen:
+        database["PORT"] = frozen.getsockname()[1]
+        with pytest.raises(OperationalError):
+            connection.ensure_connection()
+    database["PORT"] = port
+    if connection.vendor == "mysql":
+        with connection.cursor() as cursor:
+            cursor.execute(f"DO SLEEP({CONNECT_TIMEOUT_SECONDS + 1})")
+
+
 def main():
     thread.TICK_SECONDS = 0.2
     asyncio.run(fail_over(connection.settings_dict))
     asyncio.run(fail_over_in_handler(connection.settings_dict))
+    log_in_to_frozen_server(connection.settings_dict)
     print("rows:", Booking.objects.count())
