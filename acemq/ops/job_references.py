@@ -26,7 +26,8 @@ async def ids_referred_to(jobs: Jobs, call_seconds: float | None) -> set[str]:
         page = await asyncio.wait_for(store.page(Place.ACTIVE, JobFilter(), after, _JOBS_PER_CALL), call_seconds)
         for job in page.rows:
             steps = await asyncio.wait_for(store.steps(job.id), call_seconds)
-            values = [await payloads.read_stored(each.payload, each.content_type) for each in (job, *steps.values())]
+            values = [await payloads.read_stored(each.payload, each.content_type) for each in steps.values()]
+            values.append(await payloads.read_stored(job.payload, job.content_type))
             ids.update(job.after, _JOB_ID.findall(repr(values)))
         if (after := page.next) is None:
             return ids

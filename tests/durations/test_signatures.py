@@ -27,6 +27,7 @@ INTERNAL = {
     *("AnyConsumer.within", "Profile.with_terms", "RetryPolicy.decide", "RetryPolicy.jittered", "Task.with_timeout"),
     *("DbOutboxStore.is_unattended", "MemoryOutboxStore.is_unattended", "Worker.within"),
     *("DbOutboxStore.postpone", "MemoryOutboxStore.postpone"),
+    *("DbIdempotencyStore.claim_new_on", "DbIdempotencyStore.renew_apart", "RedisIdempotencyStore.renew_apart"),
 }
 """Constructors and methods that only acemq calls."""
 
@@ -101,8 +102,11 @@ CONVERTERS = re.compile(
 """They return the `timedelta` for a number. A caller that goes on with its own value fails later."""
 
 
-CHECKED_AHEAD = {"checks.py: check_duration(name, value, zero=name == 'delay')"}
-"""This call refuses wrong options of a publish early. Each reader of such an option converts it."""
+CHECKED_AHEAD = {
+    "checks.py: check_duration(name, value, zero=name == 'delay')",
+    "registration.py: optional_span('give_up_after', policy.max_age)",
+}
+"""These calls only refuse wrong values. Each reader converts an option of a publish, and a policy converts its own."""
 
 
 def drops_its_result(call, parents):
