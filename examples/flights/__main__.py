@@ -31,7 +31,7 @@ import acemq
 from acemq import AceMQ, AcemqError, MemoryIdempotencyStore, Pipeline, RetryPolicy, RunningPipeline
 from examples.flights import ledger, report, tables
 from examples.flights.account import Sums, dead_letters_of, remove_queue, sums_of, take_stock
-from examples.flights.flights import Desk, Row, UnknownAirport
+from examples.flights.flights import Desk, Row, UnknownAirport, read_rows
 from examples.flights.logbook import Logbook, Sender, log_of, sender_to
 
 FIRST = Sums(recorded=1_721, ended_early=12, dead=52)
@@ -43,7 +43,7 @@ FILE = "sqlite:///"
 
 async def demo(url: str, data: Path, limit: timedelta, departures: int | None = None) -> None:
     """Run all stages, with all departures or the first ones. Raises `WrongSums` after a stage with wrong sums."""
-    rows = [Row(**line) for line in tables.read(data / "flights-2013-01.csv")][:departures]
+    rows = read_rows(data / "flights-2013-01.csv")[:departures]
     airports = tables.read_airports(data / "airports.csv")
     expected = FIRST if departures is None else sums_of(rows, airports)
     database = Path(url.removeprefix(FILE)) if url.startswith(FILE) else None
@@ -193,7 +193,7 @@ def remove_file(url: str) -> None:
 
 
 def main() -> int:
-    """Run the example and return its exit code: 1 if a sum is wrong or the broker fails."""
+    """Run the example and return its exit code: 1 if a sum or a file is wrong, or the broker fails."""
     parser = argparse.ArgumentParser(prog="python -m examples.flights", description="Environment: ACEMQ_URL.")
     parser.add_argument("--data", type=Path, default=Path(__file__).with_name("data"), help="folder of the CSV files")
     parser.add_argument("--file", type=Path, default=Path("flights-demo.db"), help="file of the broker (%(default)s)")
@@ -214,7 +214,7 @@ def main() -> int:
         print(f"Wrong:\n{wrong}", file=sys.stderr)
         remove_file(url)
         return 1
-    except (AcemqError, OSError) as error:  # a TimeoutError is an OSError
+    except (AcemqError, OSError, tables.UnreadableTable) as error:  # a TimeoutError is an OSError
         print(f"{type(error).__name__}: {error}", file=sys.stderr)
         return 1
     except KeyboardInterrupt:

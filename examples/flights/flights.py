@@ -7,15 +7,17 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from datetime import datetime, timedelta
+from pathlib import Path
 
+from examples.flights import tables
 from examples.flights.tables import Airport, known
 
 
 @dataclass(frozen=True)
 class Row:
-    """A line of the file, as unchecked text."""
+    """A line of the file, as text."""
 
     year: str
     month: str
@@ -41,6 +43,21 @@ class Row:
     def key(self) -> str:
         """Unique name of the flight, such as `B6 725 of 2013-01-01`."""
         return f"{self.carrier} {self.flight} of {self.year}-{self.month:>02}-{self.day:>02}"
+
+
+def read_rows(path: Path) -> list[Row]:
+    """Return the flights of a file. Raises `UnreadableTable` for a field that the steps would misread."""
+    columns: dict[str, tables.Column] = {
+        **dict.fromkeys((field.name for field in fields(Row)), str),
+        **dict.fromkeys(("year", "month", "day", "flight", "minute"), tables.whole),
+        **dict.fromkeys(("dep_time", "dep_delay", "arr_delay"), tables.whole_or_unknown),
+        **dict.fromkeys(("carrier", "origin", "dest"), tables.code),
+        "time_hour": tables.utc_time,
+    }
+    rows = [Row(**line) for line in tables.read(path, columns)]
+    if not rows:
+        raise tables.UnreadableTable(f"{path}: no flight follows the header; export the file again")
+    return rows
 
 
 @dataclass(frozen=True)

@@ -57,7 +57,7 @@ def show_arrivals(arrivals: Iterable[Arrival], airlines: Mapping[str, str]) -> N
     table = _table("airline", "arrivals", "minutes late")
     for carrier in sorted(late, key=lambda carrier: -len(late[carrier]))[:5]:
         mean = sum(late[carrier], timedelta()) / len(late[carrier])
-        table.add_row(airlines[carrier], f"{len(late[carrier]):,}", f"{mean / timedelta(minutes=1):.1f}")
+        table.add_row(airlines.get(carrier, carrier), f"{len(late[carrier]):,}", f"{mean / timedelta(minutes=1):.1f}")
     console.print(table)
 
 

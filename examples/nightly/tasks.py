@@ -40,7 +40,8 @@ def define_tasks(jobs: Jobs, port: int, folder: Path) -> None:
 
     @jobs.task("flights.sum-up", keep_result=timedelta(days=7), retry_after_crash=True)
     def sum_up(day: date, airport: str) -> AirportDay:
-        flights = [row for row in read(folder / f"{day}.csv") if row["origin"] == airport]
+        rows = read(folder / f"{day}.csv", dict.fromkeys(("origin", "dep_time", "dep_delay"), str))
+        flights = [row for row in rows if row["origin"] == airport]
         delays = [int(row["dep_delay"]) for row in flights if known(row["dep_time"])]
         return AirportDay(airport, len(flights), len(flights) - len(delays), mean(delays))
 

@@ -18,8 +18,7 @@ from typing import Any
 import pytest
 
 import acemq
-from examples.flights import tables
-from examples.flights.flights import Row
+from examples.flights.flights import read_rows
 from examples.flights.ledger import Kept, by_aircraft
 from tests.secret import assert_unprinted
 from tests.services import RabbitMQ
@@ -130,7 +129,7 @@ def test_interrupting_it_ends_it_in_order() -> None:
     assert (child.returncode, told) == (130, "Stopped.\n")
 
 
-ROWS = [Row(**line) for line in tables.read(DATA / FLIGHTS)]
+ROWS = read_rows(DATA / FLIGHTS)
 """Of the file, as the ledger is sent them."""
 
 
