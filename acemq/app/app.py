@@ -21,10 +21,10 @@ from acemq.app.program import URL_VARIABLE, JobWork, Program
 from acemq.core.clock import Duration, optional_duration
 from acemq.core.codec import Payload
 from acemq.core.connection.options import ConnectOptions, check_connect
-from acemq.core.consuming import atomic_batch_handler
+from acemq.core.consuming import atomic_batch_handler, check_one_claim
 from acemq.core.consuming.adapter import adapt_handler
 from acemq.core.consuming.batching import BATCH_WAIT, Batch, BatchDecorator
-from acemq.core.consuming.options import ConsumeOptions, normalized
+from acemq.core.consuming.options import ConsumeOptions, check_batch_options, normalized
 from acemq.core.consuming.shutdown import DrainResult
 from acemq.core.message import HandlerDecorator, Message, callable_name
 from acemq.core.publishing import DeclaredClasses
@@ -33,7 +33,7 @@ from acemq.core.transport import ApplyMode
 from acemq.errors import ConfigurationError, LoopError
 from acemq.mq import AceMQ
 from acemq.patterns.bus.subscriptions import group_queue, group_topology
-from acemq.patterns.request_reply import ResponderDecorator
+from acemq.patterns.request_reply import ResponderDecorator, check_responder
 from acemq.patterns.unit_of_work import OnceDecorator, marked_as_once
 from acemq.stores import RETENTION, OutboxStore, queue_and_id
 
@@ -122,6 +122,7 @@ class App:
     ) -> BatchDecorator[T]:
         """Decorate the handler of a queue's batches. The options are those of `Connection.consume_batches`."""
         check_name("queue", queue)
+        check_batch_options(options)
         return self._register(
             queue,
             payload,
@@ -179,12 +180,16 @@ class App:
         if inbox is None:
             inbox = program.database_for("once()", ", or give once() session= and inbox=").inbox
         from acemq.app.once import work_source  # SQLAlchemy is optional.
+        from acemq.jobs.registration import refusal_of_once
+        from acemq.jobs.task import Task
         from acemq.patterns.unit_of_work.handler import once_handler
 
         database = work_source(program, inbox, session, outbox)
         once = functools.partial(once_handler, database=database, key=key, retention=retention)
 
         def decorate(handler: Callable[..., Any]) -> Callable[..., Any]:
+            if isinstance(handler, Task):
+                raise refusal_of_once(handler.name)
             if any(each.handler is handler for each in program.handlers):
                 raise ConfigurationError(
                     f"{callable_name(handler)!r} is a handler already, and would run without once(); "
@@ -422,6 +427,9 @@ class App:
             # These calls refuse a handler that does not fit early.
             if takes is not Batch or atomic_batch_handler(handler, payload) is None:
                 adapt_handler(handler, payload, takes)
+            if replies:
+                check_responder(handler, options)
+            check_one_claim(handler, options.get("idempotency"))
             codec = options.get("codec")
             time_limit = optional_duration("handler_timeout", options.get("handler_timeout"))
             added = Input(handler, source, payload, codec, time_limit, subscription, is_private, replies)

@@ -10,6 +10,7 @@ from acemq.app.parts import Input
 from acemq.app.patterns import PatternPart
 from acemq.core.ack import Ack
 from acemq.core.clock import optional_duration
+from acemq.core.consuming import check_one_claim
 from acemq.core.consuming.options import ConsumeOptions
 from acemq.core.message import HandlerDecorator, Message, Takes
 from acemq.core.publishing import Encoder, MessageAddress
@@ -75,6 +76,7 @@ class AppBus:
         """Decorate the handler of a class. See `Bus.handle`."""
 
         def decorate(handler: Any) -> Any:
+            check_one_claim(handler, self._part.options.get("idempotency"))
             self._part.change(self._part.described.handle(payload, handler, deliveries=deliveries))
             return handler
 

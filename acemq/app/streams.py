@@ -49,6 +49,7 @@ class AppStream(Generic[T]):
             limit = optional_duration("handler_timeout", options.get("handler_timeout"))
             received = Input(handler, name, payload, codec, limit, is_stream=True, offsets=store)
             part = HandlerPart(received, lambda mq: mq.stream(name, payload).read(handler, **options), Topology())
+            program.add_inbox(options.get("idempotency"))
             program.add(part, f"handler {callable_name(handler)!r}")
             return handler
 

@@ -18,6 +18,8 @@ from acemq.core.topology import MAX_NAME_BYTES, check_key
 from acemq.errors import ConfigurationError
 
 CLAIM_LEASE = timedelta(minutes=5)
+IN_ORDER_CLAIM_LEASE = timedelta(seconds=30)
+"""Default lease in an ordered queue or a stream. After a crash, all later messages wait for its end."""
 RETENTION = timedelta(hours=24)
 PUT_BACK_AFTER = timedelta(seconds=5)
 """These three defaults are those of fixtures/wire/CONTRACT.md section 13."""
@@ -163,7 +165,7 @@ class Idempotency(msgspec.Struct, frozen=True, kw_only=True):
     lease: timedelta = _UNSET_LEASE
     """After this time the claim of a crashed process is free. It is renewed while the handler runs.
 
-    Default: 5 minutes; for an ordered queue, 30 s.
+    Default: 5 minutes; for an ordered queue or a stream, 30 s.
     """
     retention: timedelta = RETENTION
     """How long a handled key is remembered; a duplicate that arrives later is handled again. Choose it by how late

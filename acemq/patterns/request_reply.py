@@ -16,17 +16,28 @@ from typing import Any, ParamSpec, Protocol, TypeAlias, TypedDict, TypeVar, cast
 import msgspec
 
 from acemq._util.aio import Opening, mark_as_read, shielded
+from acemq._util.annotations import Annotations, Unresolved
 from acemq._util.checks import check_option_names
 from acemq._util.dicts import drop_oldest
+from acemq._util.inspection import signature_of
 from acemq.core import headers as h
-from acemq.core.ack import Ack
+from acemq.core.ack import DUPLICATE, UNCLAIMED, Ack
 from acemq.core.clock import ClockWait, Duration, check_duration, sleep
 from acemq.core.codec import OCTET_STREAM, AnyCodec, Codecs, Payload, Reader, media_type
 from acemq.core.connection import Runtime
-from acemq.core.consuming import ConsumeOptions, Consumer, ConsumerState, Decision, HandlerCall, Stage, adapt_handler
+from acemq.core.consuming import (
+    ConsumeOptions,
+    Consumer,
+    ConsumerState,
+    Decision,
+    HandlerCall,
+    Stage,
+    adapt_handler,
+    atomic_handler,
+)
 from acemq.core.envelope import new_id, to_millis, write
 from acemq.core.headers import HeaderValue
-from acemq.core.message import Handles, Message, Takes, current_message
+from acemq.core.message import Handles, Message, Takes, callable_name, current_message
 from acemq.core.publishing import AllowedTargets, PublishOptions, is_too_large, translate_errors
 from acemq.core.reasons import reason_text
 from acemq.core.retry import RetryPolicy
@@ -41,6 +52,7 @@ from acemq.errors import (
     ConfigurationError,
     DecodeError,
     FatalError,
+    HandlerTypeError,
     PayloadStoreError,
     PublishRefusedError,
     RequestTimeoutError,
@@ -420,6 +432,10 @@ class Responder(Consumer):
             self._allowed.check("", address)
 
     async def _reply(self, message: Message[Any], answer: object) -> Ack | None:
+        if answer is UNCLAIMED:
+            return UNCLAIMED
+        if answer is DUPLICATE:  # The only reply under once() is `None`, so a duplicate gets the same.
+            return await self._reply(message, None) or DUPLICATE
         if isinstance(answer, Ack):
             raise FatalError(
                 f"{self.handler!r} returned an Ack; a responder returns the reply, and raises if it has none"
@@ -567,13 +583,28 @@ class _CheckedCall(HandlerCall):
         return await super().begin(given)
 
 
-def responder(
-    runtime: Runtime, queue: str, payload: Payload[T], handler: Handles[T, object], options: ConsumeOptions
-) -> Opening[Responder]:
+def check_responder(handler: Any, options: ConsumeOptions) -> None:
+    """Refuse the arguments of a responder that are wrong on any connection."""
     if "retry_for" in options or options.get("retry", RetryPolicy.none()) != RetryPolicy.none():
         raise ConfigurationError(
             "retry= is not for respond(): the requester gets the error at once and can send the request again"
         )
+    if (atomic := atomic_handler(handler)) is not None and not _may_return_none(atomic.written):
+        raise HandlerTypeError(
+            f"{callable_name(handler)!r} returns a reply, but once() keeps no result for a repeated request. "
+            "Return None, or leave out once() and make the work safe to repeat"
+        )
+
+
+def _may_return_none(function: Callable[..., Any]) -> bool:
+    kinds = Annotations(function).members(signature_of(function).return_annotation)
+    return any(kind in (type(None), Any, object) or isinstance(kind, Unresolved) for kind in kinds)
+
+
+def responder(
+    runtime: Runtime, queue: str, payload: Payload[T], handler: Handles[T, object], options: ConsumeOptions
+) -> Opening[Responder]:
+    check_responder(handler, options)
     handler = adapt_handler(handler, payload, is_success=lambda reply: not isinstance(reply, Ack))
     codecs = Codecs.of(options["codec"]) if "codec" in options else runtime.codecs
 

@@ -18,7 +18,7 @@ from acemq._util.checks import check_range
 from acemq._util.inspection import is_async, without_alias
 from acemq.core.clock import SYSTEM, Clock, Duration, check_duration, optional_duration, sleep
 from acemq.core.connection import Connection, Runtime, runtime_of
-from acemq.core.consuming import resolve_annotations
+from acemq.core.consuming import resolve_annotations, wrapper_of
 from acemq.core.message import callable_name
 from acemq.core.telemetry import SAGA_COMPENSATING, SAGA_UNRESOLVED, Diagnostic, Reporter, SagaSpans, fail_span
 from acemq.errors import ConfigurationError
@@ -76,7 +76,7 @@ class Saga(Generic[S]):
         _check_name("step", name)
         if any(step.name == name for step in self._steps):
             raise ConfigurationError(f"saga {self.name!r} has a step {name!r} already")
-        _check_async("step", name, do)
+        _check_function("step", name, do)
         timeout = optional_duration("timeout", timeout)
         return self._with(
             SagaStep(self.name, self.subject), (*self._steps, StepDefinition(name=name, do=do, timeout=timeout))
@@ -123,7 +123,7 @@ class SagaStep(Saga[S], Generic[S, R]):
             raise ConfigurationError(
                 f"step {last.name!r} of saga {self.name!r} is undone by {callable_name(last.undo)!r} already"
             )
-        _check_async("undo of step", last.name, call)
+        _check_function("undo of step", last.name, call)
         if attempts is not None:
             check_range("attempts", attempts, 1)
         delay = check_duration("delay", delay, zero=True)
@@ -150,13 +150,21 @@ def _check_name(what: str, name: str) -> str:
     return name
 
 
-def _check_async(what: str, name: str, call: Any) -> None:
+def _check_function(what: str, name: str, call: Any) -> None:
     if not callable(call):
         raise ConfigurationError(f"{what} {name!r}: {call!r} is not a function")
+    if wrapper_of(call) is not None:
+        raise ConfigurationError(
+            f"{what} {name!r} has once(), but a saga has no message to claim; make the function safe to repeat, "
+            "in a job with current_job().step_key"
+        )
     gives = without_alias(resolve_annotations(call).get("return", Any))
     # A function without annotations may return an awaitable. That shows when it runs.
     if not is_async(call) and gives is not Any and not hasattr(gives, "__await__"):
-        raise ConfigurationError(f"{what} {name!r}: {callable_name(call)!r} must be `async def`")
+        raise ConfigurationError(
+            f"{what} {name!r}: {callable_name(call)!r} must be `async def`, because a thread cannot be cancelled "
+            "before the undoing begins. Within it, call blocking code with asyncio.to_thread"
+        )
 
 
 class _SagaRun:

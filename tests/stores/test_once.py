@@ -503,7 +503,7 @@ async def test_a_unit_takes_the_payload_of_a_local_class(shop: Shop, mq: AceMQ) 
 
 @pytest.mark.parametrize("place", ["sqlite"], indirect=True)
 async def test_a_responder_sends_no_reply_for_work_that_once_has_undone(place, mq):
-    async def book(order: str, unit) -> str:
+    async def book(order: str, unit):
         return "booked"
 
     await mq.declare(Topology().queue("bookings"))

@@ -21,12 +21,14 @@ from acemq.contrib.django.task_copies import call_options_of
 from acemq.contrib.django.task_deaths import TaskDeaths
 from acemq.contrib.django.task_results import stored_result
 from acemq.contrib.django.tasks_api import InvalidTask, Task, TaskResult, TaskResultDoesNotExist
+from acemq.core.consuming import wrapper_of
 from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError, DecodeError, JobRefusedError
 from acemq.jobs import ConfiguredTask
 from acemq.jobs import Task as JobTask
 from acemq.jobs.jobs import runtime_of
 from acemq.jobs.limits import LONGEST_DELAY, check_function
+from acemq.jobs.registration import refusal_of_once
 from acemq.jobs.task import warn_of_steps_in_process
 
 if TYPE_CHECKING:
@@ -72,6 +74,8 @@ class DeclaredTasks:
         return declared
 
     def _declare(self, task: Task) -> Declared:
+        if wrapper_of(task.func) is not None:
+            raise refusal_of_once(task.module_path)
         own = dict(getattr(task.func, "acemq_options", {}))
         project = self._project
         name = own.pop("name", task.module_path.lstrip("_"))

@@ -25,7 +25,7 @@ from acemq.core.consuming.consumer import Consumer
 from acemq.core.consuming.group import ConsumerGroup
 from acemq.core.consuming.interceptors import ConsumeInterceptor
 from acemq.core.consuming.message_stream import MessageStream
-from acemq.core.consuming.options import ConsumeOptions, check_prefetch
+from acemq.core.consuming.options import ConsumeOptions, check_batch_options, check_prefetch
 from acemq.core.consuming.priority_lanes import PriorityLanes, check_lane_prefetch
 from acemq.core.consuming.processor import MakeProcessor
 from acemq.core.consuming.pulling import PulledMessage
@@ -218,8 +218,7 @@ class Connection(ReleasedMembers, Closable):
         else:
             handler = adapt_handler(handler, payload, Batch)
             processor = functools.partial(BatchProcessor, most=most, within=check_duration("within", within))
-        if "idempotency" in options:
-            raise ConfigurationError("idempotency= claims one message at a time; use consume()")
+        check_batch_options(options)
         options = {"concurrency": 1, **options}
         fewest = check_batch_size(most, options["concurrency"])
         if "prefetch" in options:

@@ -24,7 +24,7 @@ from acemq.core.connection.scope_rules import ScopeRules
 from acemq.core.connection.stats import Statistics
 from acemq.core.connection.topology import BrokerTopology
 from acemq.core.connection.workers import AttachedWorker, drain_workers
-from acemq.core.consuming import internal
+from acemq.core.consuming import check_one_claim, internal
 from acemq.core.consuming.any_consumer import subscriber_of
 from acemq.core.consuming.consumer import Consumer
 from acemq.core.consuming.environment import Environment
@@ -345,6 +345,7 @@ class Runtime:
         lanes_if(known.cached(queue))
         if "idempotency" in options:
             options["idempotency"] = Idempotency.of(options["idempotency"])
+            check_one_claim(handler, options["idempotency"])
         around = self.interceptors.of_consumer(options.get("interceptors", ()))
         dead_letter_queue_of = options.get("dead_letter_queue_of")
 

@@ -3,7 +3,15 @@
 Import these names from here, and not from the modules of the package.
 """
 
-from acemq.core.consuming.adapter import WRAPPER_ATTRIBUTE, adapt, adapt_handler, in_time, is_accepted, payload_of
+from acemq.core.consuming.adapter import (
+    WRAPPER_ATTRIBUTE,
+    adapt,
+    adapt_handler,
+    in_time,
+    is_accepted,
+    payload_of,
+    wrapper_of,
+)
 from acemq.core.consuming.admission import Admission
 from acemq.core.consuming.annotations import (
     check_function,
@@ -14,7 +22,8 @@ from acemq.core.consuming.annotations import (
     takes_payload,
 )
 from acemq.core.consuming.any_consumer import AnyConsumer
-from acemq.core.consuming.atomic_batches import AtomicBatches, AtomicBatchProcessor, AtomicHandler, atomic_batch_handler
+from acemq.core.consuming.atomic_batches import AtomicBatches, AtomicBatchProcessor
+from acemq.core.consuming.atomic_handlers import AtomicHandler, atomic_batch_handler, atomic_handler, check_one_claim
 from acemq.core.consuming.batching import Batch, BatchFunction, BatchHandler
 from acemq.core.consuming.claim_failures import CURRENT_CLAIM_FAILURES, MAX_STORE_CALL_SECONDS, ClaimFailures
 from acemq.core.consuming.consumer import Consumer
@@ -79,7 +88,9 @@ __all__ = [
     "adapt",
     "adapt_handler",
     "atomic_batch_handler",
+    "atomic_handler",
     "check_function",
+    "check_one_claim",
     "check_prefetch",
     "decide",
     "drain_all",
@@ -97,4 +108,5 @@ __all__ = [
     "takes_batch_payloads",
     "takes_payload",
     "unexplained_deliveries",
+    "wrapper_of",
 ]

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from operator import attrgetter
 from typing import Any
 
-from acemq._util.annotations import Annotations
+from acemq._util.annotations import Annotations, layers_of
 from acemq._util.inspection import is_async
 from acemq.core.ack import Ack, Verdict
 from acemq.core.codec import PayloadType
@@ -29,9 +29,15 @@ def is_accepted(result: object) -> bool:
     return result is None or (isinstance(result, Ack) and result.verdict is Verdict.ACCEPT)
 
 
+def wrapper_of(handler: Any) -> Callable[[Any], Any] | None:
+    """Return the wrapper that a decorator has noted for a function, also for one within a `partial`."""
+    noted = (getattr(layer, "__dict__", {}).get(WRAPPER_ATTRIBUTE) for layer in layers_of(handler))
+    return next(filter(None, noted), None)
+
+
 def with_wrapper(handler: Any) -> Any:
     """Return the function within the wrapper that a decorator has noted for it, or else the function itself."""
-    wrap = getattr(handler, "__dict__", {}).get(WRAPPER_ATTRIBUTE)
+    wrap = wrapper_of(handler)
     return handler if wrap is None else wrap(handler)
 
 

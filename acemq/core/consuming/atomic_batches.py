@@ -9,8 +9,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import time
-from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 from weakref import WeakSet
 
@@ -18,8 +17,7 @@ from opentelemetry.trace import Span
 
 from acemq.core import headers as h
 from acemq.core.ack import Ack
-from acemq.core.codec import PayloadType
-from acemq.core.consuming.adapter import is_accepted, with_wrapper
+from acemq.core.consuming.adapter import is_accepted
 from acemq.core.consuming.batching import Batch, result_of_batch, run_hooks
 from acemq.core.consuming.processor import MessageProcessor
 from acemq.core.consuming.subscriber import ConsumerState
@@ -31,22 +29,6 @@ log = logging.getLogger("acemq")
 
 _Spans = Mapping[Message[Any], Span]
 _Outcomes = Mapping[Message[Any], object]
-
-
-class AtomicHandler(ABC):
-    """A handler whose call leaves no effects unless it accepts what it was given."""
-
-    @abstractmethod
-    def for_batches(self, payload: Any) -> Callable[[Any], Any]:
-        """Return a handler that takes a `Batch` or one `Message`. Raises `HandlerTypeError` if there can be none."""
-
-
-def atomic_batch_handler(handler: Any, payload: Any) -> Callable[[Any], Any] | None:
-    """Return what a consumer with `AtomicBatches` calls, or `None` if the function has no `once`."""
-    handler = with_wrapper(handler)
-    if not isinstance(handler, AtomicHandler):
-        return None
-    return handler.for_batches(payload.into if isinstance(payload, PayloadType) else payload)
 
 
 class AtomicBatches:

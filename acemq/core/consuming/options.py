@@ -88,6 +88,11 @@ def normalized(options: ConsumeOptions) -> ConsumeOptions:
     return named
 
 
+def check_batch_options(options: ConsumeOptions) -> None:
+    if "idempotency" in options:
+        raise ConfigurationError("idempotency= claims one message at a time; use consume(), or once() for a batch")
+
+
 def check_retry_waits(policy: RetryPolicy, can: Capabilities) -> None:
     """Refuse a value that is not a retry policy, and waits that are too long for the broker."""
     check_retry(policy)

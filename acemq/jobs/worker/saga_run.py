@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import copy
+import inspect
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import asynccontextmanager, nullcontext
 from datetime import datetime, timedelta
@@ -19,6 +20,7 @@ from msgspec.structs import replace
 
 from acemq.core.ack import Ack, Verdict
 from acemq.core.clock import Clock, Timer
+from acemq.core.message import callable_name
 from acemq.core.reasons import contains_error, reason_text
 from acemq.core.telemetry import SAGA_COMPENSATING, SAGA_UNRESOLVED, Diagnostic, SagaSpans
 from acemq.core.telemetry.diagnostics import Level
@@ -417,7 +419,7 @@ class SagaJobRun:
         try:
             with within_step(name, function, of_saga=True), span, workflow.steps.enqueueing_once(name):
                 async with _limited(self._clock, limit, self._journal):
-                    result = await self._run.until_suspended(function, subject, *results)
+                    result = await self._run.until_suspended(_begin, function, subject, *results)
         except (KeyboardInterrupt, GeneratorExit):
             raise
         except BaseException as error:
@@ -520,3 +522,11 @@ async def _limited(clock: Clock, limit: timedelta, journal: Journal) -> AsyncGen
         if timeout.expired():
             raise HandlerTimeoutError(limit) from error
         raise
+
+
+def _begin(function: Callable[..., object], *arguments: object) -> Awaitable[object]:
+    """A plain function without annotations passes its declaration. Each retry of it would repeat its effect."""
+    doing = function(*arguments)
+    if not inspect.isawaitable(doing):
+        raise FatalError(f"{callable_name(function)!r} has run, but is not `async def`; check its effect by hand")
+    return doing

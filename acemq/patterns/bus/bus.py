@@ -12,7 +12,15 @@ from acemq._util.builders import builder
 from acemq.core.clock import Duration
 from acemq.core.codec import Codecs, Reader
 from acemq.core.connection import Runtime
-from acemq.core.consuming import ConsumeOptions, Consumer, ConsumerCounters, DrainResult, adapt_handler, drain_all
+from acemq.core.consuming import (
+    ConsumeOptions,
+    Consumer,
+    ConsumerCounters,
+    DrainResult,
+    adapt_handler,
+    check_one_claim,
+    drain_all,
+)
 from acemq.core.message import HandlerFunction, callable_name
 from acemq.core.publishing import Encoder, MessageAddress, PublishOptions, Receipt
 from acemq.core.topology import Topology, check_name, union
@@ -157,6 +165,8 @@ class Bus:
         own = union([queue.topology for queue in queues])
         if not queues:
             raise ConfigurationError("the bus has no handlers; add one with .handle(OrderPlaced, function)")
+        for handler in (*(each.handler for each in self._handled.values()), self._fallback):
+            check_one_claim(handler, options.get("idempotency"))
         own.validate()
         whole = union([own, *(self._subscriptions.beside(queue.name, options) for queue in queues)])
         codecs = Codecs.of(options["codec"]) if "codec" in options else self._runtime.codecs

@@ -20,7 +20,7 @@ from acemq.core.clock import Duration, check_duration
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.consuming import BatchFunction, ConsumeOptions, adapt_handler, atomic_batch_handler, check_prefetch
 from acemq.core.headers import Headers
-from acemq.core.idempotency import with_default_lease
+from acemq.core.idempotency import IN_ORDER_CLAIM_LEASE, with_default_lease
 from acemq.core.message import HandlerFunction, callable_name
 from acemq.core.publishing import (
     PUBLISH_OPTIONS,
@@ -65,8 +65,6 @@ MAX_UNCONFIRMED = 1_000
 """Messages of `send_many` that are read before the first one is confirmed."""
 HOLD = timedelta(minutes=10)
 """Default time for which a failed message is kept."""
-CLAIM_LEASE = timedelta(seconds=30)
-"""Default lease of idempotency claims. After a crash, all keys of a partition wait for its end."""
 MIN_PREFETCH_FOR_KEYS = 32
 """Least default prefetch with `concurrency`. Other keys pass a slow one only until its messages fill the prefetch."""
 BATCH_SIZE = 32
@@ -325,7 +323,7 @@ class OrderedQueue(Generic[T]):
         if handler_timeout is not None:
             options["handler_timeout"] = check_duration("handler_timeout", handler_timeout)
         if idempotency is not None:
-            options["idempotency"] = with_default_lease(Idempotency.of(idempotency), CLAIM_LEASE)
+            options["idempotency"] = with_default_lease(Idempotency.of(idempotency), IN_ORDER_CLAIM_LEASE)
 
         first = PartitionContext(
             name=self.name,

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from acemq._util.aio import Closable
 from acemq._util.inspection import is_async
-from acemq.core.ack import Ack, Verdict
+from acemq.core.ack import DUPLICATE, Ack, Verdict
 from acemq.core.clock import Duration
 from acemq.core.connection import runtime_of
 from acemq.core.consuming import Consumer, DrainResult, drain_all
@@ -224,7 +224,7 @@ class RunningPipeline(Closable, Generic[In, Out]):
         """End the run, or hand the result over. Returning then acknowledges the message."""
         result = done.result
         runtime = self._runtime
-        if isinstance(result, Ack) and result.verdict is not Verdict.ACCEPT:
+        if isinstance(result, Ack) and (result is DUPLICATE or result.verdict is not Verdict.ACCEPT):
             return result
         if inspect.isfunction(result) and result in _UNCALLED_ACKS:
             name = f"Ack.{result.__name__}"

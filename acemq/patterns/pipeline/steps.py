@@ -15,9 +15,11 @@ from acemq._util.inspection import is_async, is_union, signature_of, type_name, 
 from acemq.core.ack import Ack
 from acemq.core.clock import Duration, optional_duration
 from acemq.core.consuming import (
-    WRAPPER_ATTRIBUTE,
+    AtomicHandler,
     ConsumeOptions,
     adapt,
+    adapt_handler,
+    atomic_handler,
     check_function,
     is_assignable,
     payload_of,
@@ -70,21 +72,15 @@ def read_step(step: str, call: Any) -> tuple[Any, Any, Callable[[Message[Any]], 
     """
     if not callable(call):
         raise ConfigurationError(f"step {step!r}: {call!r} is not a function")
-    if WRAPPER_ATTRIBUTE in getattr(call, "__dict__", {}):
-        raise HandlerTypeError(
-            f"step {step!r} has once(), but a step sends its result outside of that transaction. Give the step "
-            "idempotency=, or use a handler of a queue that sends through the outbox"
-        )
+    if (atomic := atomic_handler(call)) is not None:
+        return _read_last_step(step, atomic)
     try:
         check_function(call)
         (first,), further = split_parameters(call, 1, "one argument, the payload")
         injection = Injection(call, further, (Message,)) if further else None
     except HandlerTypeError as error:
         raise HandlerTypeError(f"step {step!r}: {error}") from None
-    try:
-        hints = Annotations(call).hints({"first": first.annotation, "return": signature_of(call).return_annotation})
-    except Exception:  # a type checker reports these; the payload class decides
-        hints = {}
+    hints = _hints_of(call, first.annotation)
     gives = without_alias(hints.get("return", Any))
     gives_awaitable = not is_async(call) and _is_a(gives, Awaitable)
     if gives_awaitable:
@@ -93,6 +89,26 @@ def read_step(step: str, call: Any) -> tuple[Any, Any, Callable[[Message[Any]], 
     on_loop = gives_awaitable or any(is_async(each) or callable_name(each) == "<lambda>" for each in layers_of(call))
     handler = adapt(call, payload_of, injection, is_success, on_loop=on_loop)
     return hints.get("first"), _data_in(gives), handler
+
+
+def _read_last_step(step: str, atomic: AtomicHandler) -> tuple[Any, None, Callable[[Message[Any]], Any]]:
+    """A step with `once` must end its run: a crash between its commit and the next queue would lose its result."""
+    function = atomic.written
+    signature = signature_of(function)
+    if any(kind not in (type(None), Ack) for kind in Annotations(function).members(signature.return_annotation)):
+        raise HandlerTypeError(
+            f"step {step!r} has once(), which keeps no result for the next step. Annotate it with `-> None` if it "
+            "is the last one, or else give it idempotency= instead"
+        )
+    first, *_ = signature.parameters.values()
+    return _hints_of(function, first.annotation).get("first"), None, adapt_handler(atomic, Any)
+
+
+def _hints_of(call: Any, first: Any) -> Mapping[str, Any]:
+    try:
+        return Annotations(call).hints({"first": first, "return": signature_of(call).return_annotation})
+    except Exception:  # a type checker reports these; the payload class decides
+        return {}
 
 
 def _data_in(gives: Any) -> Any:

@@ -189,13 +189,17 @@ class EntryProcessor(Processor):
         span, began = messages.start_observing(message)
         if failure is not None:
             return await self._failed(self._decide(failure), message, offset, span, began)
-        result = await messages.runner.run(message, span, worker)
+        result: object
+        if messages.guard is None:
+            result = await messages.runner.run(message, span, worker)
+        else:
+            result = await messages.handle_idempotently(messages.guard, message, span, worker, self._decide_on_result)
         if self._subscriber.state is ConsumerState.CLOSED:
             return False  # the handler outlived its stop
         if self._settlements.record_if_plain(result, message, span, began):
             await self._settlements.acknowledge(delivery)
         else:
-            decision = self._decide(self._without_redelivery(result))
+            decision = result if isinstance(result, Decision) else self._decide_on_result(result, message)
             if decision.outcome.case not in (Case.ACCEPTED, Case.DUPLICATE):
                 return await self._failed(decision, message, offset, span, began)
             await self._settlements.settle(decision, message, span, began)
@@ -204,6 +208,9 @@ class EntryProcessor(Processor):
         if self._advance(offset):
             await self._save()
         return False
+
+    def _decide_on_result(self, result: object, _: Message[Any]) -> Decision:
+        return self._decide(self._without_redelivery(result))
 
     def _without_redelivery(self, result: object) -> object:
         """Replace a handler's request for another delivery by an error."""

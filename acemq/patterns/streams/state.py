@@ -34,7 +34,7 @@ class ReaderName(msgspec.Struct, frozen=True):
 
     text: str
     is_used: bool
-    """Whether the handler has `once()` with the default key."""
+    """Whether the handler has `once()` or `idempotency=` with the default key."""
 
 
 class ReaderStop(msgspec.Struct, frozen=True):

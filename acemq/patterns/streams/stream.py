@@ -7,17 +7,19 @@ from datetime import timedelta
 from functools import partial
 from typing import Generic, TypedDict, TypeVar, Unpack
 
+from msgspec.structs import replace
+
 from acemq._util.aio import Opening
 from acemq._util.checks import check_count, check_option_names
 from acemq._util.inspection import implements
-from acemq.core.clock import Duration, check_duration
+from acemq.core.clock import Duration
 from acemq.core.codec import AnyCodec, Codecs, Payload
 from acemq.core.connection import Runtime
-from acemq.core.consuming import ConsumeOptions, adapt_handler
-from acemq.core.idempotency import queue_and_id
+from acemq.core.consuming import ConsumeOptions, adapt_handler, check_one_claim
+from acemq.core.idempotency import IN_ORDER_CLAIM_LEASE, Idempotency, IdempotencyStore, queue_and_id, with_default_lease
 from acemq.core.message import Handler, HandlerFunction, callable_name
 from acemq.core.publishing import DeclaredClasses, Encoder, MessageAddress, PublishOptions, Receipt
-from acemq.core.retry import RetryPolicy
+from acemq.core.retry import RetryPolicy, check_retry
 from acemq.core.topology import check_name
 from acemq.errors import CapabilityError, ConfigurationError, UnroutableError
 from acemq.patterns.relay_targets import STREAM
@@ -46,6 +48,10 @@ class ReadOptions(TypedDict, total=False):
     """Calls of the handler for an entry that fails. Default: 1."""
     delay: Duration
     """Wait between two attempts. Default: 1 s."""
+    retry: RetryPolicy
+    """Retry policy, in place of `attempts` and `delay`. The entry keeps its place, and the waits have no jitter."""
+    idempotency: IdempotencyStore | Idempotency
+    """Store of the entries that this reader has handled. It skips them if they come again. Default: none."""
     on_failure: StreamFailure
     """What follows the last attempt. Default: `StreamFailure.STOP`."""
     prefetch: int
@@ -57,8 +63,6 @@ class ReadOptions(TypedDict, total=False):
 
 
 _OF_CONSUMERS = {
-    "retry": "a retry would append the entry again; use attempts= and delay=",
-    "idempotency": "a reader knows its entries by their offsets; use offsets=",
     "concurrency": "a reader handles one entry at a time",
     "group": "each reader gets every entry; to share work, use a queue",
 }
@@ -123,11 +127,10 @@ class Stream(Generic[T]):
         handler = check_reader(handler, self._payload, options)
         runtime = self._runtime
         store = options.get("offsets")
-        policy = RetryPolicy.fixed(options.get("attempts", 1), _delay_of(options))
         consuming: ConsumeOptions = {
             "concurrency": 1,
             "prefetch": options.get("prefetch", 100),
-            "retry": policy.wait_in_broker_from(timedelta()),
+            "retry": _policy_of(options),
             "max_deliveries": None,
             "exclusive": True,  # the consumer keeps the order; its subscription shuts out no other
         }
@@ -135,6 +138,11 @@ class Stream(Generic[T]):
             consuming["handler_timeout"] = options["handler_timeout"]
         if "codec" in options:
             consuming["codec"] = options["codec"]
+        keys = [getattr(handler, "claim_key", None)]
+        if "idempotency" in options:
+            idempotency = with_default_lease(Idempotency.of(options["idempotency"]), IN_ORDER_CLAIM_LEASE)
+            consuming["idempotency"] = idempotency
+            keys.append(idempotency.key)
         saver = None
         if store is not None and runtime.scope_rules.may_use(OffsetStore, store):
             saver = OffsetSaver(store, self.name, options.get("save_every", 100), runtime)
@@ -142,7 +150,7 @@ class Stream(Generic[T]):
         on_failure = options.get("on_failure", StreamFailure.STOP)
         name = ReaderName(
             getattr(store, "reader", None) or f"{runtime.name}/{callable_name(handler)}",
-            is_used=getattr(handler, "claim_key", None) is queue_and_id,
+            is_used=queue_and_id in keys,
         )
         entries = partial(EntryProcessor, runtime=runtime, start=start, on_failure=on_failure, saver=saver, reader=name)
         make = partial(StreamConsumer, entries=entries)
@@ -159,7 +167,7 @@ class Stream(Generic[T]):
             check_own_offsets(self.name, store, (each.entries.saver.store for each in readers if each.entries.saver))
             if name.is_used and any(each.entries.reader == name for each in readers):
                 raise ConfigurationError(
-                    f"two readers of stream {self.name!r} are named {name.text!r}, so once() would skip in one what "
+                    f"two readers of stream {self.name!r} are named {name.text!r}, so one would skip what "
                     "the other has handled; give each offsets=DbOffsetStore(engine, name) with a name of its own"
                 )
             return StreamReader(await consumer())
@@ -177,7 +185,8 @@ def check_reader(handler: HandlerFunction[T], payload: Payload[T], options: Read
     check_option_names("read", given, ReadOptions.__annotations__)
     for option in given.keys() & {"prefetch", "attempts", "save_every"}:
         check_count(option, given[option])
-    _delay_of(options)
+    _policy_of(options)
+    check_one_claim(adapted, options.get("idempotency"))
     if not isinstance(start := given.get("start", From.next()), From):
         raise ConfigurationError(f"start={start!r} must be a From, such as From.first() or From.offset(42)")
     if not isinstance(on_failure := given.get("on_failure", StreamFailure.STOP), StreamFailure):
@@ -188,8 +197,17 @@ def check_reader(handler: HandlerFunction[T], payload: Payload[T], options: Read
     return adapted
 
 
-def _delay_of(options: ReadOptions) -> timedelta:
-    return check_duration("delay", options.get("delay", 1), zero=True)
+def _policy_of(options: ReadOptions) -> RetryPolicy:
+    """Return the policy for attempts in place. A retry queue would append the entry again."""
+    if "retry" not in options:
+        policy = RetryPolicy.fixed(options.get("attempts", 1), options.get("delay", 1))
+    elif both := options.keys() & {"attempts", "delay"}:
+        raise ConfigurationError(f"retry= and {min(both)}= both set the attempts of a reader; leave out one of them")
+    else:
+        policy = check_retry(options["retry"])
+    if policy.max_age is not None:
+        raise ConfigurationError("give_up_after is not for a stream, whose entries may be old; limit the attempts")
+    return replace(policy, broker_from=timedelta(), extra_rungs=())
 
 
 def check_own_offsets(stream: str, store: OffsetStore | None, of_others: Iterable[OffsetStore | None]) -> None:

@@ -45,7 +45,7 @@ class OnceFunction:
     def __init__(self, function: Callable[..., Any]) -> None:
         self.name = callable_name(function)
         self.is_async = is_async(function)
-        self._function = function
+        self.written = function
         self._session_class = AsyncSession if self.is_async else Session
         self._annotations = Annotations(function)
         self._is_unit_second = self._has_place_for_unit()
@@ -80,7 +80,7 @@ class OnceFunction:
                 f"parameter {asking[0]!r} of {self.name!r} needs one Message, but a batch has many in one transaction; "
                 "use consume(), or take a Batch and read its messages"
             )
-        function = OnceFunction(self._function)
+        function = OnceFunction(self.written)
         function._takes_batch = True
         function._takes_payload = takes_batch_payloads(self.name, self._annotation, self._annotations, payload)
         return function
@@ -103,7 +103,7 @@ class OnceFunction:
 
     async def _call_with(self, first: object, unit: UnitOfWork, dependencies: dict[str, object]) -> object:
         leading = (first, unit) if self._is_unit_second else (first,)
-        result: object = self._function(*leading, **dependencies)
+        result: object = self.written(*leading, **dependencies)
         if self.is_async:
             return await cast("Awaitable[object]", result)
         if iscoroutine(result):
@@ -113,12 +113,12 @@ class OnceFunction:
 
     def _has_place_for_unit(self) -> bool:
         """Whether the second parameter gets the unit. It needs no annotation for that."""
-        signature = signature_of(self._function)
+        signature = signature_of(self.written)
         try:
             *_, second = signature.bind_partial(None, None).arguments
         except TypeError:
             return False
-        if second in dependencies_among(self._function, signature):
+        if second in dependencies_among(self.written, signature):
             return False
         kinds = self._annotations.members(signature.parameters[second].annotation)
         return not any(names_class(kind, other) for kind in kinds for other in (Message, self._session_class))

@@ -27,7 +27,8 @@ from acemq.patterns.unit_of_work.outages import is_connection_lost, is_undone
 from acemq.patterns.unit_of_work.place import InThread, OnLoop, Place
 from acemq.patterns.unit_of_work.run import OnceRun
 from acemq.patterns.unit_of_work.work import WorkSource
-from acemq.stores import check_claim_key
+from acemq.stores import Idempotency, check_claim_key
+from acemq.stores.sql import DbIdempotencyStore
 
 T = TypeVar("T")
 
@@ -49,6 +50,7 @@ class Once(AtomicHandler, Generic[T]):
         database.check_function(function)
         DJANGO_QUERIES.install()  # the connection of a test belongs to the thread that imports the handlers
         self._function = function
+        self.written = function.written
         self.__name__ = self._function.name
         self.__signature__ = self._function.signature
         self.claim_key = key
@@ -61,6 +63,15 @@ class Once(AtomicHandler, Generic[T]):
     def for_batches(self, payload: Any) -> Self:
         function = self._function.for_batches(payload)
         return type(self)(function, self._database, key=self.claim_key, retention=self._retention)
+
+    def claims_like(self, idempotency: Idempotency) -> bool:
+        store = idempotency.store
+        inbox: object = self._database.inbox
+        if idempotency.key is not self.claim_key:
+            return False
+        if type(store) is DbIdempotencyStore and type(inbox) is DbIdempotencyStore:
+            return store.location == inbox.location
+        return store is inbox
 
     def _key_of(self, message: Message[T]) -> str:
         try:

@@ -255,8 +255,9 @@ async def test_reader_does_not_lower_what_another_has_saved(h):
         ({"start": 5}, "must be a From"),
         ({"on_failure": "skip"}, "StreamFailure.SKIP"),
         ({"offsets": MemoryOffsetStore}, "must be a store"),
-        ({"retry": acemq.RetryPolicy.none()}, "would append the entry again"),
-        ({"idempotency": acemq.MemoryIdempotencyStore()}, "use offsets="),
+        ({"retry": acemq.RetryPolicy.none(), "attempts": 2}, "both set the attempts"),
+        ({"retry": acemq.RetryPolicy.forever().give_up_after(60)}, "entries may be old"),
+        ({"idempotency": "inbox"}, "is not a store"),
         ({"group": "a"}, "each reader gets every entry"),
     ],
 )

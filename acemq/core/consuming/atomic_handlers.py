@@ -1,0 +1,52 @@
+"""A handler with `once`, as the declarations of consumers and patterns see it."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable
+from typing import Any
+
+from acemq.core.codec import PayloadType
+from acemq.core.consuming.adapter import with_wrapper
+from acemq.core.idempotency import Idempotency, IdempotencyStore
+from acemq.core.message import callable_name
+from acemq.errors import ConfigurationError
+
+
+class AtomicHandler(ABC):
+    """A handler whose call leaves no effects unless it accepts what it was given."""
+
+    written: Callable[..., Any]
+    """The function as its user has written it."""
+
+    @abstractmethod
+    def for_batches(self, payload: Any) -> Callable[[Any], Any]:
+        """Return a handler that takes a `Batch` or one `Message`. Raises `HandlerTypeError` if there can be none."""
+
+    @abstractmethod
+    def claims_like(self, idempotency: Idempotency) -> bool:
+        """Whether it claims the same keys in the same store."""
+
+
+def atomic_handler(handler: Any) -> AtomicHandler | None:
+    """Return the handler that `once` makes of a function, or `None` if the function has no `once`."""
+    handler = with_wrapper(handler)
+    return handler if isinstance(handler, AtomicHandler) else None
+
+
+def atomic_batch_handler(handler: Any, payload: Any) -> Callable[[Any], Any] | None:
+    """Return what a consumer with `AtomicBatches` calls, or `None` if the function has no `once`."""
+    if (atomic := atomic_handler(handler)) is None:
+        return None
+    return atomic.for_batches(payload.into if isinstance(payload, PayloadType) else payload)
+
+
+def check_one_claim(handler: Any, idempotency: IdempotencyStore | Idempotency | None) -> None:
+    """Refuse an `idempotency=` whose claim would keep a handler with `once` from ever running."""
+    if idempotency is None or (atomic := atomic_handler(handler)) is None:
+        return
+    if atomic.claims_like(Idempotency.of(idempotency)):
+        raise ConfigurationError(
+            f"{callable_name(handler)!r} has once() and idempotency= in one store, so each message would wait for its "
+            "own claim; leave out idempotency=, as once() skips duplicates"
+        )
