@@ -25,7 +25,7 @@ from acemq.core.telemetry import OUTBOX_FAILED, Diagnostic
 from acemq.core.telemetry.gauges import OutboxReading
 from acemq.core.transport import Phase
 from acemq.errors import ConfigurationError, TopologyError
-from acemq.patterns.relay_publisher import OutboxPublisher, RelayCounters, RelaySweep, call_store
+from acemq.patterns.relay_publisher import Handover, OutboxPublisher, RelayCounters, RelaySweep, call_store
 from acemq.stores import (
     OutboxBatch,
     OutboxDiagnosing,
@@ -47,6 +47,9 @@ Pace: TypeAlias = Callable[[OutboxStore, float, OutboxBatch], Awaitable[float]]
 
 MAX_CONCURRENT_PASSES = 3
 """Passes at the same time: one fetches records while others wait for confirms and marks."""
+PASS_WAIT_SECONDS = 0.1
+"""Longest wait for a pass before the next fetch, unless its batch was full. New commits gather meanwhile."""
+PARTIAL_FETCH_PAUSE_SECONDS = 1.0
 BLOCKED_POLL_SECONDS = 0.2
 """Time after which a relay that cannot publish checks the connection again. That needs no query and no I/O."""
 MAX_STORE_PAUSE_SECONDS = 5.0
@@ -91,6 +94,7 @@ class OutboxRelay(Closable):
         self._pace: Pace | None = None
         self._tasks: list[asyncio.Task[None]] = []
         self._passes: set[asyncio.Task[RelaySweep]] = set()
+        self._handover = Handover()
         self._maintenance = TaskSet()
         self._stop = ShutdownOnce()
 
@@ -202,7 +206,7 @@ class OutboxRelay(Closable):
                 continue
             try:
                 await self._check_store()
-                batch, lease_until = await self._publisher.fetch(self._batch)
+                batch, lease_until = await self._publisher.advance(self._batch, self._handover)
             except Exception as error:
                 self._report_store_failure(error)
                 await self._wait(pauses.next())
@@ -211,25 +215,44 @@ class OutboxRelay(Closable):
             self.last_error = None
             pauses.reset()
             if batch.records or batch.unreadable:
-                self._start_pass(batch, lease_until)
+                await self._publish(batch, lease_until)
             if len(batch.records) < self._batch:
-                pause = self._interval
-                if self._pace is not None:
-                    pause = await self._pace(self._store, self._interval, batch)
-                await self._wait(pause)
+                await self._wait_after(batch)
+        self._end_handover()
         if self._passes:
             await asyncio.wait(self._passes)
         if self._publisher.holds:  # A publish that is still under way then keeps its lease to the end.
             await asyncio.wait(self._publisher.holds, timeout=1)
 
-    def _start_pass(self, batch: OutboxBatch, lease_until: float) -> None:
-        task = asyncio.create_task(self._publisher.publish_and_mark(batch, lease_until))
-        self._passes.add(task)
-        task.add_done_callback(partial(self._pass_ended, batch.records))
+    async def _publish(self, batch: OutboxBatch, lease_until: float) -> None:
+        """Start a pass. Unless more keys are due, wait a moment for it, so that the next fetch can mark its records."""
+        self._end_handover()
+        self._handover = handover = Handover(batch.token, lease_until)
+        task = self._start_pass(self._publisher.publish_and_mark(batch, lease_until, handover), batch.records)
         if self._may_follow_crash(batch):
             for consumer in self._runtime.consumers:
                 if isinstance(consumer, Consumer):
                     consumer.hold_handlers_until(task)
+        elif len(batch.records) < self._batch:
+            handover.is_open = self._publisher.advancing is not None
+            try:
+                await asyncio.wait({task}, timeout=PASS_WAIT_SECONDS)
+            finally:
+                handover.is_open = False
+
+    def _end_handover(self) -> None:
+        """Let a pass mark the records that no fetch has marked."""
+        if self._handover.ids:
+            self._start_pass(self._publisher.mark_alone(self._handover), ())
+            self._handover = Handover()
+
+    def _start_pass(
+        self, work: Coroutine[Any, Any, RelaySweep], records: Sequence[OutboxRecord]
+    ) -> asyncio.Task[RelaySweep]:
+        task = asyncio.create_task(work)
+        self._passes.add(task)
+        task.add_done_callback(partial(self._pass_ended, records))
+        return task
 
     def _may_follow_crash(self, batch: OutboxBatch) -> bool:
         """Whether an earlier relay may have died before it marked these records.
@@ -261,8 +284,18 @@ class OutboxRelay(Closable):
         gate = self._runtime.producer.gate
         return state.phase is Phase.CONNECTED and state.blocked is None and not gate.awaits_declaration
 
+    async def _wait_after(self, batch: OutboxBatch) -> None:
+        pause = self._interval
+        if self._pace is not None:
+            pause = await self._pace(self._store, self._interval, batch)
+        if self._handover.ids:
+            self._wake.clear()  # The fetch follows at once.
+        else:
+            await self._wait(min(pause, PARTIAL_FETCH_PAUSE_SECONDS) if batch.is_partial else pause)
+
     async def _wait(self, length: float) -> None:
         """Return after `wake`, or after `length` seconds. A call of `wake` since the last wait counts."""
+        self._end_handover()
         timer = self._runtime.clock.call_later(length, self._wake.set)
         self._is_waiting = True
         try:

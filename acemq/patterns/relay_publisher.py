@@ -9,6 +9,9 @@ A fetch (`OutboxStore.claim`) leases the records. The result of its publish then
 - It has failed otherwise, such as by a missing queue or a negative confirm: the record uses one attempt. The store
   offers it again, after a backoff if it has one. When the attempts reach the store's `max_attempts`, it is retired.
 
+A batch can have several records of a key. They are published in *rounds*, each after the confirm of the one before it.
+Those behind a record without a confirm are given back.
+
 A retired record stays in the store, but no relay fetches it. An operator releases or discards it. Later records with
 the same key wait behind a failed or retired record; all others go on.
 
@@ -18,6 +21,7 @@ A record that is not marked before its lease ends is fetched again. So a record 
 from __future__ import annotations
 
 import asyncio
+from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from datetime import timedelta
@@ -29,7 +33,7 @@ from msgspec.structs import replace
 from opentelemetry.trace import Span
 
 from acemq._util.aio import Pauses, TaskSet, mark_as_read
-from acemq._util.inspection import implements
+from acemq._util.inspection import are_of_one_class, implements
 from acemq.core import headers as h
 from acemq.core.clock import sleep
 from acemq.core.connection import Runtime
@@ -51,6 +55,7 @@ from acemq.stores import (
     OutboxRetiring,
     OutboxStore,
 )
+from acemq.stores.outbox import OutboxAdvancing
 
 T = TypeVar("T")
 
@@ -58,6 +63,8 @@ MAX_STORE_CALL_SECONDS = 60.0
 """Time limit of a call to the store. A connection to a server that has vanished may never report an error."""
 MAX_RECORDS_PER_PUBLISH = 100
 """Records published at a time. The lease is checked before each such part."""
+MAX_ROUNDS_SECONDS = 1.0
+"""A pass begins no further round after this time, because its other keys and a close wait for its mark."""
 DUE_CHECK_SECONDS = 0.9
 """Time between two searches for delayed records: each poll at the default interval, not each fetch of a busy relay."""
 
@@ -103,6 +110,16 @@ class _Failure(msgspec.Struct, frozen=True):
     """The broker or transport refuses the message for its content, so another attempt would fail, too."""
 
 
+class Handover(msgspec.Struct):
+    """Takes the ids that a pass has published to the relay's next fetch, which marks them in the same transaction."""
+
+    token: int = 0
+    lease_until: float = 0.0
+    is_open: bool = False
+    """Whether the relay still waits for the pass. Otherwise the pass marks its records itself."""
+    ids: Sequence[str] = ()
+
+
 class _Marking(msgspec.Struct, frozen=True):
     """The lease under which one batch is marked, and the errors that its pass will return."""
 
@@ -110,6 +127,7 @@ class _Marking(msgspec.Struct, frozen=True):
     lease: timedelta
     lease_until: float
     errors: list[BaseException]
+    handover: Handover | None = None
 
 
 class OutboxPublisher:
@@ -160,12 +178,32 @@ class OutboxPublisher:
                 break
         return total
 
+    @property
+    def advancing(self) -> OutboxAdvancing | None:
+        store = self._store
+        if implements(store, OutboxAdvancing) and are_of_one_class(store, "advance", "claim", "published"):
+            return store
+        return None
+
     async def fetch(self, most: int) -> tuple[OutboxBatch, float]:
-        """Fetch a batch. Return it with the end of its lease."""
+        """Fetch a batch with one record of each key. Return it with the end of its lease."""
         has_records = await self._release_due(most)
+        return await self._lease(self._store.claim(most) if has_records else None)
+
+    async def advance(self, most: int, last: Handover) -> tuple[OutboxBatch, float]:
+        """Mark the records of the last pass, and fetch a batch that can have several records of a key."""
+        if (store := self.advancing) is None:
+            return await self.fetch(most)
+        has_records = await self._release_due(most)
+        batch, lease_until = await self._lease(store.advance(most, last.ids, last.token) if has_records else None)
+        self.counters.lease_lost += len(last.ids) - batch.marked
+        last.ids = ()
+        return batch, lease_until
+
+    async def _lease(self, call: Awaitable[OutboxBatch] | None) -> tuple[OutboxBatch, float]:
         # The time is taken before the call, because its duration counts towards the lease.
         asked = self._clock.monotonic()
-        batch = await call_store(self._store.claim(most)) if has_records else OutboxBatch()
+        batch = OutboxBatch() if call is None else await call_store(call)
         self.counters.sweeps += 1
         return batch, asked + batch.lease.total_seconds()
 
@@ -179,7 +217,9 @@ class OutboxPublisher:
             self._next_due_check = began + self._due_check
         return released is not None
 
-    async def publish_and_mark(self, batch: OutboxBatch, lease_until: float) -> RelaySweep:
+    async def publish_and_mark(
+        self, batch: OutboxBatch, lease_until: float, handover: Handover | None = None
+    ) -> RelaySweep:
         """Publish a batch and mark it. If the store fails to mark, that is tried again while the lease runs."""
         marking = _Marking(batch.token, batch.lease, lease_until, errors=[])
         tried: list[OutboxRecord] = []
@@ -194,13 +234,42 @@ class OutboxPublisher:
         with self.outages.trying({destination_of(record) for record in tried}):
             for destination, ids in waiting.items():
                 await self._postpone(destination, ids, marking)
-            done = await self._try(replace(batch, records=tried), marking)
+            done = await self._try(replace(batch, records=tried), replace(marking, handover=handover))
         for suspect in suspects:
-            done += await self._try(replace(batch, records=[suspect], unreadable=()), replace(marking, errors=[]))
+            done += await self._try(OutboxBatch([suspect]), replace(marking, errors=[]))
         return done + RelaySweep(given_back=sum(map(len, waiting.values())))
 
     async def _try(self, batch: OutboxBatch, marking: _Marking) -> RelaySweep:
-        ready, refused = await self._targets.check(batch.records, self._limit)
+        behind: dict[str | None, deque[OutboxRecord]] = {}
+        for record in batch.following:
+            behind.setdefault(record.key, deque()).append(record)
+        began = self._clock.monotonic()
+        until = began + min(MAX_ROUNDS_SECONDS, (marking.lease_until - began) / 2)
+        records: list[OutboxRecord] = []
+        results: list[PublishResult] = []
+        of_round = batch.records
+        while of_round:
+            sent, answers = await self._publish_round(of_round, marking)
+            records += sent
+            results += answers
+            if len(answers) < len(sent) or self._clock.monotonic() >= until:
+                break
+            of_round = [
+                queue.popleft()
+                for record, answer in zip(sent, answers, strict=True)
+                if answer.outcome is Published.ROUTED
+                and (queue := behind.get(record.key))
+                and not self.outages.has(destination_of(queue[0]))
+            ]
+        for queue in behind.values():
+            records += queue
+        return await self._mark(replace(batch, records=records), results, marking)
+
+    async def _publish_round(
+        self, of_round: Sequence[OutboxRecord], marking: _Marking
+    ) -> tuple[list[OutboxRecord], list[PublishResult]]:
+        """Publish records side by side, and return them in the order of their results. The last ones may have none."""
+        ready, refused = await self._targets.check(of_round, self._limit)
         results = [self._refusal(record, error) for record, error in refused]
         records = [*(record for record, _ in refused), *ready]
         messages = [_outgoing(record) for record in records]
@@ -210,7 +279,7 @@ class OutboxPublisher:
                 break  # another relay may have them by now
             window = messages[len(results) : len(results) + MAX_RECORDS_PER_PUBLISH]
             results += await self._publish(window, records[len(results) :], min(left, self._limit))
-        return await self._mark(replace(batch, records=records), results, marking)
+        return records, results
 
     def _refusal(self, record: OutboxRecord, error: AcemqError) -> PublishResult:
         result = PublishResult(Published.REFUSED, error)
@@ -263,7 +332,11 @@ class OutboxPublisher:
                 for postponed in self.outages.end(destination):
                     await call_store(self._store.give_back(postponed.ids, postponed.token))
 
-        await self._mark_published(published, marking)
+        self.counters.published += len(published)
+        if marking.handover is not None and marking.handover.is_open and len(published) == len(batch.records):
+            marking.handover.ids = published
+        else:
+            await self._mark_published(published, marking)
         await self._retire_or_retry(await self._explain(failed), marking)
         for destination, of_destination in unanswered.items():
             await self._mark_unanswered(destination, of_destination, marking)
@@ -277,9 +350,13 @@ class OutboxPublisher:
             errors=tuple(marking.errors),
         )
 
+    async def mark_alone(self, last: Handover) -> RelaySweep:
+        """Mark records that were handed over to a fetch which has failed, or is not made."""
+        await self._mark_published(last.ids, _Marking(last.token, timedelta(), last.lease_until, errors=[]))
+        return RelaySweep(published=len(last.ids))
+
     async def _mark_published(self, ids: Sequence[str], marking: _Marking) -> None:
         if ids:
-            self.counters.published += len(ids)
             await self._write(partial(self._store.published, ids), len(ids), marking)
 
     async def _explain(self, failed: Sequence[tuple[OutboxRecord, PublishResult]]) -> list[_Failure]:

@@ -161,6 +161,12 @@ class OutboxBatch(msgspec.Struct, frozen=True):
     reason."""
     fetches: int = 1
     """No record was fetched more often than this, including now. A store that does not count leaves it at 1."""
+    following: Sequence[OutboxRecord] = ()
+    """The records that `advance` has leased directly behind `records`, in the order of each key."""
+    marked: int = 0
+    """The number of records that `advance` has marked as published."""
+    is_partial: bool = False
+    """Whether the store has searched only its newer records. The relay then fetches again within a second."""
 
 
 @runtime_checkable
@@ -189,6 +195,20 @@ class OutboxStore(Protocol):
 
     async def pending_count(self) -> int:
         """Number of unpublished records, retired ones included."""
+        ...
+
+
+class OutboxAdvancing(Protocol):
+    """A store that marks one batch as it leases the next, and that leases several records of a key.
+
+    A relay does not use it if a subclass or a wrapper has replaced `claim` or `published`.
+    """
+
+    async def advance(self, most: int, published: Sequence[str], token: int, /) -> OutboxBatch:
+        """Do what `published` and then `claim` would do, and fill the rest of the batch with `following` records.
+
+        These leave no gap in their key. A record with a `last_error` follows no other, and no other follows it.
+        """
         ...
 
 

@@ -39,6 +39,8 @@ class Kept(msgspec.Struct, omit_defaults=True):
     at: int = 1
     """The how manieth time. Of `in the handler`, about every so many."""
     batch: int = 100
+    watches_store: bool = True
+    """A relay whose `claim` and `published` are replaced takes one record of each key at a time."""
     lease: float = LEASE.total_seconds()
     """Seconds, of the relay."""
     concurrency: int = 4
@@ -97,7 +99,9 @@ def _relay_dies(kept: Kept, mq: AceMQ, store: Any, recorder: Recorder) -> None:
             die(recorder, kept.dies)
         return count
 
-    store.claim, store.published, runtime_of(mq).transport.publish = claimed, marked, sent
+    runtime_of(mq).transport.publish = sent
+    if kept.watches_store:
+        store.claim, store.published = claimed, marked
 
 
 def _billing(kept: Kept, recorder: Recorder, sessions: Any) -> Any:

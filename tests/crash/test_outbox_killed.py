@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from sqlalchemy.ext.asyncio import async_sessionmaker
 
 import acemq
 from acemq import AceMQ, DbIdempotencyStore, DbOutboxStore, Envelope, OutboxRecord, RelayState, Topology
@@ -155,6 +156,32 @@ async def test_a_unit_of_work_killed_at_each_step_is_whole_or_nothing(
     assert (await mq.depth(queue)).ready == 0, "the redelivery was not accepted"
     assert await counted(place) == (2, 2)
     await remove(mq, queue)
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(180)
+@EACH
+async def test_a_hot_key_has_single_effects_in_its_order_although_relays_die_within_its_batches(
+    place: Sql, mq: AceMQ, announced: str, rabbit_url: str, workers: Workers
+) -> None:
+    await place.add(DbOutboxStore(place.engine), *(OutboxRecord.of("", announced, n, key="hot") for n in range(300)))
+    for at in (40, 100, 130):
+        plan = kept(place, relay=True, dies="after publish", at=at, watches_store=False)
+        dying = workers.start(rabbit_url, database=plan)
+        await until(lambda running=dying: not running.is_running, within=60)
+    async with mq.outbox(DbOutboxStore(place.engine)).relay():
+        await until_async(lambda: nothing_pending(place), within=60)
+    assert (await mq.depth(announced)).ready > 303, "no relay died with several records of the key unmarked"
+    effects: list[int] = []
+
+    async def apply(message: acemq.Message[int], unit: acemq.UnitOfWork) -> None:
+        effects.append(message.payload)
+
+    await mq.send(announced, 300)
+    once = mq.once(apply, session=async_sessionmaker(place.engine), inbox=DbIdempotencyStore(place.engine))
+    async with mq.consume(announced, int, once, concurrency=1):
+        await until(lambda: 300 in effects, within=60)
+    assert effects == list(range(301))
 
 
 async def counted(place: Sql) -> tuple[int, int]:

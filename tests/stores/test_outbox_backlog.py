@@ -54,7 +54,7 @@ async def test_a_file_that_was_analysed_while_small_and_idle_is_not_read_whole(p
     await place.add(store, *(record(f"m-{n}") for n in range(30)))
     await mq.outbox(store).sweep()
     await place.execute("ANALYZE")
-    due = {"ceiling": 10, "most": 100, "lease": 1, "looked_at": 400}
+    due = {"ceiling": 10, "most": 100, "lease": 1, "looked_at": 400, "tag": 0}
     plan = [row.detail for row in await place.execute(f"EXPLAIN QUERY PLAN {store._statements.fetch.text}", **due)]
     assert any("acemq_outbox_pending" in step for step in plan)
     assert not [step for step in plan if step.startswith(("SCAN r", "SCAN f", "SCAN acemq"))]
@@ -71,7 +71,7 @@ async def test_a_fetch_from_a_file_takes_no_more_steps_in_a_longer_backlog(place
             "INSERT INTO acemq_outbox (id, order_key, exchange_name, routing_key, body, headers, created_at) "
             f"SELECT '{name}' || n, {key}, '', 'q', '', '{{}}', n FROM g"
         )
-        steps, due = [], {"ceiling": 10, "most": 100, "lease": 1, "looked_at": 400}
+        steps, due = [], {"ceiling": 10, "most": 100, "lease": 1, "looked_at": 400, "tag": 0}
         with closing(sqlite3.connect(place.engine.url.database)) as file:
             file.set_progress_handler(lambda: steps.append(1), 100)
             file.execute("BEGIN")

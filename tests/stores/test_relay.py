@@ -738,7 +738,9 @@ async def test_a_claim_walks_along_the_index_whatever_was_sent(place: Sql) -> No
     await place.add(store, *(record(f"m-{n}", key="k" if n % 2 else None) for n in range(20)))
     explain = explain_on(place.engine.dialect.name)
     plan = str(
-        await place.execute(f"{explain} {store._statements.fetch.text}", ceiling=10, most=10, lease=1, looked_at=40)
+        await place.execute(
+            f"{explain} {store._statements.fetch.text}", ceiling=10, most=10, lease=1, looked_at=40, tag=0
+        )
     )
     assert "acemq_outbox_pending" in plan
     assert "acemq_outbox_order" in plan
@@ -772,7 +774,9 @@ async def test_with_statistics_of_a_held_key_a_claim_goes_through_no_table(place
     await place.execute("ANALYZE")
     explain = explain_on(place.engine.dialect.name)
     plan = str(
-        await place.execute(f"{explain} {store._statements.fetch.text}", ceiling=10, most=10, lease=1, looked_at=40)
+        await place.execute(
+            f"{explain} {store._statements.fetch.text}", ceiling=10, most=10, lease=1, looked_at=40, tag=0
+        )
     )
     assert not re.search(r"Seq Scan on acemq|SCAN [rf]'|BLOOM", plan), plan
 
@@ -780,7 +784,7 @@ async def test_with_statistics_of_a_held_key_a_claim_goes_through_no_table(place
 async def work_of_a_claim(place: Sql, store: DbOutboxStore) -> int:
     """Count the rows that a server reads on the pool's only connection, or the steps that SQLite takes."""
     if place.name == "sqlite":
-        steps, due = [], {"ceiling": store.max_attempts, "most": 100, "lease": 1, "looked_at": 400}
+        steps, due = [], {"ceiling": store.max_attempts, "most": 100, "lease": 1, "looked_at": 400, "tag": 0}
         with closing(sqlite3.connect(place.engine.url.database)) as file:
             file.set_progress_handler(lambda: steps.append(1), 100)
             assert not file.execute(store._statements.fetch.text, due).fetchall()
@@ -827,7 +831,7 @@ async def test_a_claim_reads_no_keys_of_published_records_while_hundreds_wait_be
             f"{key} = 'k' AND seq = 1, {published_at} FROM {MariaDB.numbers(count)}"
         )
     await place.add(store, record("other", key="a"))
-    due = {"most": 100, "ceiling": 1, "lease": 1_000, "looked_at": 400}
+    due = {"most": 100, "ceiling": 1, "lease": 1_000, "looked_at": 400, "tag": 0}
     async with place.engine.connect() as connection:
         await connection.exec_driver_sql("FLUSH STATUS")  # of this connection, which may have inserted them
         rows = await connection.run_sync(lambda on: store._leases._fetch_in_steps(on, due))

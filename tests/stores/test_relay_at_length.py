@@ -119,7 +119,7 @@ async def plan_of_a_claim(place: Sql, store: DbOutboxStore) -> str:
     from sqlalchemy import text
 
     async with place.engine.connect() as connection:
-        given = {"ceiling": 10, "most": 100, "lease": 1, "looked_at": 400}
+        given = {"ceiling": 10, "most": 100, "lease": 1, "looked_at": 400, "tag": 0}
         rows = await connection.execute(text(f"{explain} {store._statements.fetch.text}"), given)
         plan = "\n".join(str(row[-1]) for row in rows.all()) + "\n"
         await connection.rollback()

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager
+from functools import partial
 from inspect import iscoroutinefunction
 from typing import Any, Generic, TypeVar
 
@@ -61,17 +62,16 @@ class DjangoStore(Generic[S]):
 
         if name == "purge" and self._of_test is not None:
             raise AttributeError(name)  # a relay would call it after each 15 s that the test advances
+        return partial(self._call, name)
 
-        async def call(*args: object, **options: object) -> object:
-            if self._of_test is None:
-                return await getattr(self.table_owner, name)(*args, **options)
-            if name in _HOUSEKEEPING:
-                return 0
-            # In the thread of the handlers, the call cannot see the open transaction of one.
-            method = getattr(self._of_test, name)
-            return await sync_to_async(lambda: run_at_once(method(*args, **options)))()
-
-        return call
+    async def _call(self, name: str, /, *args: object, **options: object) -> Any:
+        if self._of_test is None:
+            return await getattr(self.table_owner, name)(*args, **options)
+        if name in _HOUSEKEEPING:
+            return 0
+        # In the thread of the handlers, the call cannot see the open transaction of one.
+        method = getattr(self._of_test, name)
+        return await sync_to_async(lambda: run_at_once(method(*args, **options)))()
 
     @property
     def table_owner(self) -> S:
@@ -175,6 +175,17 @@ class DjangoOutbox(DjangoStore[DbOutboxStore]):
 
     def __init__(self, alias: str) -> None:
         super().__init__(alias, DbOutboxStore)
+
+    # A relay uses `advance` only if the same class defines `claim` and `published`.
+
+    async def claim(self, most: int, /) -> Any:
+        return await self._call("claim", most)
+
+    async def published(self, ids: Sequence[str], token: int, /) -> Any:
+        return await self._call("published", ids, token)
+
+    async def advance(self, most: int, published: Sequence[str], token: int, /) -> Any:
+        return await self._call("advance", most, published, token)
 
     def add_sync(self, record: OutboxRecord, within: Any, /) -> bool:
         return self.add_many_sync([record], within) == 1

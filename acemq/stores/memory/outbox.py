@@ -81,14 +81,36 @@ class MemoryOutboxStore:
     # For the relay
 
     async def claim(self, most: int, /) -> OutboxBatch:
-        now = self._clock.now()
+        return self._lease_rows(self._firsts(most), [])
+
+    async def advance(self, most: int, published: Sequence[str], token: int, /) -> OutboxBatch:
+        marked = await self.published(published, token) if published else 0
+        firsts = self._firsts(most)
+        return replace(self._lease_rows(firsts, self._following(firsts)[: most - len(firsts)]), marked=marked)
+
+    def _firsts(self, most: int) -> list[_OutboxRow]:
         first_attempts_first = sorted(self._due(), key=lambda row: (row.record.attempts > 0, _by_age(row)))
-        taken = sorted(first_attempts_first[:most], key=_by_age)
-        token = max((row.token for row in taken), default=0) + 1
-        for row in taken:
+        return sorted(first_attempts_first[:most], key=_by_age)
+
+    def _following(self, firsts: Sequence[_OutboxRow]) -> list[_OutboxRow]:
+        first_of = {row.record.key: row for row in firsts}
+        following: list[_OutboxRow] = []
+        for row in self._pending():
+            record = row.record
+            if record.last_error is not None or record.due_at or self._is_leased(row) or self._is_retired(row):
+                first_of.pop(record.key, None)
+            elif record.key is not None and first_of.get(record.key, row) is not row:
+                following.append(row)
+        return following
+
+    def _lease_rows(self, firsts: list[_OutboxRow], following: list[_OutboxRow]) -> OutboxBatch:
+        until = self._clock.now() + self._lease
+        token = max((row.token for row in firsts + following), default=0) + 1
+        for row in firsts + following:
             row.token = token
-            row.leased_until = now + self._lease
-        return OutboxBatch([row.record for row in taken], token, self._lease, fetches=token)
+            row.leased_until = until
+        records = [row.record for row in firsts]
+        return OutboxBatch(records, token, self._lease, fetches=token, following=[row.record for row in following])
 
     async def release_due(self, now: datetime, most: int, /) -> int:
         delayed = [(row.record.due_at, row) for row in self._pending() if row.record.due_at is not None]

@@ -43,12 +43,13 @@ from acemq.stores import (
 from acemq.stores.outbox import UNCONFIRMED, check_max_attempts
 from acemq.stores.sql.outbox_headers import encode_headers
 from acemq.stores.sql.outbox_inserts import OutboxInserts
-from acemq.stores.sql.outbox_leases import RowLeases
+from acemq.stores.sql.outbox_leases import Leased, Mark, RowLeases
 from acemq.stores.sql.outbox_rows import read_record
 from acemq.stores.sql.outbox_statements import (
     DELAYED,
     MAX_BACKOFF_MILLISECONDS,
     SLOT_RANGES,
+    TOKEN_TAGS,
     OutboxStatements,
     text_parameter,
 )
@@ -242,15 +243,31 @@ class DbOutboxStore:
 
         A batch ends at 8 MiB. While more records are due than it takes, those that have failed get one batch in ten.
         """
+        return await self._fetch(most, None)
+
+    async def advance(self, most: int, published: Sequence[str], token: int, /) -> OutboxBatch:
+        """Mark records and lease the next ones, in one transaction. A running relay calls this in place of `claim`."""
+        ids = [self._text_parameter(id) for id in published]
+        return await self._fetch(most, Mark(ids, token, deletes=not self._keep))
+
+    async def _fetch(self, most: int, mark: Mark | None) -> OutboxBatch:
         note_worker(self._engine.sync_engine)
-        rows = await self._leases.take(most, self.max_attempts)
-        token = max((row.lease_token for row in rows), default=0)
+        async with self._leases.new_tag() as tag:
+            return await self._read_batch(await self._leases.take(most, self.max_attempts, tag, mark))
+
+    async def _read_batch(self, leased: Leased) -> OutboxBatch:
+        """Make records of the leased rows, and retire the rows that cannot be read."""
+        rows = sorted(leased.rows, key=lambda row: row.seq)
+        token = rows[0].lease_token if rows else 0
         records = list[OutboxRecord]()
+        following = list[OutboxRecord]()
         unreadable = list[OutboxRecord]()
+        behind_unreadable = list[str]()
+        is_key_readable: dict[str | None, bool] = {}
         if seqs := self._rows_beyond_time:
             self._rows_beyond_time = []
             read = self._statements.read_leased
-            rows = [*rows, *await self._engine.run(lambda connection: connection.execute(read, {"seqs": seqs}).all())]
+            rows += await self._engine.run(lambda connection: connection.execute(read, {"seqs": seqs}).all())
         for row in rows:
             record, faults = read_record(row)
             if faults:
@@ -258,10 +275,29 @@ class DbOutboxStore:
                 given = {"seq": row.seq, "token": row.lease_token, "ceiling": self.max_attempts}
                 await self._record_errors({"error": error}, self._statements.retire_unreadable, **given)
                 unreadable.append(replace(record, attempts=self.max_attempts, last_error=error))
-            elif row.seq not in seqs:
+                is_key_readable[record.key] = False
+            elif row.seq in seqs:  # An operator has just corrected it, and a later fetch takes it.
+                is_key_readable[record.key] = False
+            elif record.key is None or record.key not in is_key_readable:
                 records.append(record)
+                is_key_readable[record.key] = True
+            elif is_key_readable[record.key]:
+                following.append(record)
+            else:
+                behind_unreadable.append(record.id)
+        if behind_unreadable:
+            await self.give_back(behind_unreadable, token)
         records.sort(key=lambda each: (each.created_at, each.id))
-        return OutboxBatch(records, token, self._lease, unreadable, fetches=token)
+        return OutboxBatch(
+            records,
+            token,
+            self._lease,
+            unreadable,
+            fetches=token // TOKEN_TAGS,
+            following=following,
+            marked=leased.marked,
+            is_partial=leased.is_partial,
+        )
 
     async def release_due(self, now: datetime, most: int, /) -> int | None:
         sql = self._statements

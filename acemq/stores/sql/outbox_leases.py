@@ -2,27 +2,45 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+import secrets
+import time
+from collections.abc import AsyncGenerator, Callable, Sequence
+from contextlib import asynccontextmanager
 from datetime import timedelta
 from itertools import accumulate
-from typing import Any
+from typing import Any, NamedTuple
 
 from sqlalchemy import Connection, Row, Table
 
 from acemq._drivers.sql.home_schema import HomeSchema
 from acemq._drivers.sql.plans import TableSize
-from acemq.stores.sql.outbox_statements import (
-    MAX_BATCH_BYTES,
-    OutboxStatements,
-)
-from acemq.stores.sql.store_engine import (
-    StoreEngine,
-)
+from acemq.stores.sql.outbox_due import MAX_BATCH_BYTES
+from acemq.stores.sql.outbox_floors import Floors
+from acemq.stores.sql.outbox_statements import TOKEN_TAGS, OutboxStatements
+from acemq.stores.sql.store_engine import StoreEngine
 
 _FEW = 2_000
 """Up to this number of pending records, MySQL and MariaDB read them all, in some 20 ms."""
 _FETCHES_BETWEEN_RETRIES = 9
 """Fetches that leave out failed records, after a full batch had some. They are the oldest, and would fill each one."""
+_MAX_FOLLOWED_KEYS = 32
+"""On SQLite and MySQL, the search for following rows has one query for each key. It is made for the oldest keys."""
+
+
+class Mark(NamedTuple):
+    """The published records that a running relay marks with its next fetch."""
+
+    ids: Sequence[str | bytes]
+    token: int
+    deletes: bool
+
+
+class Leased(NamedTuple):
+    """The result of a fetch. `OutboxBatch` explains the fields."""
+
+    rows: Sequence[Row[Any]] = ()
+    marked: int = 0
+    is_partial: bool = False
 
 
 class RowLeases:
@@ -43,6 +61,9 @@ class RowLeases:
         self._home = home
         self._statements = statements_for(home.name, TableSize())
         self._fetches_until_retries = 0
+        self._floors = Floors()
+        self._lost_tags: dict[int, float] = {}
+        """The tags of fetches that have raised, each with the time at which its lease has ended anyway."""
         self._most_large_rows: int | None = None
         """Limit of the next fetch on MySQL while batches end by their bytes. It reads each body to learn its length."""
 
@@ -51,41 +72,132 @@ class RowLeases:
         """The statements for the schema of the table, and for the size that the last fetch has seen."""
         if self._statements.schema != self._home.name:
             self._statements = self._statements_for(self._home.name, self._statements.size)
+            self._floors = Floors()
         return self._statements
 
-    async def take(self, most: int, max_attempts: int) -> Sequence[Row[Any]]:
-        """Lease up to `most` rows that are not retired. While batches are full, failed rows get one in ten."""
-        rows: Sequence[Row[Any]] = ()
+    @asynccontextmanager
+    async def new_tag(self) -> AsyncGenerator[int]:
+        """Give the tag for one fetch. If the block raises, the next fetch first frees the rows with that tag."""
+        for lost, until in list(self._lost_tags.items()):
+            if time.monotonic() < until:
+                with self._engine.translate_errors(self._table):
+                    await self._free(lost)
+            self._lost_tags.pop(lost, None)
+        tag = secrets.randbelow(TOKEN_TAGS)
+        try:
+            yield tag
+        except BaseException:
+            self._lost_tags[tag] = time.monotonic() + self._lease_milliseconds / 1000
+            raise
+
+    async def _free(self, tag: int) -> None:
+        sql = self.statements
+        if rows := await self._engine.run(lambda connection: connection.execute(sql.find_tagged, {"tag": tag}).all()):
+            given = {"seqs": [row.seq for row in rows], "token": rows[0].lease_token}
+            await self._engine.run(lambda connection: connection.execute(sql.end_lease, given).rowcount)
+
+    async def take(self, most: int, max_attempts: int, tag: int, mark: Mark | None) -> Leased:
+        """Lease up to `most` rows that are not retired. While batches are full, failed rows get one in ten.
+
+        With a `mark`, even an empty one, the following rows are leased, too.
+        """
+        due = {"most": most, "lease": self._lease_milliseconds, "looked_at": 4 * most}
+        if has_looked := mark is not None and self._floors.is_look_due():
+            await self._engine.run(lambda connection: self._floors.look(connection, self.statements, max_attempts))
+        leased = Leased()
         if self._fetches_until_retries:
-            rows = await self._lease_rows(most, below_attempts=1)
-            if _is_full(rows, most):
+            leased = await self._lease_rows({**due, "ceiling": 1}, tag, mark)
+            if _is_full(leased.rows, most):
                 self._fetches_until_retries = max(self._fetches_until_retries - 1, 0)
             else:
                 self._fetches_until_retries = 0
-        if not rows:
-            rows = await self._lease_rows(most, below_attempts=max_attempts)
-            if _is_full(rows, most) and any(row.attempts for row in rows):
+        marked = leased.marked
+        if not leased.rows:
+            leased = await self._lease_rows({**due, "ceiling": max_attempts}, tag, mark)
+            marked += leased.marked
+            if _is_full(leased.rows, most) and any(row.attempts for row in leased.rows):
                 self._fetches_until_retries = _FETCHES_BETWEEN_RETRIES
-        return rows
+        return Leased(leased.rows, marked, leased.is_partial and not has_looked)
 
-    async def _lease_rows(self, most: int, *, below_attempts: int) -> Sequence[Row[Any]]:
-        due = {"most": most, "ceiling": below_attempts, "lease": self._lease_milliseconds, "looked_at": 4 * most}
-        fetches = {"postgresql": self._fetch_by_size, "sqlite": self._fetch, "mysql": self._fetch_in_steps}
-        work = fetches[self._engine.kind]
+    async def _lease_rows(self, due: dict[str, int], tag: int, mark: Mark | None) -> Leased:
+        work = self._lease_at_once if self._engine.kind == "postgresql" else self._lease_in_transaction
         with self._engine.translate_errors(self._table):
-            return await self._engine.run(lambda connection: work(connection, due))
+            return await self._engine.run(lambda connection: work(connection, due, tag, mark))
 
-    def _fetch(self, connection: Connection, due: dict[str, int]) -> Sequence[Row[Any]]:
-        return connection.execute(self.statements.fetch, due).all()
+    # PostgreSQL
 
-    def _fetch_by_size(self, connection: Connection, due: dict[str, int]) -> Sequence[Row[Any]]:
+    def _lease_at_once(self, connection: Connection, due: dict[str, int], tag: int, mark: Mark | None) -> Leased:
+        """Run one statement. It is repeated if its plan or its floor was out of date, since it then takes no rows."""
+        marked = 0
         while True:
             sql = self.statements
-            rows = connection.execute(sql.fetch_with(**due)).all()
-            if (size := sql.size.updated(rows[0].table_bytes)) is not sql.size:
+            floor = None if mark is None else self._floors.floor
+            if mark is None:
+                rows = connection.execute(sql.fetch_with(**due), {"tag": tag}).all()
+            else:
+                statement = sql.advance(deletes=mark.deletes, has_floor=floor is not None, **due)
+                given = {"tag": tag, "ids": mark.ids, "token": mark.token, **(floor._asdict() if floor else {})}
+                rows = connection.execute(statement, given).all()
+                marked += rows[0].marked
+            facts = rows[0]
+            if (size := sql.size.updated(facts.table_bytes)) is not sql.size:
                 self._statements = self._statements_for(sql.schema, size)
-            if size.max_bytes <= sql.size.max_bytes:
-                return [] if rows[0].seq is None else rows
+            if facts.server != self._floors.server:
+                self._floors = Floors(facts.server)
+            if size.max_bytes <= sql.size.max_bytes and (floor is None or floor.server == facts.server):
+                leased = () if facts.seq is None else rows
+                self._floors.note_leased(leased)
+                return Leased(leased, marked, is_partial=floor is not None)
+
+    # SQLite and MySQL
+
+    def _lease_in_transaction(self, connection: Connection, due: dict[str, int], tag: int, mark: Mark | None) -> Leased:
+        sql = self.statements
+        marked = 0
+        if mark is not None and mark.ids:
+            statement = sql.delete_leased if mark.deletes else sql.published
+            marked = connection.execute(statement, {"ids": mark.ids, "token": mark.token}).rowcount
+        due = {**due, "tag": tag}
+        if self._engine.kind == "mysql":
+            rows = self._fetch_in_steps(connection, due)
+        else:
+            rows = connection.execute(sql.fetch, due).all()
+        if mark is not None and not _is_full(rows, due["most"]):
+            rows = [*rows, *self._lease_following(connection, due, rows)]
+        return Leased(rows, marked)
+
+    def _lease_following(
+        self, connection: Connection, due: dict[str, int], firsts: Sequence[Row[Any]]
+    ) -> Sequence[Row[Any]]:
+        """Lease the rows behind these. Each key ends before its first row that cannot be taken."""
+        sql = self.statements
+        bytes_left = MAX_BATCH_BYTES - _bytes_of(firsts)
+        # MySQL reads each body to learn its length, so large first rows limit the search.
+        likely_to_fit = 1 + bytes_left * len(firsts) // max(_bytes_of(firsts), 1)
+        behind = self._find_behind(connection, firsts, min(due["most"] - len(firsts), likely_to_fit))
+        if not behind:
+            return []
+        given = {**due, "token": firsts[0].lease_token, "seqs": [row.seq for row in behind]}
+        sizes = {row.seq: row.bytes for row in connection.execute(sql.lock_following, given)}
+        seqs: list[int] = []
+        ended_keys = set[int]()
+        for row in behind:
+            if row.seq not in sizes:
+                ended_keys.add(row.first_seq)
+            elif row.first_seq not in ended_keys and bytes_left > 0:
+                seqs.append(row.seq)
+                bytes_left -= sizes[row.seq]
+        if not seqs:
+            return []
+        connection.execute(sql.lease, {**given, "seqs": seqs})
+        return connection.execute(sql.read_leased, {"seqs": seqs}).all()
+
+    def _find_behind(self, connection: Connection, firsts: Sequence[Row[Any]], most: int) -> Sequence[Row[Any]]:
+        seqs = sorted(row.seq for row in firsts if row.order_key is not None and row.last_error is None)
+        given = {f"seq{number}": seq for number, seq in enumerate(seqs[:_MAX_FOLLOWED_KEYS])}
+        if not given:
+            return []
+        return connection.execute(self.statements.find_behind(len(given)), {**given, "most": most}).all()
 
     def _fetch_in_steps(self, connection: Connection, due: dict[str, int]) -> Sequence[Row[Any]]:
         sql = self.statements
@@ -117,10 +229,14 @@ class RowLeases:
         earlier_bytes = accumulate((row.bytes for row in locked), initial=0)
         seqs = [row.seq for row, earlier in zip(locked, earlier_bytes, strict=False) if earlier < MAX_BATCH_BYTES]
         self._most_large_rows = 2 * len(seqs) if len(seqs) < len(locked) else None
-        token = 1 + max(row.lease_token for row in locked)
+        token = (max(row.lease_token for row in locked) // TOKEN_TAGS + 1) * TOKEN_TAGS + due["tag"]
         connection.execute(self.statements.lease, {"seqs": seqs, "token": token, "lease": due["lease"]})
         return connection.execute(self.statements.read_leased, {"seqs": seqs}).all()
 
 
 def _is_full(rows: Sequence[Row[Any]], most: int) -> bool:
-    return len(rows) == most or sum(len(row.body) + len(row.headers) for row in rows) >= MAX_BATCH_BYTES
+    return len(rows) == most or _bytes_of(rows) >= MAX_BATCH_BYTES
+
+
+def _bytes_of(rows: Sequence[Row[Any]]) -> int:
+    return sum(len(row.body) + len(row.headers) for row in rows)

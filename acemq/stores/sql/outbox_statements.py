@@ -19,8 +19,8 @@ An example of a fetch, with `max_attempts=10`:
     5     order-9     free                             yes
     6     null        free                             yes, a record without a key waits for no other
 
-Much of the rest steers the query planners. An outbox is nearly empty most of the time, and huge after an outage. A plan
-that was chosen for the empty table would read the whole backlog at each fetch.
+A running relay fills the rest of its batch with the *following* records: those directly behind a first one that it
+takes. It publishes each after the confirm of the one before. To all other relays, they wait behind a leased record.
 """
 
 from __future__ import annotations
@@ -38,20 +38,22 @@ from acemq._drivers.sql.dialects import DatabaseKind
 from acemq._drivers.sql.plans import TableSize
 from acemq.core.envelope import MAX_EPOCH_MS
 from acemq.stores.outbox import UNCONFIRMED
+from acemq.stores.sql.outbox_due import DELAYED as DELAYED
+from acemq.stores.sql.outbox_due import IS_PENDING_WITHOUT_INDEX, SERVER_START, DueRecords, hidden
 from acemq.stores.sql.store_engine import NOW_MILLISECONDS, quoted_name
 from acemq.stores.sql.tables import LEGACY_SLOTS, SLOTS
 
 MAX_BACKOFF_MILLISECONDS = 300_000
 """Longest pause after a failure."""
 
-MAX_BATCH_BYTES = 8 * 1024 * 1024
-"""A fetch ends with the record whose body and headers reach this sum."""
+TOKEN_TAGS = 2**28
+"""A fencing token is the number of fetches times this, plus a random *tag* that the relay has chosen for its fetch.
 
-DELAYED = 10**14
-"""Added to the due time of a delayed record, in its column `created_at`, until a relay releases it.
+By the tag, a relay finds the rows of a fetch whose reply was lost. The tag also keeps two tokens apart when a crash of
+the database has undone the first lease."""
 
-That puts it in the year 5000, and so behind all other records in the index by age: a fetch reads none of a million
-reminders. The column `not_before` has the true due time, which the released relays obey."""
+MAX_HELD_KEYS = 100
+"""A floor passes the failed records of so many keys. See `outbox_floors.py`."""
 
 
 def waiting_key(due_at: int) -> str:
@@ -66,7 +68,6 @@ def waiting_key(due_at: int) -> str:
 COLUMNS = (
     "seq, id, order_key, exchange_name, routing_key, body, content_type, headers, created_at, attempts, last_error"
 )
-_DUE_COLUMNS = "r.seq, r.lease_token, r.created_at, r.id"
 _INTEGERS = ("seq", "created_at", "attempts")
 TEXT_PARAMETERS = {"exchange_name": "exchange", "routing_key": "routing_key", "content_type": "content_type"}
 
@@ -82,6 +83,7 @@ def typed_statement(table: Table, kind: DatabaseKind, statement: str) -> TextCla
         **dict.fromkeys(("key", "keys"), table.c.order_key.type),
         **dict.fromkeys(TEXT_PARAMETERS.values(), LargeBinary() if kind == "mysql" else String()),
         **dict.fromkeys(("locks_of_destination", "locks_of_key", "locks_of_group"), ARRAY(BigInteger())),
+        "held_keys": ARRAY(Text()),
         "error": String(),
         "body": LargeBinary(),
         "headers": Text(),
@@ -127,8 +129,14 @@ class OutboxStatements:
         by_age, by_key = (
             f" FORCE INDEX ({name(f'{table.name}_{each}')})" if kind == "mysql" else "" for each in ("pending", "order")
         )
-        due = _DueRecords(t, kind, by_key)
-        taken = f"SET lease_token = 1 + (SELECT max(lease_token) FROM due), leased_until = {now} + :lease"
+        due = DueRecords(t, kind, by_key)
+        is_pending = IS_PENDING_WITHOUT_INDEX.format("")
+        set_published = f"UPDATE {t} SET published_at = {now}, leased_until = NULL"
+
+        def lease_all(part: str) -> str:
+            token = f"(SELECT (max(lease_token) / {TOKEN_TAGS} + 1) * {TOKEN_TAGS} + :tag FROM {part})"
+            return f"UPDATE {t} SET lease_token = {token}, leased_until = {now} + :lease"
+
         columns = COLUMNS
         if kind == "mysql":
             # Texts are read as bytes: a connection with another character set would replace unknown characters by `?`.
@@ -142,22 +150,62 @@ class OutboxStatements:
                 for column in columns.split(", ")
             )
 
+        def fetch_on_postgresql(parts: str, last_part: str, facts: str = "", condition: str = "") -> str:
+            """It returns one row at least, with the size of the table. If that has outgrown the plan, it takes none."""
+            return (
+                f"WITH RECURSIVE {parts}, facts AS MATERIALIZED "
+                f"(SELECT pg_relation_size('{t}') AS table_bytes, {SERVER_START} AS server{facts}), "
+                f"leased AS ({lease_all(last_part)} WHERE seq = ANY (ARRAY(SELECT seq FROM {last_part})) "
+                f"AND (SELECT table_bytes <= {size.max_bytes}{condition} FROM facts) RETURNING {columns}, lease_token) "
+                f"SELECT * FROM facts LEFT JOIN leased ON true"
+            )
+
+        def advance(*, deletes: bool, has_floor: bool, **numbers: int) -> TextClause:
+            found = DueRecords(t, kind, by_key, marks=True, has_floor=has_floor)
+            mark = f"DELETE FROM {t}" if deletes else set_published
+            parts = (
+                f"marked AS ({mark} WHERE id = ANY ({hidden('ids', 'text[]')}) AND lease_token = {hidden('token')} "
+                f"AND {is_pending} RETURNING seq), {found.with_clauses(_LOCK)}, {found.with_following(_LOCK)}"
+            )
+            # A lease alone does not wait for the disk or a replica, since its loss costs a duplicate at most.
+            facts = (
+                ", (SELECT count(*) FROM marked) AS marked, "
+                "CASE WHEN NOT EXISTS (SELECT 1 FROM marked) THEN set_config('synchronous_commit', 'off', true) END"
+            )
+            condition = " AND server = :server" if has_floor else ""
+            return sql(_with_numbers(fetch_on_postgresql(parts, "batch", facts, condition), numbers))
+
+        self.advance = lru_cache(maxsize=16)(advance)
+        """Marks the last batch and leases the next one, with its following records, on PostgreSQL."""
+
         self.fetch: TextClause
         match kind:
             case "postgresql":
-                # It returns one row at least, with the size of the table. If that has outgrown the plan, it takes none.
-                self.fetch = sql(
-                    f"WITH RECURSIVE {due.with_clauses('FOR UPDATE OF r SKIP LOCKED')}, "
-                    f"size AS MATERIALIZED (SELECT pg_relation_size('{t}') AS table_bytes), "
-                    f"leased AS (UPDATE {t} {taken} WHERE seq = ANY (ARRAY(SELECT seq FROM due)) "
-                    f"AND (SELECT table_bytes FROM size) <= {size.max_bytes} RETURNING {columns}, lease_token) "
-                    f"SELECT * FROM size LEFT JOIN leased ON true"
+                self.fetch = sql(fetch_on_postgresql(due.with_clauses(_LOCK), "due"))
+                undelayed = f"FROM {t} WHERE published_at IS NULL AND created_at < {DELAYED}"
+                self.time_oldest = sql(
+                    f"SELECT extract(epoch FROM clock_timestamp() - statement_timestamp()) "
+                    f"FROM (SELECT count(*) FROM (SELECT 1 {undelayed} ORDER BY created_at LIMIT 1) o) counted"
+                )
+                self.find_writers = sql(
+                    f"SELECT virtualtransaction, pid FROM pg_locks WHERE relation = CAST('{t}' AS regclass) "
+                    "AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) "
+                    "AND mode = 'RowExclusiveLock'"
+                )
+                self.find_floor = sql(
+                    f"WITH pending AS MATERIALIZED (SELECT seq, order_key, created_at, "
+                    f"attempts >= :ceiling OR COALESCE(not_before, 0) > {now} AS is_held {undelayed}), "
+                    f"held AS MATERIALIZED (SELECT CAST(order_key AS text) FROM pending WHERE order_key IS NOT NULL "
+                    f"AND is_held ORDER BY seq LIMIT {MAX_HELD_KEYS}) "
+                    f"SELECT LEAST(min(seq), :seq) AS seq, LEAST(min(created_at), {now} - 1000) AS created_at, "
+                    f"ARRAY(SELECT * FROM held) AS held_keys FROM pending "
+                    f"WHERE CASE WHEN order_key IS NULL THEN NOT is_held ELSE order_key NOT IN (SELECT * FROM held) END"
                 )
             case "sqlite":
                 self.fetch = sql(
                     f"WITH RECURSIVE {due.with_clauses()} "
                     # With `IN`, SQLite may read the whole table if that was small when it was analysed.
-                    f"UPDATE {t} {taken} FROM (SELECT seq AS due_seq FROM due) WHERE seq = due_seq "
+                    f"{lease_all('due')} FROM (SELECT seq AS due_seq FROM due) WHERE seq = due_seq "
                     f"RETURNING {columns}, lease_token"
                 )
             case "mysql":
@@ -188,10 +236,25 @@ class OutboxStatements:
                 )
 
         def fetch_with(**numbers: int) -> TextClause:
-            return text(_PARAMETER.sub(lambda found: f"{numbers[found[1]]:d}", self.fetch.text))
+            return typed_statement(table, kind, _with_numbers(self.fetch.text, numbers))
 
         self.fetch_with = lru_cache(maxsize=16)(fetch_with)
-        """The fetch with its numbers in the text. With unknown limits, PostgreSQL would plan it at each call."""
+
+        def find_behind(keys: int) -> TextClause:
+            seqs = (f":seq{number}" for number in range(keys))
+            queries = (due.behind(f"(SELECT order_key FROM {t} WHERE seq = {seq})", seq) for seq in seqs)
+            return sql(f"{' UNION ALL '.join(queries)} ORDER BY turn, seq LIMIT :most")
+
+        self.find_behind = lru_cache(maxsize=None)(find_behind)
+        self.lock_following = sql(
+            due.following(f"{due.unlikely('r.seq IN :seqs')} AND r.lease_token < :token")
+            + (" FOR UPDATE SKIP LOCKED" if kind == "mysql" else "")
+        )
+        self.find_tagged = sql(
+            f"SELECT seq, lease_token FROM {t}{by_age} WHERE published_at IS NULL AND created_at < {DELAYED} "
+            f"AND leased_until > {now} AND (lease_token & {TOKEN_TAGS - 1}) = :tag"
+        )
+        self.end_lease = sql(f"UPDATE {t} SET leased_until = NULL WHERE seq IN :seqs AND lease_token = :token")
 
         # The rest of a fetch on MySQL. It reads locked rows as they are now, but keys as they were when the transaction
         # began.
@@ -202,10 +265,9 @@ class OutboxStatements:
         self.lease = sql(f"UPDATE {t} SET lease_token = :token, leased_until = {now} + :lease WHERE seq IN :seqs")
         self.read_leased = sql(f"SELECT {columns}, lease_token FROM {t} WHERE seq IN :seqs")
 
-        is_pending = _IS_PENDING_WITHOUT_INDEX.format("")
         still = f"lease_token = :token AND {is_pending}"
         held = f"{has_ids} AND {still}"
-        self.published = sql(f"UPDATE {t} SET published_at = {now}, leased_until = NULL WHERE {held}")
+        self.published = sql(f"{set_published} WHERE {held}")
         self.delete_leased = sql(f"DELETE FROM {t} WHERE {held}")
         self.give_back = sql(f"UPDATE {t} SET leased_until = NULL WHERE {held}")
         self.postpone = sql(f"UPDATE {t} SET leased_until = {now} + :lease WHERE {held}")
@@ -303,115 +365,12 @@ class OutboxStatements:
         self.fill_slots = _fill_slots(quoted_name(slots, dialect))
 
 
-class _DueRecords:
-    """SQL that finds the records a relay may fetch. Of each key that is only the first pending record: while that is
-    leased, retired or waiting after a failure, the records behind it wait.
-
-    The statements first search the `:looked_at` oldest available records, which nearly always suffice. If most of those
-    wait behind others, they search from key to key, so that the number of records of a key does not matter.
-    """
-
-    def __init__(self, table: str, kind: DatabaseKind, by_key: str) -> None:
-        self._table = table
-        self._kind = kind
-        self._by_key = by_key
-        now = NOW_MILLISECONDS[kind]
-        # The condition is written exactly as in the index `{table}_order`, so that the planner can use that index.
-        self._is_pending = "{}.published_at IS NULL" if kind == "mysql" else "COALESCE({}.published_at, 0) = 0"
-        length = "length" if kind == "sqlite" else "octet_length"
-        self.bytes = f"{length}(r.body) + {length}(r.headers) AS bytes"
-        self.is_free = (
-            f"r.attempts < :ceiling AND (r.leased_until IS NULL OR r.leased_until <= {now}) "
-            f"AND (r.not_before IS NULL OR r.not_before <= {now})"
-        )
-        # SQLite compares a plain number with its samples, if it has any. It then ignores `unlikely`, and the index.
-        delayed = f"{DELAYED} + 0" if kind == "sqlite" else DELAYED
-        self._is_due = f"{self.is_free} AND r.created_at < {delayed}"
-        self.is_available = f"{_IS_PENDING_WITHOUT_INDEX.format('r.')} AND {self._is_due}"
-        self.is_first_of_key = f"(r.order_key IS NULL OR r.seq = {self._first_of_key('r.order_key')})"
-
-    def oldest(self, index: str = "") -> str:
-        # This condition is always true, and only makes SQLite use the index by age. An empty index has no statistics,
-        # so SQLite would otherwise sort the whole of a table that was small when it was analysed.
-        by_age = f" AND {self.unlikely('r.created_at > -9e999 + 0')}" if self._kind == "sqlite" else ""
-        return (
-            f"(SELECT r.seq, r.created_at, r.id FROM {self._table} r{index} WHERE r.published_at IS NULL{by_age} "
-            f"AND {self._is_due} ORDER BY r.created_at, r.id LIMIT :looked_at) o"
-        )
-
-    def with_clauses(self, lock: str = "") -> str:
-        """Return the parts of a `WITH RECURSIVE` for PostgreSQL and SQLite. The last one is `due`."""
-        t = self._table
-        is_pending = self._is_pending.format("f")
-        measured = f"{_DUE_COLUMNS}, {self.bytes}"
-        columns = measured if self._kind == "sqlite" else f"{_DUE_COLUMNS}, r.bytes"
-        first_of_oldest = self._join("o.seq", f"{self.is_available} AND {self.is_first_of_key}", lock)
-        first_of_each_key = self._join(self._first_of_key("keys.order_key"), self.is_available, lock)
-        # SQLite would check `EXISTS` for each record of the backlog. At a limit of 0 it reads none.
-        most = ":most * (SELECT count(*) FROM others)" if self._kind == "sqlite" else ":most"
-        return f"""
-            oldest AS MATERIALIZED (
-                SELECT {columns} FROM {self.oldest()} {first_of_oldest} ORDER BY o.created_at, o.id LIMIT :most
-            ),
-            others AS MATERIALIZED (
-                SELECT 1 AS may_be
-                WHERE (SELECT count(*) FROM oldest) < :most AND (SELECT count(*) FROM {self.oldest()}) = :looked_at
-            ),
-            keys (order_key) AS (
-                SELECT (SELECT min(f.order_key) FROM {t} f WHERE {is_pending}) FROM others
-                UNION ALL
-                SELECT (SELECT min(f.order_key) FROM {t} f WHERE {is_pending} AND f.order_key > keys.order_key)
-                FROM keys WHERE keys.order_key IS NOT NULL
-            ),
-            keyed AS MATERIALIZED (
-                SELECT {columns} FROM keys {first_of_each_key}
-                WHERE {self.unlikely("keys.order_key IS NOT NULL")} LIMIT :most
-            ),
-            keyless AS MATERIALIZED (
-                SELECT {measured} FROM {t} r
-                WHERE {self.unlikely("r.order_key IS NULL")} AND {self._is_pending.format("r")}
-                AND EXISTS (SELECT 1 FROM others) AND {self._is_due} ORDER BY r.order_key, r.seq LIMIT {most} {lock}
-            ),
-            chosen AS (
-                SELECT * FROM oldest UNION SELECT * FROM keyed UNION SELECT * FROM keyless
-                ORDER BY created_at, id LIMIT :most
-            ),
-            due AS MATERIALIZED (
-                SELECT seq, lease_token FROM (
-                    SELECT seq, lease_token, sum(bytes) OVER (ORDER BY created_at, id) - bytes AS earlier FROM chosen
-                ) summed WHERE earlier < {MAX_BATCH_BYTES}
-            )"""
-
-    def _join(self, seq: str, condition: str, lock: str) -> str:
-        """Return a join with the record `r` of this number, if it meets the condition."""
-        if self._kind == "sqlite":
-            return f"CROSS JOIN {self._table} r ON r.seq = {seq} AND {condition}"
-        # With a plain join and old statistics, PostgreSQL may read the whole table, even once for each record.
-        found = f"SELECT {_DUE_COLUMNS}, {self.bytes} FROM {self._table} r WHERE r.seq = {seq} AND {condition} {lock}"
-        return f"CROSS JOIN LATERAL ({found}) r"
-
-    def unlikely(self, condition: str) -> str:
-        """Tell SQLite that the condition is rare. Without that, it reads the whole table once it has statistics."""
-        return f"likelihood({condition}, 0.00001)" if self._kind == "sqlite" else condition
-
-    def _first_of_key(self, key: str) -> str:
-        # Asked for an order, MySQL and MariaDB may read and sort all records of the key. The forced index has them in
-        # the order of `seq` anyway, and `first_of_keys` checks the result.
-        order = "" if self._kind == "mysql" else " ORDER BY f.seq"
-        has_key = self.unlikely(f"f.order_key = {key}")
-        return (
-            f"(SELECT f.seq FROM {self._table} f{self._by_key} "
-            f"WHERE {has_key} AND {self._is_pending.format('f')}{order} LIMIT 1)"
-        )
+def _with_numbers(statement: str, numbers: dict[str, int]) -> str:
+    """Write these parameters into the text. With unknown limits, PostgreSQL would plan a fetch at each call."""
+    return _PARAMETER.sub(lambda found: f"{numbers[found[1]]:d}" if found[1] in numbers else found[0], statement)
 
 
-_IS_PENDING_WITHOUT_INDEX = "{}published_at + 0 IS NULL"
-"""Tests whether a row that is found by `seq` or `id` is pending.
-
-While its statistics say that nothing is pending, a planner would rather read a whole index of pending records for each
-of them. With `+ 0`, no such index fits.
-"""
-
+_LOCK = "FOR UPDATE OF r SKIP LOCKED"
 _PARAMETER = re.compile(r":(\w+)")
 _DEFAULT_TYPE = BigInteger()
 

@@ -1,0 +1,160 @@
+"""A running relay takes several records of a key, and marks each batch with its next fetch."""
+
+import asyncio
+from datetime import timedelta
+
+import pytest
+from sqlalchemy import event
+
+from acemq import DbOutboxStore, MemoryOutboxStore
+from acemq.transports.memory import MemoryBroker, delay
+from tests.stores.places import Place
+from tests.stores.test_relay import EACH, POSTGRES, SERVERS, drained, log, record
+from tests.waiting import NEVER, until
+
+__all__ = ["log"]
+
+pytestmark = pytest.mark.filterwarnings("ignore:InMemoryOutboxStore")
+
+
+def of_key(key, count):
+    return [record(f"{key}{number}", key=key) for number in range(count)]
+
+
+def ids_of(batch):
+    return [each.id for each in (*batch.records, *batch.following)]
+
+
+async def fetched(store, most=100):
+    return ids_of(await store.advance(most, [], 0))
+
+
+@pytest.mark.parametrize("keep", [0, 60])
+async def test_a_hot_key_leaves_in_batches_and_in_its_order(place, mq, log, keep, monkeypatch):
+    monkeypatch.setattr("acemq.patterns.relay_publisher.MAX_ROUNDS_SECONDS", 60)
+    monkeypatch.setattr("acemq.patterns.relay.PASS_WAIT_SECONDS", 60)
+    store = await place.outbox(keep=keep)
+    await place.add(store, *of_key("k", 30))
+    async with mq.outbox(store).relay(interval=NEVER, batch=10) as relay:
+        await drained(store)
+    assert log.ids == [f"k{number}" for number in range(30)]
+    assert relay.counters.sweeps <= 5
+    assert relay.counters.lease_lost == 0
+
+
+@POSTGRES
+async def test_one_statement_marks_a_batch_and_leases_the_next(place):
+    store, statements = await place.outbox(), []
+    await place.add(store, *of_key("k", 4))
+    first = await store.advance(2, [], 0)
+    event.listen(place.engine.sync_engine, "after_cursor_execute", lambda *_: statements.append(1))
+    second = await store.advance(2, ids_of(first), first.token)
+    assert (second.marked, ids_of(second), len(statements)) == (2, ["k2", "k3"], 1)
+    assert await place.execute("SHOW synchronous_commit") == [("on",)]
+
+
+@EACH
+async def test_the_keys_share_a_batch_and_no_other_relay_gets_their_records(place):
+    store = await place.outbox()
+    await place.add(store, *of_key("a", 9), *of_key("b", 9), *of_key("c", 1))
+    assert sorted(await fetched(store, 7)) == ["a0", "a1", "a2", "b0", "b1", "b2", "c0"]
+    assert await fetched(store) == ids_of(await store.claim(100)) == []
+
+
+@EACH
+@pytest.mark.parametrize("change", ["attempts = 10", "leased_until = 9000000000000", "headers = '['"])
+async def test_no_record_follows_one_that_cannot_be_taken(place, change):
+    store = await place.outbox()
+    await place.add(store, *of_key("k", 4))
+    await place.execute(f"UPDATE acemq_outbox SET {change} WHERE id = 'k2'")
+    assert await fetched(store) == ["k0", "k1"]
+    assert await place.execute("SELECT leased_until FROM acemq_outbox WHERE id = 'k3'") == [(None,)]
+
+
+@SERVERS
+async def test_no_record_follows_one_that_another_transaction_has_locked(place):
+    store = await place.outbox()
+    await place.add(store, *of_key("k", 4))
+    async with place.engine.begin() as other:
+        await other.exec_driver_sql("SELECT body FROM acemq_outbox WHERE id = 'k2' FOR UPDATE")
+        assert await fetched(store) == ["k0", "k1"]
+
+
+@EACH
+async def test_following_records_count_towards_the_bytes_of_a_batch(place, monkeypatch):
+    for module in ("outbox_due", "outbox_leases"):
+        monkeypatch.setattr(f"acemq.stores.sql.{module}.MAX_BATCH_BYTES", 10_000)
+    store = await place.outbox()
+    await place.add(store, *(record(f"k{n}", key="k", payload="x" * 3_000 * n) for n in range(6)))
+    assert await fetched(store) == ["k0", "k1", "k2", "k3"]
+
+
+@EACH
+async def test_the_records_behind_a_failure_are_not_sent_and_use_no_attempt(place, mq, log):
+    store = await place.outbox(max_attempts=1)
+    await place.add(store, record("a", key="k"), record("bad", key="k", queue="nowhere"), *of_key("k", 2))
+    async with mq.outbox(store).relay() as relay:
+        await until(lambda: relay.counters.failed and not relay.is_busy)
+        assert log.ids == ["a", "bad"]
+        assert await store.discard("bad", "no queue")
+        await drained(store)
+    assert log.ids == ["a", "bad", "k0", "k1"]
+
+
+@pytest.mark.virtual_time
+async def test_a_hot_key_on_a_slow_broker_holds_up_neither_another_key_nor_a_close(mq, log, name):
+    MemoryBroker.named(name).faults.next("publish", delay(timedelta(seconds=0.4)), times=1_000)
+    store = await Place().outbox()
+    await Place().add(store, *of_key("a", 100), *of_key("b", 2))
+    async with mq.outbox(store).relay():
+        await asyncio.sleep(5)
+        assert log.of("b") == ["b0", "b1"]
+    assert await store.pending_count() == 102 - len(log.ids)
+
+
+async def test_a_subclass_sees_each_mark(mq, log):
+    marked = []
+
+    class Auditing(MemoryOutboxStore):
+        async def published(self, ids, token):
+            marked.append(ids)
+            return await super().published(ids, token)
+
+    await Place().add(store := Auditing(), *of_key("k", 2))
+    async with mq.outbox(store).relay():
+        await drained(store)
+    assert marked == [["k0"], ["k1"]]
+
+
+@pytest.mark.parametrize("place", ["sqlite"], indirect=True)
+async def test_a_batch_is_marked_although_the_next_fetch_fails(place, mq, log):
+    store = await place.outbox(lease=3_600)
+    await place.add(store, *of_key("k", 2))
+
+    @event.listens_for(place.engine.sync_engine, "before_cursor_execute")
+    def refuse(connection, cursor, statement, *_):
+        if log.ids and statement.startswith("WITH"):
+            raise ConnectionError
+
+    async with mq.outbox(store).relay(interval=NEVER):
+        await drained(store)
+    assert log.ids == ["k0", "k1"]
+
+
+@EACH
+async def test_the_records_of_a_fetch_whose_reply_is_lost_do_not_wait_for_their_lease(place):
+    store = await place.outbox(lease=3_600)
+    await place.add(store, record("of another relay"))
+    await DbOutboxStore(place.engine, lease=3_600).claim(1)
+    await place.add(store, record("lost"))
+
+    def lose_reply(connection):
+        connection.connection.commit()
+        raise ConnectionError
+
+    event.listen(place.engine.sync_engine, "commit", lose_reply)
+    with pytest.raises(ConnectionError):
+        await store.claim(10)
+    event.remove(place.engine.sync_engine, "commit", lose_reply)
+    assert await place.execute("SELECT count(leased_until) FROM acemq_outbox") == [(2,)]
+    assert ids_of(await store.claim(10)) == ["lost"]
