@@ -82,7 +82,7 @@ class OutboxRelay(Closable):
         self._store = store
         self._interval = interval.total_seconds()
         self._batch = batch
-        self._publisher = OutboxPublisher(self._runtime, store, self._interval)
+        self._publisher = OutboxPublisher(self._runtime, store, self._interval, self.wake)
         self.counters: RelayCounters = self._publisher.counters
         self.state = RelayState.RUNNING
         self.last_error: str | None = None

@@ -2,7 +2,8 @@
 
 A publish that has timed out is not over: its bytes may wait in a socket, or its statement for a lock. If another relay
 published the record and those behind it, that first copy would arrive after newer messages. So the relay keeps the
-lease until its transport has the answer or has ended the connection.
+lease until its transport has the answer or has ended the connection. The relay does not learn what a late answer says.
+So the next try gets twice the time that this one took, or a slow link would get the record again and again.
 
 A destination that does not answer is tried by one pass at a time. Its other records are postponed meanwhile, because
 they are the oldest, and would fill each batch ahead of those for healthy destinations. When it answers,
@@ -110,17 +111,25 @@ class RelayOutages:
         """Forget all outages, as the connection is lost or blocked. It may have been their cause."""
         self._causes.clear()
 
-    async def wait_for_late_publishes(self, renew: Callable[[], Awaitable[object]], every: timedelta) -> None:
-        """Return when the publishes that have timed out are over. Call `renew` meanwhile."""
+    async def wait_for_late_publishes(self, renew: Callable[[], Awaitable[object]], every: timedelta) -> bool:
+        """Return when the publishes that have timed out are over. Call `renew` meanwhile.
+
+        The result says whether they took longer on a connection that still works, so that more time could help.
+        """
         transport = self._runtime.transport
         if not implements(transport, port.PublishesLate):
-            return
+            return False
+        generation = transport.state.generation
+        was_late = False
         loop = asyncio.get_running_loop()
         until = loop.time() + MAX_HOLD_SECONDS
         waiting = asyncio.create_task(transport.wait_for_late_publishes())
         try:
             while not waiting.done() and (loop.time() < until or transport.state.blocked is not None):
                 await renew()
+                was_late = was_late or not waiting.done()
                 await asyncio.wait({waiting}, timeout=every.total_seconds())
+            state = transport.state
+            return was_late and waiting.done() and (state.phase, state.generation) == (port.Phase.CONNECTED, generation)
         finally:
             waiting.cancel()

@@ -33,6 +33,7 @@ from msgspec.structs import replace
 from opentelemetry.trace import Span
 
 from acemq._util.aio import Pauses, TaskSet, mark_as_read
+from acemq._util.dicts import drop_oldest
 from acemq._util.inspection import are_of_one_class, implements
 from acemq.core import headers as h
 from acemq.core.clock import sleep
@@ -42,8 +43,8 @@ from acemq.core.publishing import publish_error
 from acemq.core.telemetry import OUTBOX_RETIRED, OUTBOX_RETRYING, Diagnostic
 from acemq.core.transport import MessageRefused, Outgoing, Published, PublishResult
 from acemq.errors import AcemqError, PublishRefusedError
-from acemq.patterns.relay_outages import OUTAGE_PAUSE, RelayOutages, destination_of, is_outage
-from acemq.patterns.relay_suspects import RelaySuspects
+from acemq.patterns.relay_outages import MAX_HOLD_SECONDS, OUTAGE_PAUSE, RelayOutages, destination_of, is_outage
+from acemq.patterns.relay_suspects import MAX_REMEMBERED_RECORDS, RelaySuspects
 from acemq.patterns.relay_targets import RelayTargets
 from acemq.stores import (
     OutboxBatch,
@@ -128,12 +129,16 @@ class _Marking(msgspec.Struct, frozen=True):
     lease_until: float
     errors: list[BaseException]
     handover: Handover | None = None
+    longer_limit: float | None = None
+    """Replaces the time limit of a publish for records whose last answer came late."""
 
 
 class OutboxPublisher:
     """Publishes records in passes. Several may run side by side, as they never fetch the same records."""
 
-    def __init__(self, runtime: Runtime, store: OutboxStore, interval: float = 1.0) -> None:
+    def __init__(
+        self, runtime: Runtime, store: OutboxStore, interval: float = 1.0, wake: Callable[[], None] = lambda: None
+    ) -> None:
         self._runtime, self._store = runtime, store
         self._producer = runtime.producer
         self._telemetry = runtime.telemetry
@@ -147,6 +152,8 @@ class OutboxPublisher:
         self._postponing = store if implements(store, OutboxPostponing) else None
         self.outages = RelayOutages(runtime)
         self._suspects = RelaySuspects()
+        self._longer_limits: dict[str, float] = {}
+        self._wake = wake
         self.holds = TaskSet()
         """Tasks that keep the leases of records whose publish may still be under way."""
 
@@ -231,13 +238,39 @@ class OutboxPublisher:
                 tried.append(record)
         if suspects := self._suspects.among(tried):
             tried = [record for record in tried if record not in suspects]
+        tried = self._start_slow_ones(tried, marking, is_trial=True)
         with self.outages.trying({destination_of(record) for record in tried}):
             for destination, ids in waiting.items():
                 await self._postpone(destination, ids, marking)
             done = await self._try(replace(batch, records=tried), replace(marking, handover=handover))
         for suspect in suspects:
-            done += await self._try(OutboxBatch([suspect]), replace(marking, errors=[]))
+            if self._start_slow_ones([suspect], marking, is_trial=False):
+                done += await self._try(OutboxBatch([suspect]), replace(marking, errors=[]))
         return done + RelaySweep(given_back=sum(map(len, waiting.values())))
+
+    def _start_slow_ones(self, records: list[OutboxRecord], marking: _Marking, *, is_trial: bool) -> list[OutboxRecord]:
+        """Try the records that need more time beside the pass, so that they hold up no others. Return those others."""
+        limits = {each.id: self._longer_limits.pop(each.id) for each in records if each.id in self._longer_limits}
+        if limits:
+            slow = [record for record in records if record.id in limits]
+            self.holds.start(self._try_slowly(slow, max(limits.values()), marking, is_trial=is_trial))
+        return [record for record in records if record.id not in limits]
+
+    async def _try_slowly(
+        self, records: list[OutboxRecord], limit: float, marking: _Marking, *, is_trial: bool
+    ) -> None:
+        marking = replace(marking, errors=[], longer_limit=limit)
+        with self.outages.trying({destination_of(record) for record in records if is_trial}):
+            if self._postponing is not None:
+                lease = timedelta(seconds=limit) + marking.lease / 3
+                lease_until = self._clock.monotonic() + lease.total_seconds()
+                extend = partial(self._postponing.postpone, [record.id for record in records], by=lease)
+                if lease_until > marking.lease_until and await self._write(extend, len(records), marking) == len(
+                    records
+                ):
+                    marking = replace(marking, lease_until=lease_until)
+            if (await self._try(OutboxBatch(records), marking)).published:
+                self._wake()
 
     async def _try(self, batch: OutboxBatch, marking: _Marking) -> RelaySweep:
         behind: dict[str | None, deque[OutboxRecord]] = {}
@@ -278,7 +311,8 @@ class OutboxPublisher:
             if left <= 0:
                 break  # another relay may have them by now
             window = messages[len(results) : len(results) + MAX_RECORDS_PER_PUBLISH]
-            results += await self._publish(window, records[len(results) :], min(left, self._limit))
+            within = min(left, marking.longer_limit or self._limit)
+            results += await self._publish(window, records[len(results) :], within)
         return records, results
 
     def _refusal(self, record: OutboxRecord, error: AcemqError) -> PublishResult:
@@ -438,7 +472,11 @@ class OutboxPublisher:
                 with suppress(Exception):  # The relay's loop reports a store that fails.
                     await call_store(self._postponing.postpone(ids, marking.token, by=marking.lease))
 
-        await self.outages.wait_for_late_publishes(renew, every=marking.lease / 3)
+        sent_at = self._clock.monotonic() - (marking.longer_limit or self._limit)
+        if await self.outages.wait_for_late_publishes(renew, every=marking.lease / 3):
+            limit = min(2 * (self._clock.monotonic() - sent_at), self._limit + MAX_HOLD_SECONDS)
+            self._longer_limits.update(dict.fromkeys(ids, limit))
+            drop_oldest(self._longer_limits, keep=MAX_REMEMBERED_RECORDS)
 
     async def _give_back(self, ids: Sequence[str], marking: _Marking, *, after: timedelta | None = None) -> None:
         """End the lease of these records without counting an attempt. A store that cannot postpone ends it now."""

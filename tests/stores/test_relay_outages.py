@@ -265,3 +265,16 @@ async def test_no_other_relay_overtakes_a_copy_that_waits_in_a_stalled_link(url,
                 proxy.release()
                 await drained(store)
         assert await payloads_in(near, name) == [-1, 0, 0, 1, 2]
+
+
+@pytest.mark.full
+@pytest.mark.services
+async def test_a_record_whose_confirm_always_comes_after_the_timeout_is_not_sent_for_ever(url, name):
+    store = await store_with(*of_one_key(name))
+    async with behind_a_proxy(url, name, publish_timeout=0.1) as (proxy, far), acemq.connect(url) as near:
+        proxy.delay(0.2)
+        async with far.outbox(store).relay(interval=0.05):
+            await drained(store)
+        arrived = await payloads_in(near, name)
+    assert arrived == sorted(arrived)
+    assert set(arrived) == {-1, 0, 1, 2}
