@@ -19,11 +19,11 @@ __all__ = ["log"]
 HOUR = timedelta(hours=1)
 
 
-async def fill(engine, name, count, published_at):
+async def fill(engine, name, count, published_at, key="concat('k', mod(n, 20))"):
     columns = "id, order_key, exchange_name, routing_key, body, headers, created_at, published_at"
     async with engine.begin() as connection:
         await connection.exec_driver_sql(
-            f"INSERT INTO acemq_outbox ({columns}) SELECT concat('{name}', n), concat('k', mod(n, 20)), '', 'q', '', "
+            f"INSERT INTO acemq_outbox ({columns}) SELECT concat('{name}', n), {key}, '', 'q', '', "
             f"'{{}}', n, {published_at} FROM {numbers(connection, count)}"
         )
 
@@ -160,3 +160,20 @@ async def test_a_sweep_publishes_the_records_of_a_key_in_order_and_tries_none_tw
     assert (swept.published, swept.failed) == (5, 1)
     assert log.ids == ["bad", *(f"m-{n}" for n in range(5))]
     assert (await mq.outbox(store).sweep()).published == 2
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("place", ["postgresql", "mariadb"], indirect=True)
+async def test_following_records_are_found_without_reading_their_backlog(place):
+    store = await place.outbox()
+    await fill(place.engine, "burst", 20_000, "NULL", key="concat('k', least(n, 3))")
+
+    async def reads():
+        if place.name == "postgresql":
+            return await rows_read(place.engine, store.name)
+        return sum(int(count) for _, count in await place.execute("SHOW SESSION STATUS LIKE 'Handler_read%'"))
+
+    await place.execute("ANALYZE" if place.name == "postgresql" else "ANALYZE TABLE acemq_outbox")
+    before = await reads()
+    assert len((await store.advance(100, [], 0)).following) == 97
+    assert 100 < await reads() - before < 10_000

@@ -29,6 +29,7 @@ async def fetched(store, most=100):
     return ids_of(await store.advance(most, [], 0))
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("keep", [0, 60])
 async def test_a_hot_key_leaves_in_batches_and_in_its_order(place, mq, log, keep, monkeypatch):
     monkeypatch.setattr("acemq.patterns.relay_publisher.MAX_ROUNDS_SECONDS", 60)
@@ -54,6 +55,7 @@ async def test_one_statement_marks_a_batch_and_leases_the_next(place):
 
 
 @EACH
+@pytest.mark.full
 async def test_the_keys_share_a_batch_and_no_other_relay_gets_their_records(place):
     store = await place.outbox()
     await place.add(store, *of_key("a", 9), *of_key("b", 9), *of_key("c", 1))
@@ -72,6 +74,7 @@ async def test_no_record_follows_one_that_cannot_be_taken(place, change):
 
 
 @SERVERS
+@pytest.mark.full
 async def test_no_record_follows_one_that_another_transaction_has_locked(place):
     store = await place.outbox()
     await place.add(store, *of_key("k", 4))
@@ -81,6 +84,7 @@ async def test_no_record_follows_one_that_another_transaction_has_locked(place):
 
 
 @EACH
+@pytest.mark.full
 async def test_following_records_count_towards_the_bytes_of_a_batch(place, monkeypatch):
     for module in ("outbox_due", "outbox_leases"):
         monkeypatch.setattr(f"acemq.stores.sql.{module}.MAX_BATCH_BYTES", 10_000)

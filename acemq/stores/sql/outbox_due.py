@@ -154,12 +154,11 @@ class DueRecords:
 
     def behind(self, key: str, seq: str) -> str:
         """Return a query for the next pending records of a key. `turn` counts them."""
-        order = "f.order_key, f.published_at, f.seq" if self._kind == "mysql" else "f.seq"
         return (
             f"SELECT seq, {seq} AS first_seq, row_number() OVER (ORDER BY seq) AS turn FROM ("
             f"SELECT f.seq FROM {self._table} f{self._by_key} "
             f"WHERE {self.unlikely(f'f.order_key = {key}')} AND {self._is_pending.format('f')} AND f.seq > {seq} "
-            f"ORDER BY {order} LIMIT :most) of_key"
+            "ORDER BY f.seq LIMIT :most) of_key"
         )
 
     def following(self, condition: str) -> str:
