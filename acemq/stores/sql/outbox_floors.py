@@ -27,7 +27,7 @@ _FLOOR_TIME_PER_LOOK_TIME = 4
 """A floor lasts longer after a very slow look, so that most of the time is left for fetches."""
 
 
-class Floor(NamedTuple):
+class OutboxFloor(NamedTuple):
     """Where a fetch begins. The names are parameters of its statement."""
 
     floor_seq: int
@@ -38,12 +38,12 @@ class Floor(NamedTuple):
     """The start time of the server. After a failover, numbers below the floor may be given again."""
 
 
-class Floors:
+class OutboxFloors:
     """The floor of one table on one run of a server."""
 
     def __init__(self, server: int = 0) -> None:
         self.server = server
-        self.floor: Floor | None = None
+        self.floor: OutboxFloor | None = None
         self._until = 0.0
         self._rows_since_probe = 0
         self._highest_seq = 0
@@ -73,7 +73,7 @@ class Floors:
         found = connection.execute(sql.find_floor, given).one()
         now = time.monotonic()
         self._until = now + max(FLOOR_SECONDS, _FLOOR_TIME_PER_LOOK_TIME * (now - began))
-        self.floor = Floor(found.seq, found.created_at, found.held_keys, self.server)
+        self.floor = OutboxFloor(found.seq, found.created_at, found.held_keys, self.server)
 
     def _settle(self, connection: Connection, sql: OutboxStatements) -> int:
         """Return a number up to which no record can be committed any more."""

@@ -15,7 +15,7 @@ from sqlalchemy import Connection, Row, Table
 from acemq._drivers.sql.home_schema import HomeSchema
 from acemq._drivers.sql.plans import TableSize
 from acemq.stores.sql.outbox_due import MAX_BATCH_BYTES
-from acemq.stores.sql.outbox_floors import Floors
+from acemq.stores.sql.outbox_floors import OutboxFloors
 from acemq.stores.sql.outbox_statements import TOKEN_TAGS, OutboxStatements
 from acemq.stores.sql.store_engine import StoreEngine
 
@@ -61,7 +61,7 @@ class RowLeases:
         self._home = home
         self._statements = statements_for(home.name, TableSize())
         self._fetches_until_retries = 0
-        self._floors = Floors()
+        self._floors = OutboxFloors()
         self._lost_tags: dict[int, float] = {}
         """The tags of fetches that have raised, each with the time at which its lease has ended anyway."""
         self._most_large_rows: int | None = None
@@ -72,7 +72,7 @@ class RowLeases:
         """The statements for the schema of the table, and for the size that the last fetch has seen."""
         if self._statements.schema != self._home.name:
             self._statements = self._statements_for(self._home.name, self._statements.size)
-            self._floors = Floors()
+            self._floors = OutboxFloors()
         return self._statements
 
     @asynccontextmanager
@@ -143,7 +143,7 @@ class RowLeases:
             if (size := sql.size.updated(facts.table_bytes)) is not sql.size:
                 self._statements = self._statements_for(sql.schema, size)
             if facts.server != self._floors.server:
-                self._floors = Floors(facts.server)
+                self._floors = OutboxFloors(facts.server)
             if size.max_bytes <= sql.size.max_bytes and (floor is None or floor.server == facts.server):
                 leased = () if facts.seq is None else rows
                 self._floors.note_leased(leased)
