@@ -20,7 +20,7 @@ Committer: TypeAlias = Session | Connection | None
 _Wake: TypeAlias = tuple[asyncio.AbstractEventLoop, Callable[..., object], tuple[Hashable, ...]]
 
 _WAITING: WeakKeyDictionary[Session | Connection, dict[_Wake, None]] = WeakKeyDictionary()
-"""Calls that wait for the end of the current transaction, in order. Each session or connection has one listener."""
+"""Calls that wait for the end of the current transaction, in order."""
 
 
 def wake_after_commit(
@@ -29,25 +29,27 @@ def wake_after_commit(
     """Call `wake` on its loop after the commit, in whichever thread that happens. A rollback may call it, too."""
     if committer is None:
         return
-    if committer not in _WAITING:
-        _WAITING[committer] = {}
-        if isinstance(committer, Session):
-            event.listen(committer, "after_transaction_end", _session_ended)
-        else:
-            event.listen(committer, "commit", _wake_waiting)
-    _WAITING[committer][loop, wake, arguments] = None
+    if committer not in _WAITING and isinstance(committer, Connection):
+        event.listen(committer, "commit", _wake_waiting)
+    _WAITING.setdefault(committer, {})[loop, wake, arguments] = None
 
 
+@event.listens_for(Session, "after_transaction_end")
 def _session_ended(session: Session, transaction: SessionTransaction) -> None:
-    if transaction.parent is None:
+    """It listens to the class, because a listener for each session would cost hundreds of calls for each message."""
+    if transaction.parent is None and session in _WAITING:
         _wake_waiting(session, 0)
 
 
 def _wake_waiting(committer: Session | Connection, delay: float = COMMIT_SECONDS) -> None:
     waiting, _WAITING[committer] = _WAITING[committer], {}
+    running = None
+    with suppress(RuntimeError):  # This thread has no loop.
+        running = asyncio.get_running_loop()
     for loop, wake, arguments in waiting:
+        call_soon = loop.call_soon if loop is running else loop.call_soon_threadsafe  # The latter writes to a socket.
         with suppress(RuntimeError):  # the loop is closed
-            loop.call_soon_threadsafe(partial(loop.call_later, delay, wake) if delay else wake, *arguments)
+            call_soon(partial(loop.call_later, delay, wake) if delay else wake, *arguments)
 
 
 class CommitNotifier:

@@ -94,7 +94,8 @@ class DjangoWork:
     async def begin(self, token: int) -> None:
         transaction.on_commit(self._note_commit, self._alias)
         self._savepoint = self._database.savepoint()
-        self.others.begin(borrow(self._database.connection), self._database)
+        self.others.owner = self._database
+        self.others.begin(borrow(self._database.connection))
 
     def _note_commit(self) -> None:
         self._is_committed = True

@@ -36,7 +36,8 @@ class OtherSessions:
     def __init__(self, handler: str, *, is_lenient: bool) -> None:
         """`is_lenient`: the handler may write in other databases, and in transactions that it ends by itself."""
         self._handler, self._is_lenient = handler, is_lenient
-        self._owner: object = None
+        self.owner: object = None
+        """The session or Django's connection that makes the claim."""
         self._claim: Connection | None = None
         self._of_dependencies: list[Session | Connection] = []
         self._watched: dict[Connection, Session | Connection] = {}
@@ -55,9 +56,8 @@ class OtherSessions:
         DIRECT_CALL_WATCHER.set(self._outer)
         self.end()
 
-    def begin(self, claim: Connection, owner: object) -> None:
-        """From now on, only the session or Django's connection that owns the claim may write, and others on `claim`."""
-        self._owner = owner
+    def begin(self, claim: Connection) -> None:
+        """From now on, only the owner may write, and others on the connection of its claim."""
         self._claim = claim
         DJANGO_QUERIES.install()
 
@@ -81,6 +81,8 @@ class OtherSessions:
         if self._is_over:
             return
         if connection not in self._watched:
+            if owner is self.owner:
+                return  # Its writes are allowed, and a listener would cost hundreds of calls for each message.
             event.listen(connection, "before_cursor_execute", self._before_statement)
         self._watched[connection] = owner
 
@@ -101,7 +103,7 @@ class OtherSessions:
 
     def _before_statement(self, connection: Connection, _: object, statement: str, *__: object) -> None:
         owner = self._watched.get(connection)
-        if self._claim is None or owner is self._owner or connection is self._claim or not _WRITE.match(statement):
+        if self._claim is None or owner is self.owner or connection is self._claim or not _WRITE.match(statement):
             return
         # A library that the handler calls may keep a database of its own.
         counts_anywhere = owner in self._of_dependencies and not self._is_lenient
@@ -114,7 +116,7 @@ class OtherSessions:
             self._written.append(transaction)
 
     def before_django_query(self, database: Any, statement: str) -> None:
-        if self._claim is None or self._is_over or database is self._owner or not _WRITE.match(statement):
+        if self._claim is None or self._is_over or database is self.owner or not _WRITE.match(statement):
             return
         self._refuse_call(
             f"handler {self._handler!r} writes to Django's database {database.alias!r} outside of the transaction of "
@@ -135,7 +137,7 @@ class OtherSessions:
         self._refuse_call(f"{reason}. Use enqueue_in(session, …), or a dedupe key for a job in another database")
 
     def before_django_enqueue(self, task: str, database: object) -> None:
-        if self._is_handler_running and database is not self._owner:
+        if self._is_handler_running and database is not self.owner:
             self._refuse_call(
                 f"handler {self._handler!r} enqueues {task!r} on another connection than that of once(), so each "
                 "attempt would add a job. Use one alias for the App's database= and for 'database' in OPTIONS of "

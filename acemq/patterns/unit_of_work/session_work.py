@@ -43,8 +43,10 @@ class SessionWork:
     async def choose(self, values: Sequence[object]) -> DbIdempotencyStore:
         session = self._session = self._database.choose_session(self._handler, self._stages, values)
         if isinstance(session, Session):
+            self.others.owner = session
             self._end.enter_context(session)
         else:
+            self.others.owner = session.sync_session
             self._end.push_async_exit(partial(self._close, session))
         self.inbox = self._database.inbox_of(session)
         return self.inbox
@@ -53,7 +55,10 @@ class SessionWork:
         # In older versions of SQLAlchemy, a cancelled `sessions.begin()` block commits and closes in a task of its own.
         if error_class is asyncio.CancelledError and self._transaction and self._transaction.is_block_committing:
             return
-        await session.__aexit__(None, None, None)  # Unlike `close`, this is not ended by a cancellation.
+        if session.in_transaction():
+            await session.__aexit__(None, None, None)  # Unlike `close`, this is not ended by a cancellation.
+        else:
+            await session.close()  # It has no connection to wait for, so it needs no task of its own.
 
     async def claim(self, key: str, retention: timedelta) -> IdempotencyClaim:
         session = self._session
@@ -110,7 +115,7 @@ class SessionWork:
         self._end.callback(self._transaction.close)
         if self._engine_watch is not None:
             self._engine_watch.ensure_marked(self._transaction.connection.connection)
-        self.others.begin(self._transaction.connection, session)
+        self.others.begin(self._transaction.connection)
 
     def check_open(self) -> None:
         assert self._transaction is not None

@@ -12,6 +12,7 @@ from sqlalchemy import Connection, Engine, TextClause
 from sqlalchemy.exc import DBAPIError, IntegrityError, OperationalError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
+from acemq._drivers.sql.compiled import execute_compiled
 from acemq._drivers.sql.database import Work, retry_transaction
 from acemq._drivers.sql.errors import is_duplicate_key, is_lock_timeout, is_rolled_back
 from acemq._drivers.sql.home_schema import HomeSchema, visible_schema
@@ -349,7 +350,7 @@ class DbIdempotencyStore(TableStore):
     ) -> int | None:
         """Return the new token, or `None` if another consumer holds the row."""
         if taking.update is None:
-            return _int_or_none(connection.execute(taking.insert, given).scalar())
+            return _int_or_none(execute_compiled(connection, taking.insert, given).scalar())
         try:
             made = connection.execute(taking.insert, given)
         except IntegrityError as error:

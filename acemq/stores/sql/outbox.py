@@ -15,6 +15,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers import django
 from acemq._drivers.sql.commits import CommitNotifier, Committer
+from acemq._drivers.sql.compiled import execute_compiled
 from acemq._drivers.sql.ddl import TableLocation, creating, script
 from acemq._drivers.sql.dialects import find_dialect
 from acemq._drivers.sql.errors import is_duplicate_key
@@ -215,7 +216,7 @@ class DbOutboxStore:
         def execute(statement: TextClause, given: dict[str, Any]) -> int | None:
             with self._engine.translate_errors(self._table):
                 try:
-                    result = connection.execute(statement, given)
+                    result = execute_compiled(connection, statement, given)
                 except IntegrityError as error:
                     if not is_duplicate_key(error):
                         raise

@@ -28,6 +28,8 @@ def decode_headers(text: str) -> dict[str, HeaderValue]:
 
 def _encode(value: HeaderValue | Decimal) -> Any:
     match value:
+        case str() | int():
+            return value
         case bytes():
             return {"$bytes": base64.b64encode(value).decode()}
         case datetime():
