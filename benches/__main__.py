@@ -40,7 +40,8 @@ from benches import (
     waiting,
 )
 from benches.results import ENOUGH, Results, conclude, summary, write
-from benches.rounds import Measure, Run, run_rounds
+from benches.rounds import BurstMeasure, Measure, Run, run_rounds
+from benches.running import Task
 from benches.targets import Target
 from tests.services import CannotBeHad, MariaDB, PostgreSQL, RabbitMQ, RedisServer
 from tests.versions.install import CannotInstall, install_program
@@ -177,11 +178,14 @@ def _outbox(rounds: int, quick: bool, only: str) -> Results:
 
 
 def _service(rounds: int, quick: bool, only: str) -> Results:
-    with RabbitMQ.obtain() as server, PostgreSQL.obtain() as database:
+    with RabbitMQ.obtain() as server, PostgreSQL.obtain(max_connections="300") as database:
         version = database.execute("SHOW server_version").split()[0]
         broker = f"RabbitMQ {server.ctl('version').strip()}, PostgreSQL {version}"
-        url = database.url.replace("postgresql:", "postgresql+asyncpg:")
-        runs = _runs(service.measures(server.url, url, quick=quick), rounds, only)
+        servers = Task(
+            job="", url=server.url, broker_pid=getattr(server, "pid", 0), database_pid=getattr(database, "pid", 0)
+        )
+        with service.measures(servers, database.create_database, quick=quick) as measures:
+            runs = _runs(measures, rounds, only)
     return conclude("service", _of(service.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
 
 
@@ -299,7 +303,7 @@ RUN: dict[str, Suite] = {
 }
 
 
-def _runs(measures: Sequence[Measure], rounds: int, only: str) -> list[Run]:
+def _runs(measures: Sequence[Measure | BurstMeasure], rounds: int, only: str) -> list[Run]:
     return list(run_rounds([measure for measure in measures if only in measure.name], rounds, _say))
 
 

@@ -32,8 +32,7 @@ _SETTLING = 0.5
 
 
 def measures(url: str, *, quick: bool = False) -> Sequence[Measure]:
-    limit = 3.0 if quick else 8.0
-    handled = Task(job="ordered", url=url, queue=_QUEUE, count=4_000 if quick else 20_000, limit=limit)
+    handled = Task(job="ordered", url=url, queue=_QUEUE, count=4_000 if quick else 10_000, limit=3)
     waited = replace(handled, job="waiting", keys=1_000)
     sent = replace(handled, job="send_ordered", window=256)
     return (

@@ -43,6 +43,8 @@ FIGURES = {
     "p99_ms": "p99, ms",
     "cpu_per_10k": "processor seconds for 10,000 messages",
     "broker_cpu_per_10k": "those of the broker",
+    "database_cpu_per_10k": "those of the database",
+    "total_cpu_per_10k": "all three",
     "rss_mb": "peak memory, MB",
     "grown_mb": "memory growth, MB",
     "ms": "ms",

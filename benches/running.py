@@ -10,6 +10,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from statistics import quantiles
 from typing import Literal
@@ -49,6 +50,8 @@ class Task(msgspec.Struct, frozen=True, kw_only=True):
     """URL of a broker, for clients that need one beside the database."""
     broker_pid: int = 0
     """Process of a broker on this machine, whose processor time is measured too."""
+    database_pid: int = 0
+    """Main process of a database on this machine, whose processor time is measured too."""
     backend: str = ""
     """What runs the tasks of `clients/django_site`: `acemq`, `django_tasks_db` or `celery`."""
     processes: int = 1
@@ -56,7 +59,7 @@ class Task(msgspec.Struct, frozen=True, kw_only=True):
     sent: int = 0
     """Published records that the outbox still has."""
     keys: int = 0
-    """Keys over which outbox records are spread. 0: they have none."""
+    """Keys of outbox records, or locks of jobs. 0: they have none."""
     promises: tuple[str, ...] = ()
     """What is switched on: guarantees for `clients/costs.py`, telemetry for `clients/watching.py`, or a handler."""
     limit: float = 8.0
@@ -272,6 +275,20 @@ def cpu_of(pid: int) -> float:
     import psutil
 
     return sum(psutil.Process(pid).cpu_times()[:2])
+
+
+def cpu_of_server(pid: int) -> float:
+    """Return the processor seconds of a process and all that it has started, also ended ones. 0 without a `pid`."""
+    if not pid:
+        return 0
+    import psutil
+
+    server = psutil.Process(pid)
+    seconds = 0.0
+    for process in (*server.children(recursive=True), server):
+        with suppress(psutil.NoSuchProcess):  # Its parent has its time now.
+            seconds += sum(process.cpu_times()[:4])
+    return seconds
 
 
 def cpu_of_children() -> float:

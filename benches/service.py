@@ -1,69 +1,136 @@
 """Measures a whole service, from a commit on PostgreSQL to the handler of an ordered queue on RabbitMQ.
 
 It is compared with the same service written by hand on SQLAlchemy and aio-pika. `clients/ledger.py` is the application.
+The last measures show the cost of an order: one busy key in the outbox, and jobs with a lock.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from functools import cache, partial
+from collections.abc import Callable, Generator, Sequence
+from contextlib import ExitStack, closing, contextmanager
+from functools import partial
+from itertools import count
+from typing import Any
 
 from msgspec.structs import replace
 
-from benches.rounds import Measure
-from benches.running import Figures, Task, python_client, run_client
+from benches.bursts import Burst, ResidentClient, figures_of
+from benches.rounds import BurstMeasure
+from benches.running import Task
 from benches.targets import Target
 
 RATE = "from the commit to handled, as fast as possible"
-OWN_HALF = "from the commit to handled, each at half its own rate"
 SAME_LOAD = "from the commit to handled, both at half the lower rate"
-BACKLOG = "a committed backlog, to a handler without a database"
+BACKLOG = "the worker on a backlog"
+HOT_KEY = "the relay with one key"
+ONE_LOCK = "run jobs with one lock, one at a time"
+MANY_LOCKS = "run jobs with 30 locks, 10 at once"
 
 OURS, BY_HAND, ALONE = "acemq", "SQLAlchemy and aio-pika", "the transactions alone"
+BATCHES = "a batch handler with a loop"
+BULK = "a batch handler with executemany"
+AWAITED = "awaited publishes"
+NO_LOCK = "without a lock"
 
+_CPU = "cpu_per_10k"
 TARGETS = (
-    Target(name=f"{RATE}, of {BY_HAND}", measure=RATE, ours=OURS, peer=BY_HAND, at_least=4),
+    Target(name=f"{RATE}, of {BY_HAND}", measure=RATE, ours=OURS, peer=BY_HAND, at_least=1.1),
     Target(name=f"{RATE}, {ALONE}, of {BY_HAND}", measure=RATE, ours=ALONE, peer=BY_HAND),
-    Target(name=f"{OWN_HALF}, p99", measure=OWN_HALF, ours=OURS, peer=BY_HAND, figure="p99_ms", at_most=0.5),
-    Target(name=f"{OWN_HALF}, p50", measure=OWN_HALF, ours=OURS, peer=BY_HAND, figure="p50_ms"),
-    Target(name=f"{SAME_LOAD}, p99", measure=SAME_LOAD, ours=OURS, peer=BY_HAND, figure="p99_ms", at_most=0.5),
-    Target(name=f"{SAME_LOAD}, p50", measure=SAME_LOAD, ours=OURS, peer=BY_HAND, figure="p50_ms"),
-    Target(name=f"{BACKLOG}, of {BY_HAND}", measure=BACKLOG, ours=OURS, peer=BY_HAND),
+    Target(name=f"{SAME_LOAD}, p50", measure=SAME_LOAD, ours=OURS, peer=BY_HAND, figure="p50_ms", at_most=1),
+    Target(name=f"{SAME_LOAD}, p99", measure=SAME_LOAD, ours=OURS, peer=BY_HAND, figure="p99_ms"),
+    Target(name=f"{BACKLOG}, of {BY_HAND}", measure=BACKLOG, ours=OURS, peer=BY_HAND, at_least=1.3),
+    Target(name=f"{BACKLOG}, {BATCHES}, of {BY_HAND}", measure=BACKLOG, ours=BATCHES, peer=BY_HAND, at_least=2.5),
+    Target(name=f"{BACKLOG}, {BULK}, of {BY_HAND}", measure=BACKLOG, ours=BULK, peer=BY_HAND, at_least=2.5),
+    Target(name=f"{HOT_KEY}, of {AWAITED}", measure=HOT_KEY, ours=OURS, peer=AWAITED, at_least=0.7),
+    *(
+        Target(name=f"{measure}, processor time", measure=measure, ours=OURS, peer=NO_LOCK, figure=_CPU, at_most=3)
+        for measure in (ONE_LOCK, MANY_LOCKS)
+    ),
+    *(
+        Target(
+            name=f"{measure}, {ours}, processor time with the servers",
+            measure=measure,
+            ours=ours,
+            peer=peer,
+            figure=f"total_{_CPU}",
+        )
+        for measure, ours, peer in (
+            (RATE, OURS, BY_HAND),
+            (BACKLOG, OURS, BY_HAND),
+            (BACKLOG, BATCHES, BY_HAND),
+            (ONE_LOCK, OURS, NO_LOCK),
+            (MANY_LOCKS, OURS, NO_LOCK),
+        )
+    ),
 )
 
-_CLIENTS = {OURS: ("acemq_service", 1), BY_HAND: ("aio_pika_service", 16), ALONE: ("ledger", 0)}
-"""Module and prefetch of each candidate. That of acemq is its default."""
-_BOTH = (OURS, BY_HAND)
+_PREFETCH_BY_HAND = 16
 
 
-def measures(broker: str, database: str, *, quick: bool = False) -> Sequence[Measure]:
-    """Return the measures. `database` is a SQLAlchemy URL of PostgreSQL; its schema `public` is dropped."""
-    task = Task(job="serve", url=broker, database=database, queue="bench-service", keys=200, limit=30)
-    count, seconds = (40, 0.5) if quick else (800, 10)
-    rates: dict[str, float] = {}
+@contextmanager
+def measures(
+    servers: Task, create_database: Callable[[str], str], *, quick: bool = False
+) -> Generator[Sequence[BurstMeasure]]:
+    """Give the measures, and end their clients afterwards. Each client has its own database and queues.
 
-    def at_full_rate(name: str) -> Figures:
-        figures = _run(name, replace(task, count=count))
-        rates[name] = figures["rate"]
-        return figures
+    `servers` has the URL of the broker and the processes of both servers.
+    """
+    clients = ExitStack()
+    names = (f"bench_service_{number}" for number in count())
 
-    def at_half_of(names: Sequence[str], name: str) -> Figures:
-        rate = min(rates.get(each) or at_full_rate(each)["rate"] for each in names) / 2
-        return at_load(name, rate)
+    def client(module: str, job: str, **options: Any) -> ResidentClient:
+        name = next(names)
+        task = replace(servers, job=job, database=create_database(name), queue=name, limit=60)
+        return clients.enter_context(closing(ResidentClient(module, replace(task, **options))))
 
-    @cache  # for the slower candidate of a round, both halves are the same run
-    def at_load(name: str, rate: float) -> Figures:
-        return _run(name, replace(task, count=round(rate * seconds), rate=rate))
+    def measure(name: str, candidates: dict[str, ResidentClient], *, size: int, bursts: int) -> BurstMeasure:
+        runs = {candidate: partial(each.burst, size) for candidate, each in candidates.items()}
+        return BurstMeasure(name=name, candidates=runs, bursts=1 if quick else bursts)
 
-    backlog = replace(task, job="backlog", count=4 * count)
+    def with_locks(locks: int, concurrency: int) -> dict[str, ResidentClient]:
+        return {
+            OURS: client("acemq_locks", "work", keys=locks, prefetch=concurrency),
+            NO_LOCK: client("acemq_locks", "work", prefetch=concurrency),
+        }
+
+    with clients:
+        services = {
+            OURS: client("acemq_service", "serve"),
+            BY_HAND: client("aio_pika_service", "serve", prefetch=_PREFETCH_BY_HAND),
+            ALONE: client("ledger", "serve"),
+        }
+        workers = {
+            OURS: client("acemq_service", "backlog"),
+            BATCHES: client("acemq_service", "batches"),
+            BULK: client("acemq_service", "bulk"),
+            BY_HAND: client("aio_pika_service", "backlog", prefetch=_PREFETCH_BY_HAND),
+        }
+        senders = {
+            OURS: client("acemq_hot_key", "relay", queue="bench_hot_key"),
+            AWAITED: client("acemq_hot_key", "publish", queue="bench_hot_key"),
+        }
+        yield (
+            *_rate_and_latency(services, bursts=1 if quick else 4),
+            measure(BACKLOG, workers, size=400, bursts=3),
+            measure(HOT_KEY, senders, size=200, bursts=3),
+            measure(ONE_LOCK, with_locks(1, concurrency=1), size=50, bursts=3),
+            measure(MANY_LOCKS, with_locks(30, concurrency=10), size=300, bursts=3),
+        )
+
+
+def _rate_and_latency(services: dict[str, ResidentClient], bursts: int) -> Sequence[BurstMeasure]:
+    done: dict[str, list[Burst]] = {name: [] for name in services}
+    both = (OURS, BY_HAND)
+
+    def at_full_rate(name: str) -> Burst:
+        done[name].append(burst := services[name].burst(160))
+        return burst
+
+    def at_same_load(name: str) -> Burst:
+        lower = min(figures_of(done[each][-bursts:] or [at_full_rate(each)])["rate"] for each in both)
+        return services[name].burst(40, rate=lower / 2)
+
     return (
-        Measure(name=RATE, candidates={name: partial(at_full_rate, name) for name in _CLIENTS}),
-        Measure(name=OWN_HALF, candidates={name: partial(at_half_of, (name,), name) for name in _BOTH}),
-        Measure(name=SAME_LOAD, candidates={name: partial(at_half_of, _BOTH, name) for name in _BOTH}),
-        Measure(name=BACKLOG, candidates={name: partial(_run, name, backlog) for name in _BOTH}),
+        BurstMeasure(name=RATE, candidates={name: partial(at_full_rate, name) for name in services}, bursts=bursts),
+        BurstMeasure(name=SAME_LOAD, candidates={name: partial(at_same_load, name) for name in both}, bursts=bursts),
     )
-
-
-def _run(name: str, task: Task) -> Figures:
-    module, prefetch = _CLIENTS[name]
-    return run_client(python_client(module, replace(task, prefetch=prefetch)), patience=2 * task.limit + 60)

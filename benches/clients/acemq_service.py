@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import AbstractAsyncContextManager
 
 from sqlalchemy import text
-from sqlalchemy.ext.asyncio import AsyncSession
+from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession
 
 import acemq
 from benches.clients.ledger import PARTITIONS, Ledger, key_of, serve_with
@@ -16,36 +16,52 @@ ADD_PUBLISHED = text(
     "SELECT n, '', '', CAST(repeat('x', 500) AS bytea), '{}', ms, ms "
     "FROM generate_series(1, 25000) n, CAST(1000 * extract(epoch FROM now()) AS bigint) ms"
 )
-"""The outbox keeps published records for a day. An empty one is planned anew several times while it grows."""
+
+
+async def add_published(engine: AsyncEngine) -> None:
+    """The outbox keeps published records for a day. An empty one is planned anew several times while it grows."""
+    async with engine.begin() as database:
+        await database.execute(ADD_PUBLISHED)
+        await database.execute(text("ANALYZE acemq_outbox"))
 
 
 class WithAcemq:
     def __init__(self, ledger: Ledger) -> None:
         self._task = task = ledger.task
         self._engine = ledger.engine
-        self._stores = records, inbox = acemq.DbOutboxStore(ledger.engine), acemq.DbIdempotencyStore(ledger.engine)
-        self._app = app = acemq.App(task.url, name="ledger")
-        self._outbox = app.outbox(records)
+        self._app = app = acemq.App(task.url, name="ledger", database=ledger.engine)
+        self._outbox = app.outbox()
         self._queue = app.ordered(task.queue, Order).partitions(PARTITIONS).keyed_by(key_of)
 
-        @app.once(session=ledger.sessions, inbox=inbox)
+        @app.once(session=ledger.sessions)
         async def book(order: Order, unit: acemq.UnitOfWork) -> None:
             await ledger.book(unit.session, order)
 
-        async def note(order: Order) -> None:
-            ledger.note(order)
+        @app.once(session=ledger.sessions)
+        async def book_each(orders: list[Order], unit: acemq.UnitOfWork) -> None:
+            for order in orders:
+                await ledger.book(unit.session, order)
 
-        self._queue.consume(prefetch=task.prefetch)(note if task.job == "backlog" else book)
+        @app.once(session=ledger.sessions)
+        async def book_in_bulk(orders: list[Order], unit: acemq.UnitOfWork) -> None:
+            await ledger.book_in_bulk(unit.session, orders)
+
+        if task.job == "bulk":
+            self._queue.consume_batches()(book_in_bulk)
+        elif task.job == "batches":
+            self._queue.consume_batches()(book_each)
+        else:
+            self._queue.consume()(book)
 
     async def create(self) -> None:
-        for store in self._stores:
-            await store.create()
-        async with self._engine.begin() as database:
-            await database.execute(ADD_PUBLISHED)
-            await database.execute(text("ANALYZE acemq_outbox"))
+        await self._app.create_tables()
+        if self._task.job == "serve":
+            await add_published(self._engine)
+
+    async def fill(self, orders: list[Order]) -> None:
         async with acemq.connect(self._task.url) as mq:
-            for number in range(PARTITIONS):
-                await mq.delete(f"{self._task.queue}.{number}")
+            queue = await mq.ordered(self._task.queue, Order).partitions(PARTITIONS).keyed_by(key_of).declare()
+            await queue.send_many(orders)
 
     async def send(self, session: AsyncSession, order: Order) -> object:
         return await self._outbox.bind(session).send(self._queue, order)

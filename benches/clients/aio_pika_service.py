@@ -10,7 +10,7 @@ import uuid
 import zlib
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import asynccontextmanager, suppress
-from typing import Any
+from typing import Any, NamedTuple
 
 import aio_pika
 import msgspec
@@ -40,6 +40,12 @@ DELETE = text("DELETE FROM outbox WHERE seq = ANY (:seqs)")
 CLAIM = text("INSERT INTO inbox (id) VALUES (:id) ON CONFLICT DO NOTHING RETURNING 1")
 
 
+class Record(NamedTuple):
+    id: str
+    key: str
+    body: bytes
+
+
 class ByHand:
     def __init__(self, ledger: Ledger) -> None:
         self._ledger, self._task = ledger, ledger.task
@@ -53,13 +59,17 @@ class ByHand:
         async with await aio_pika.connect(self._task.url) as connection:
             channel = await connection.channel()
             for queue in self._queues:
-                await channel.queue_delete(queue)
                 arguments: dict[str, Any] = {"x-queue-type": "quorum", "x-single-active-consumer": True}
                 await channel.declare_queue(queue, durable=True, arguments=arguments)
 
     async def send(self, session: AsyncSession, order: Order) -> object:
         record = {"id": str(uuid.uuid4()), "key": key_of(order), "body": self._encoder.encode(order)}
         return await (await session.connection()).execute(ADD, record)
+
+    async def fill(self, orders: list[Order]) -> None:
+        records = [Record(str(uuid.uuid4()), key_of(order), self._encoder.encode(order)) for order in orders]
+        async with await aio_pika.connect(self._task.url) as connection:
+            await self._publish((await connection.channel()).default_exchange, records)
 
     @asynccontextmanager
     async def running(self) -> AsyncGenerator[None]:
@@ -90,9 +100,9 @@ class ByHand:
                         async with asyncio.timeout(POLL_SECONDS):
                             await woken.wait()
 
-    async def _publish(self, exchange: AbstractExchange, rows: Sequence[Row[Any]]) -> None:
+    async def _publish(self, exchange: AbstractExchange, rows: Sequence[Row[Any] | Record]) -> None:
         """Publish all keys at once. Within a key each message awaits its confirm, or it could pass one that fails."""
-        by_key: dict[str, list[Row[Any]]] = {}
+        by_key: dict[str, list[Row[Any] | Record]] = {}
         for row in rows:
             by_key.setdefault(row.key, []).append(row)
 
@@ -111,12 +121,9 @@ class ByHand:
         while True:
             message = await fetched.get()
             order = self._decoder.decode(message.body)
-            if self._task.job == "backlog":
-                self._ledger.note(order)
-            else:
-                async with self._ledger.sessions.begin() as session:
-                    if (await (await session.connection()).execute(CLAIM, {"id": message.message_id})).first():
-                        await self._ledger.book(session, order)
+            async with self._ledger.sessions.begin() as session:
+                if (await (await session.connection()).execute(CLAIM, {"id": message.message_id})).first():
+                    await self._ledger.book(session, order)
             await message.ack()
 
 

@@ -9,22 +9,25 @@ from __future__ import annotations
 import asyncio
 import random
 import time
-from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine
+from collections.abc import AsyncGenerator, Callable, Coroutine
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from functools import partial
 from typing import Protocol
 
 from msgspec.structs import replace
-from sqlalchemy import event, func, insert, select, text, update
-from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_async_engine
+from sqlalchemy import bindparam, event, func, insert, select, update
+from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, async_sessionmaker, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
 
+from benches.bursts import Burst, RunBurst, Stopwatch, serve_bursts
 from benches.order import Order, new_order
-from benches.running import Figures, Meter, Task, percentiles, serve
+from benches.running import Task
 
 PARTITIONS = WRITERS = 8
 POOL_SIZE = 20
 """Enough for writers, handlers and relay, so that no connection is opened while the clock runs."""
-WARM_UP_ORDERS = 80
+CUSTOMERS = 200
 
 
 class Base(DeclarativeBase): ...
@@ -48,17 +51,24 @@ def key_of(order: Order) -> str:
     return str(order.customer.id)
 
 
+def engine_of(task: Task) -> AsyncEngine:
+    return create_async_engine(task.database.replace("postgresql:", "postgresql+asyncpg:"), pool_size=POOL_SIZE)
+
+
 class Messaging(Protocol):
     """What a candidate adds to the application."""
 
     async def create(self) -> None:
-        """Create its tables, and its queues anew."""
+        """Create its tables and its queues."""
 
     async def send(self, session: AsyncSession, order: Order) -> object:
         """Write the message in the transaction."""
 
+    async def fill(self, orders: list[Order]) -> None:
+        """Publish a backlog to the queues, on a new connection."""
+
     def running(self) -> AbstractAsyncContextManager[object]:
-        """Relay and consume. Each order goes to `Ledger.book`, or in the job `backlog` to `Ledger.note`."""
+        """Relay and consume. Each order goes to `Ledger.book`."""
         ...
 
 
@@ -67,64 +77,83 @@ class Ledger:
         class Observed(Session): ...
 
         event.listen(Observed, "after_commit", self._committed)
-        self.task, self.engine = task, create_async_engine(task.database, pool_size=POOL_SIZE)
+        self.task, self.engine = task, engine_of(task)
         self.sessions = async_sessionmaker(self.engine, sync_session_class=Observed)
         self.after_placing: Callable[[Order], object] = lambda order: None
         self._placed: dict[int, float] = {}
         self._handled: list[tuple[Order, float]] = []
-        self._expected, self._all_handled = 0, asyncio.Event()
+        self._orders: list[Order] = []
+        """The orders of the current burst."""
+        self._total = 0
+        self._all_handled = asyncio.Event()
 
     async def book(self, session: AsyncSession, order: Order) -> None:
         """The handler. The order counts as handled when the session has committed."""
         more = {"balance": Account.balance + order.total, "bookings": Account.bookings + 1}
         change = update(Account).where(Account.id == order.customer.id).values(more)
         await session.execute(change, execution_options={"synchronize_session": False})
-        session.info["booked"] = order
+        session.info.setdefault("booked", []).append(order)
 
-    def note(self, order: Order) -> None:
-        self._handled.append((order, time.perf_counter()))
-        if len(self._handled) >= self._expected:
-            self._all_handled.set()
+    async def book_in_bulk(self, session: AsyncSession, orders: list[Order]) -> None:
+        """Run the statement of `book` for all orders in one call of the driver."""
+        more = {"balance": Account.balance + bindparam("total"), "bookings": Account.bookings + 1}
+        change = update(Account).where(Account.id == bindparam("account")).values(more)
+        rows = [{"account": order.customer.id, "total": order.total} for order in orders]
+        await (await session.connection()).execute(change, rows)
+        session.info["booked"] = orders
 
     def _committed(self, session: Session) -> None:
         if "booked" in session.info:
-            self.note(session.info.pop("booked"))
+            self._handled += [(order, time.perf_counter()) for order in session.info.pop("booked")]
+            if len(self._handled) >= len(self._orders):
+                self._all_handled.set()
         elif "placed" in session.info:
             self._placed[session.info["placed"].id] = time.perf_counter()
             self.after_placing(session.info["placed"])
 
-    async def run(self, messaging: Messaging) -> Figures:
-        task = self.task
+    @asynccontextmanager
+    async def open(self, messaging: Messaging) -> AsyncGenerator[RunBurst]:
         async with self.engine.begin() as connection:
-            await connection.execute(text("DROP SCHEMA public CASCADE"))
-            await connection.execute(text("CREATE SCHEMA public"))
             await connection.run_sync(Base.metadata.create_all)
-            await connection.execute(insert(Account), [{"id": each} for each in range(task.keys)])
+            await connection.execute(insert(Account), [{"id": each} for each in range(CUSTOMERS)])
         await messaging.create()
         await asyncio.gather(*(self._connect() for _ in range(POOL_SIZE)))
-        warm_up = min(task.count, WARM_UP_ORDERS)
-        orders = _orders(warm_up + task.count, task.keys)
-        first, measured, meter = orders[:warm_up], orders[warm_up:], Meter(task.count, task.limit)
         async with messaging.running():
-            await self._place(messaging, first, task.rate)
-            await self._until_handled(len(first))
-            if task.job == "backlog":
-                async with self.sessions.begin() as session:
-                    for order in measured:
-                        await messaging.send(session, order)
-                meter.start()
-            else:
-                meter.start()
-                await self._place(messaging, measured, task.rate)
-            await self._until_handled(len(orders))
-            meter.stop()
-        meter.messages = task.count
-        await self._check(orders)
+            yield partial(self._serve if self.task.job == "serve" else self._work_off, messaging)
         await self.engine.dispose()
+
+    async def _serve(self, messaging: Messaging, task: Task) -> Burst:
+        self._begin_burst(task.count)
+        stopwatch = Stopwatch(task)
+        await self._place(messaging, self._orders, task.rate)
+        burst = await self._end_burst(stopwatch)
         if not task.rate:
-            return meter.figures()
-        waits = [at - self._placed[order.id] for order, at in self._handled[warm_up:]]
-        return {**meter.figures(), **percentiles(waits)}
+            return burst
+        return replace(burst, latencies=tuple(at - self._placed[order.id] for order, at in self._handled))
+
+    async def _work_off(self, messaging: Messaging, task: Task) -> Burst:
+        """Block the event loop while the queues are filled, so that the worker finds a backlog without a new start."""
+        self._begin_burst(task.count)
+        with ThreadPoolExecutor(1) as thread:
+            thread.submit(asyncio.run, messaging.fill(self._orders)).result()
+        return await self._end_burst(Stopwatch(task))
+
+    def _begin_burst(self, count: int) -> None:
+        self._orders = _orders(range(self._total, self._total + count))
+        self._total += count
+        self._placed.clear()
+        self._handled.clear()
+        self._all_handled.clear()
+
+    async def _end_burst(self, stopwatch: Stopwatch) -> Burst:
+        await self._all_handled.wait()
+        burst = stopwatch.stop(len(self._orders))
+        check_order(self._orders, [order for order, _ in self._handled])
+        async with self.sessions() as session:
+            booked = await session.scalar(select(func.sum(Account.bookings)))
+        if booked != self._total:
+            raise SystemExit(f"the accounts have {booked} bookings for {self._total} orders")
+        return burst
 
     async def _connect(self) -> None:
         async with self.engine.connect():
@@ -145,22 +174,6 @@ class Ledger:
 
         await asyncio.gather(*(write(orders[writer::WRITERS]) for writer in range(WRITERS)))
 
-    async def _until_handled(self, count: int) -> None:
-        self._expected = count
-        self._all_handled.clear()
-        if len(self._handled) < count:
-            try:
-                await asyncio.wait_for(self._all_handled.wait(), self.task.limit)
-            except TimeoutError:
-                raise SystemExit(f"only {len(self._handled)} of {count} orders were handled") from None
-
-    async def _check(self, orders: list[Order]) -> None:
-        check_order(orders, [order for order, _ in self._handled])
-        async with self.sessions() as session:
-            booked = await session.scalar(select(func.sum(Account.bookings)))
-        if self.task.job != "backlog" and booked != len(orders):
-            raise SystemExit(f"the accounts have {booked} bookings for {len(orders)} orders")
-
 
 def check_order(placed: list[Order], handled: list[Order]) -> None:
     """End the client unless each order was handled once, and those of each customer in their order."""
@@ -168,18 +181,18 @@ def check_order(placed: list[Order], handled: list[Order]) -> None:
         raise SystemExit("an order is lost, was handled twice, or has passed another one of its customer")
 
 
-def _orders(count: int, keys: int) -> list[Order]:
-    order, chance = new_order(), random.Random(0)
-    customers = [replace(order.customer, id=each) for each in range(keys)]
-    return [replace(order, id=n, customer=chance.choice(customers[n % WRITERS :: WRITERS])) for n in range(count)]
+def _orders(ids: range) -> list[Order]:
+    order, chance = new_order(), random.Random(ids.start)
+    customers = [replace(order.customer, id=each) for each in range(CUSTOMERS)]
+    return [replace(order, id=n, customer=chance.choice(customers[n % WRITERS :: WRITERS])) for n in ids]
 
 
 def serve_with(messaging: Callable[[Ledger], Messaging]) -> None:
-    def run(task: Task) -> Awaitable[Figures]:
+    def open_ledger(task: Task) -> AbstractAsyncContextManager[RunBurst]:
         ledger = Ledger(task)
-        return ledger.run(messaging(ledger))
+        return ledger.open(messaging(ledger))
 
-    serve({"serve": run, "backlog": run})
+    serve_bursts(dict.fromkeys(("serve", "backlog", "batches", "bulk"), open_ledger))
 
 
 class NoMessaging:
@@ -192,6 +205,8 @@ class NoMessaging:
     async def create(self) -> None: ...
 
     async def send(self, session: AsyncSession, order: Order) -> None: ...
+
+    async def fill(self, orders: list[Order]) -> None: ...
 
     @asynccontextmanager
     async def running(self) -> AsyncGenerator[None]:

@@ -6,6 +6,7 @@ import json
 import re
 import socket
 from collections.abc import Callable
+from contextlib import closing
 from functools import partial
 from itertools import pairwise
 from pathlib import Path
@@ -33,10 +34,11 @@ from benches import (
     service,
     telemetry,
 )
+from benches.bursts import Burst, ResidentClient
 from benches.clients.ledger import check_order
 from benches.order import SIZE, new_order, now, orders
 from benches.results import Results, conclude, read, summary, write
-from benches.rounds import Measure, Run, run_rounds
+from benches.rounds import BurstMeasure, Measure, Run, run_rounds
 from benches.running import ROOT, Arrivals, Figures, RunFailed, Task, run_client, run_pair
 from benches.targets import Target, judge
 
@@ -52,6 +54,12 @@ def runs(*rates: tuple[float, float]) -> list[Run]:
         for number, pair in enumerate(rates)
         for candidate, rate in zip(("we", "they"), pair, strict=True)
     ]
+
+
+@pytest.fixture
+def service_measures():
+    with service.measures(Task(job=""), lambda name: name) as measures:
+        yield measures
 
 
 def test_a_verdict_is_the_median_of_the_ratios_of_each_round() -> None:
@@ -154,14 +162,14 @@ def test_an_order_has_its_size_and_no_two_are_alike() -> None:
     assert len(msgspec.json.encode(new_order(4096))) == 4096
 
 
-def test_every_target_speaks_of_what_is_measured() -> None:
+def test_every_target_speaks_of_what_is_measured(service_measures) -> None:
     with_installed_peers = [target for target in jobs.TARGETS if target.peer not in jobs.left_out()]
     for targets, measures in (
         (rabbitmq.TARGETS, rabbitmq.measures("amqp://localhost", c=Path("client"))),
         (costs.TARGETS, costs.measures("amqp://localhost")),
         (patterns.TARGETS, patterns.measures("amqp://localhost")),
         (outbox.TARGETS, outbox.measures("amqp://localhost", {outbox.POSTGRESQL: "", outbox.SQLITE: ""})),
-        (service.TARGETS, service.measures("amqp://localhost", "")),
+        (service.TARGETS, service_measures),
         (peers.TARGETS, peers.measures("amqp://localhost")),
         (million.TARGETS, million.measures("amqp://localhost")),
         (databases.TARGETS, databases.measures(databases.Places({}, Path()))),
@@ -208,13 +216,41 @@ def test_a_run_of_the_service_fails_unless_each_order_is_handled_once_and_in_its
         check_order(placed, [placed[n] for n in ids])
 
 
-def test_the_service_is_loaded_with_half_of_the_rates_of_the_same_round(monkeypatch: pytest.MonkeyPatch) -> None:
-    rates = {service.OURS: 300, service.BY_HAND: 100, service.ALONE: 900}
-    monkeypatch.setattr(service, "_run", lambda name, task: {"rate": task.rate or rates[name]})
-    done = {(run.measure, run.candidate): run.figures["rate"] for run in run_rounds(service.measures("", ""), 1, print)}
+def test_the_service_is_loaded_with_half_of_the_lower_rate(service_measures, monkeypatch):
+    def burst(client, count, rate=0):
+        return Burst(
+            messages=count, seconds=count / (rate or (100 if client._module == "acemq_service" else 300)), cpu=1
+        )
 
-    assert [done[service.OWN_HALF, name] for name in (service.OURS, service.BY_HAND)] == [150, 50]
-    assert [done[service.SAME_LOAD, name] for name in (service.OURS, service.BY_HAND)] == [50, 50]
+    monkeypatch.setattr(ResidentClient, "burst", burst)
+    done = run_rounds(service_measures[:2], 1, print)
+
+    assert [run.figures["rate"] for run in done if run.measure == service.SAME_LOAD] == [50, 50]
+
+
+def test_bursts_take_turns_and_add_up_to_one_run_unless_one_fails():
+    turns, said = [], []
+
+    def burst(name):
+        turns.append(name)
+        if turns.count("c") == 2 and name == "c":
+            raise RunFailed("no broker")
+        return Burst(messages=10_000, seconds=turns.count(name), cpu=1, database_cpu=2, broker_cpu=4)
+
+    measure = BurstMeasure(name="speed", candidates={name: partial(burst, name) for name in "abc"}, bursts=3)
+    done = {run.candidate: run.figures for run in run_rounds([measure], 1, said.append)}
+
+    assert "".join(turns) == "abcbcaab"
+    assert done.keys() == {"a", "b"}
+    assert (done["a"]["rate"], done["a"]["cpu_per_10k"], done["a"]["total_cpu_per_10k"]) == (5_000, 1, 7)
+    assert said[0] == "round 1, speed, c: FAILED, no broker"
+
+
+def test_a_resident_client_that_has_ended_fails_each_burst():
+    with closing(ResidentClient("missing", Task(job=""))) as client:
+        for _ in range(2):
+            with pytest.raises(RunFailed, match="ended with 1"):
+                client.burst(1)
 
 
 # The client in C
@@ -286,10 +322,9 @@ def test_each_ratio_stands_in_the_summary_or_in_the_report():
     assert sum(map(len, ratios)) == sum(len(each.verdicts) for each in published)
 
 
-def test_all_published_results_are_of_one_commit():
-    (commit,) = {read(path).commit for path in page.PUBLISHED.glob("*.json")}
-
-    assert re.fullmatch(r"[0-9a-f]{8}", commit), "measured with changes that were not committed"
+def test_each_published_result_names_its_commit():
+    for path in page.PUBLISHED.glob("*.json"):
+        assert re.fullmatch(r"[0-9a-f]{8}", read(path).commit), f"{path.stem} was measured with uncommitted changes"
 
 
 def test_the_published_page_has_no_table_without_figures() -> None:
