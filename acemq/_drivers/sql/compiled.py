@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary
 
@@ -12,7 +12,7 @@ from sqlalchemy.engine import Dialect
 
 class _Compiled(NamedTuple):
     text: str
-    parameters: list[tuple[str, Callable[[Any], Any] | None]]
+    parameters: Sequence[tuple[str, Callable[[Any], Any] | None]]
     """The names in their order, each with the conversion that its type needs for the driver."""
 
 
