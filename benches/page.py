@@ -132,7 +132,21 @@ def _cell(figure: str, spread: Spread | None) -> str:
 _MAIN = {
     "service": {
         "from the commit to handled, as fast as possible, of SQLAlchemy and aio-pika": "A whole service: rate",
-        "from the commit to handled, each at half its own rate, p99": "A whole service: p99 at half its rate",
+        "from the commit to handled, both at half the lower rate, p50": "A whole service: median latency",
+        "the worker on a backlog, of SQLAlchemy and aio-pika": "Its worker on a backlog",
+        "the worker on a backlog, a batch handler with a loop, of SQLAlchemy and aio-pika": (
+            "Its worker on a backlog, with a batch handler"
+        ),
+        "the worker on a backlog, a batch handler with executemany, of SQLAlchemy and aio-pika": (
+            "Its worker on a backlog, with a batch handler and `executemany`"
+        ),
+        "the relay with one key, of awaited publishes": "The relay with one key",
+        "run jobs with 30 locks, 10 at once, processor time": "Processor time of a job with a lock",
+    },
+    "ordered": {
+        "consume, 8 partitions, 1,000 keys, a handler of 20 ms, concurrency=128, of the default": (
+            "RabbitMQ: ordered queue with `concurrency=128`, handlers of 20 ms"
+        )
     },
     "rabbitmq": {
         "publish, each awaited, of aio-pika": "RabbitMQ: publish, each awaited",
@@ -174,7 +188,8 @@ _MAIN = {
 """Text of each row of the summary, by its suite and the name of its target. The report leaves these targets out."""
 _HEADLINE = {
     ("A whole service: rate", "SQLAlchemy and aio-pika"),
-    ("A whole service: p99 at half its rate", "SQLAlchemy and aio-pika"),
+    ("A whole service: median latency", "SQLAlchemy and aio-pika"),
+    ("Its worker on a backlog, with a batch handler", "SQLAlchemy and aio-pika"),
     ("RabbitMQ: publish, 256 awaiting a confirm", "aio-pika"),
     ("RabbitMQ: consume", "aio-pika"),
     ("RabbitMQ: median latency at 200 messages/s", "aio-pika"),
@@ -188,7 +203,7 @@ def _main(folder: Path) -> Iterator[tuple[str, Verdict, Results]]:
         if (path := folder / f"{suite}.json").exists():
             results = read(path)
             verdicts = {each.target.name: each for each in results.verdicts}
-            yield from ((row, verdicts[name], results) for name, row in rows.items())
+            yield from ((row, verdicts[name], results) for name, row in rows.items() if name in verdicts)
 
 
 def summary(folder: Path = PUBLISHED) -> str:

@@ -322,6 +322,11 @@ def test_each_ratio_stands_in_the_summary_or_in_the_report():
     assert sum(map(len, ratios)) == sum(len(each.verdicts) for each in published)
 
 
+def test_each_row_of_the_summary_names_a_target():
+    for suite, rows in page._MAIN.items():
+        assert rows.keys() <= {target.name for target in getattr(benches, suite).TARGETS}
+
+
 def test_each_published_result_names_its_commit():
     for path in page.PUBLISHED.glob("*.json"):
         assert re.fullmatch(r"[0-9a-f]{8}", read(path).commit), f"{path.stem} was measured with uncommitted changes"
