@@ -171,7 +171,7 @@ def may_exist_twice(scenario, history, label, until):
 
 def _may_be_unmarked(scenario, history, label, until):
     """Whether something has kept the relay from marking this message after it had published it."""
-    # messages.md: "If a relay crashes, its last batch can arrive twice."
+    # messages.md: "If a relay or PostgreSQL crashes, the last batch can arrive twice."
     # messages.md: "A message is published at least once if its transaction was committed"
     first = history.copies_of(label)[0]
     if history.happened({*ENDS, *DATABASE_FAULTS}, first.at, until, first.process):
