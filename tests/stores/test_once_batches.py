@@ -1,16 +1,20 @@
 """Under `once`, the messages that wait share one transaction, and are tried singly if that fails."""
 
+import asyncio
 from typing import Annotated
 
 import pytest
 from sqlalchemy import event, text
-from sqlalchemy.ext.asyncio import AsyncSession
+from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
 from sqlalchemy.orm import Session
 
 import acemq
 from acemq import Ack, App, Batch, ConfigurationError, Depends, HandlerTypeError, Message, RetryPolicy, Topology
+from acemq.core.connection import runtime_of
+from acemq.core.consuming.stalls import CHECKS_UNTIL_STALLED, StallDetector
 from acemq.testing import MessageHarness
 from tests.jobs.databases import DATABASES, async_engine, execute, new_database, sync_engine
+from tests.waiting import until
 
 BOOK = text("INSERT INTO debit VALUES (:n)")
 on_all = pytest.mark.parametrize(
@@ -39,6 +43,17 @@ def app_on(engine):
 
 def once(app):
     return app.once(key=lambda message: str(message.payload))
+
+
+def booking_app(engine):
+    app = app_on(engine)
+
+    @app.consume_batches("debits", int)
+    @once(app)
+    async def debit(amounts: list[int], unit):
+        await unit.session.execute(BOOK, [{"n": each} for each in amounts])
+
+    return app
 
 
 async def deliver(app, *rounds):
@@ -159,3 +174,75 @@ async def test_each_claim_of_a_batch_counts_towards_the_next_purge(url, engine, 
     execute(url, "UPDATE acemq_idempotency SET expires_at = 0")
     await deliver(app, [5, 6])
     assert execute(url, "SELECT count(*) FROM acemq_idempotency WHERE expires_at = 0") == [0]
+
+
+async def test_a_batch_that_another_handler_passes_on_is_refused_and_not_claimed(url, engine):
+    async def debit(amount: int, unit):
+        await unit.session.execute(BOOK, {"n": amount})
+
+    async def logged(batch: Batch[int]):
+        return await wrapped(batch)
+
+    await booking_app(engine).create_tables()
+    async with MessageHarness() as h:
+        wrapped = h.mq.once(debit, session=async_sessionmaker(engine), inbox=acemq.DbIdempotencyStore(engine))
+        await h.mq.declare(Topology().queue("debits", dead_letter=True))
+        await h.mq.send_many("debits", [1, 2, 3])
+        await h.mq.consume_batches("debits", int, logged, most=3, retry=RetryPolicy.fixed(2, 1))
+        await h.run_until_idle()
+        assert (booked(url), len(await h.dead_letters("debits", int))) == ([], 3)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("url", ["postgresql"], indirect=True)
+async def test_a_locked_claim_does_not_hold_up_the_other_messages_of_its_batch(url, engine, monkeypatch):
+    app = booking_app(engine)
+    await deliver(app, [2])
+    monkeypatch.setattr("acemq.patterns.unit_of_work.session_work.MAX_STORE_CALL_SECONDS", 1)
+    async with MessageHarness(app) as h, engine.connect() as operator:
+        await operator.exec_driver_sql("DELETE FROM acemq_idempotency")
+        await h.mq.send_many("debits", [1, 2, 3])
+        await until(lambda: booked(url) == [1, 2, 3])
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("url", ["postgresql"], indirect=True)
+async def test_a_batch_does_not_acknowledge_a_message_that_another_transaction_has_claimed(url, engine):
+    app = booking_app(engine)
+    await app.create_tables()
+    async with MessageHarness(app) as h:
+        async with AsyncSession(engine) as other:
+            await acemq.DbIdempotencyStore(engine).claim_within("2", other)
+            await h.mq.send_many("debits", [1, 2, 3])
+            await until(lambda: booked(url) == [1, 3])
+        await h.run_until_idle()
+    assert booked(url) == [1, 2, 3]
+
+
+async def test_a_batch_that_waits_for_the_database_is_not_blamed_on_its_handler(engine, caplog):
+    app, is_asked, is_free = app_on(engine), asyncio.Event(), asyncio.Event()
+    ledger = app.ordered("ledger", int).partitions(1).keyed_by(str)
+
+    async def get_session():
+        if is_sent:
+            is_asked.set()
+            await is_free.wait()
+        async with AsyncSession(engine) as session:
+            yield session
+
+    @ledger.consume_batches()
+    @app.once()
+    async def debit(amounts: list[int], session: Annotated[AsyncSession, Depends(get_session)]): ...
+
+    is_sent = False
+    await app.create_tables()
+    async with MessageHarness(app) as h:
+        is_sent = True
+        await ledger.send_many([1, 2])
+        await is_asked.wait()
+        runtime = runtime_of(h.mq)
+        stalls = StallDetector(runtime.consumers, runtime.transport, runtime.report)
+        for _ in range(CHECKS_UNTIL_STALLED):
+            stalls.check()
+        is_free.set()
+    assert "waiting for a connection to the database" in caplog.text

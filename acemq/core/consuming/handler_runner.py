@@ -59,7 +59,7 @@ class HandlerRunner:
         self.task_name = task_name
         self.stuck: set[object] = set()
         """Messages whose handlers still run at twice their time limit."""
-        self.waits = WaitReasons(CURRENT.get)
+        self.waits = WaitReasons(_message_in_work)
         self.interceptors = interceptors
         self.claim_failures = ClaimFailures(env)
         self._call = call
@@ -173,6 +173,12 @@ class HandlerRunner:
         )
         which, attempt = (given.id, given.attempt) if isinstance(given, Message) else (None, 0)
         self._report(Diagnostic(HANDLER_STUCK, "error", text, self._queue, message_id=which, attempt=attempt))
+
+
+def _message_in_work() -> Message[Any] | None:
+    """Return the current message. In reports of a wait, the first message of a batch stands for all."""
+    batch = IN_BATCH.get()
+    return batch[0] if batch else CURRENT.get()
 
 
 async def _call_and_follow_up(

@@ -84,7 +84,9 @@ class DjangoWork:
     async def claim_new(self, keys: Sequence[str], retention: timedelta) -> dict[str, IdempotencyClaim]:
         if not hasattr(self.inbox, "claim_new_on"):  # A program may have an inbox of its own.
             return {}
-        return self.inbox.claim_new_on(borrow(self._database.connection), keys, retention)
+        watch = watches.get(self._alias)
+        with nullcontext() if watch is None else watch.claiming(watch.state_of(self._database.connection)):
+            return self.inbox.claim_new_on(borrow(self._database.connection), keys, retention)
 
     async def drop_connection(self) -> None:
         await self.roll_back()

@@ -56,7 +56,7 @@ class OnceFunction:
         self._stages = self._divide(self._plan)
         self._annotation = first.annotation
         kinds = self._annotations.members(first.annotation)
-        self._takes_batch = False
+        self.takes_batch = False
         self._takes_payload: bool | None = None
         """`None`: the annotation is known by its name only, which the first message is needed for."""
         annotated: Any = Message
@@ -81,13 +81,13 @@ class OnceFunction:
                 "use consume(), or take a Batch and read its messages"
             )
         function = OnceFunction(self.written)
-        function._takes_batch = True
+        function.takes_batch = True
         function._takes_payload = takes_batch_payloads(self.name, self._annotation, self._annotations, payload)
         return function
 
     async def call(self, messages: Sequence[Message[Any]], unit: UnitOfWork, /, **dependencies: object) -> object:
         """Return the function's result. For a batch, that is the first outcome that does not accept its message."""
-        if not self._takes_batch:
+        if not self.takes_batch:
             return await self._call_with(self._argument_for(messages[0]), unit, dependencies)
         if self._takes_payload:
             return await self._call_with([each.payload for each in messages], unit, dependencies)

@@ -19,7 +19,7 @@ from acemq.core.consuming import CURRENT_CALL, AtomicHandler, Batch, in_time, is
 from acemq.core.dependencies.loop_task import LoopTask
 from acemq.core.message import Message
 from acemq.core.telemetry import text_of
-from acemq.errors import ConfigurationError, FatalError
+from acemq.errors import ConfigurationError, FatalError, HandlerTypeError
 from acemq.patterns.unit_of_work.database import OnceDatabase
 from acemq.patterns.unit_of_work.function import OnceFunction
 from acemq.patterns.unit_of_work.other_sessions import DJANGO_QUERIES
@@ -86,6 +86,11 @@ class Once(AtomicHandler, Generic[T]):
 
     async def _handle_batch(self, batch: Batch[T], place: Place) -> Ack | None:
         """A batch is never repeated: after any failure, its consumer tries the messages one at a time."""
+        if not self._function.takes_batch:
+            raise HandlerTypeError(
+                f"{self.__name__!r} has once() and was called with a batch by another function; "
+                "give the result of once() itself to consume_batches(), and wrap the function inside it"
+            )
         by_key: dict[str, Message[T]] = {}
         for message in batch:
             by_key.setdefault(self._key_of(message), message)

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AsyncExitStack, suppress
 from datetime import timedelta
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from sqlalchemy.exc import UnboundExecutionError
 from sqlalchemy.ext.asyncio import AsyncSession
@@ -27,6 +27,8 @@ from acemq.stores.sql import DbIdempotencyStore
 
 if TYPE_CHECKING:
     from acemq.patterns.unit_of_work.database import OnceDatabase
+
+T = TypeVar("T")
 
 
 class SessionWork:
@@ -81,25 +83,26 @@ class SessionWork:
         return claim
 
     async def _claim_on_loop(self, session: AsyncSession, key: str, retention: timedelta) -> IdempotencyClaim:
-        """The time limit also ends a wait for the pool, for a file, or for an inbox of the program's own."""
         token = CLAIMING_WATCH.set(0 if self._engine_watch is None else self._engine_watch.mark_of_claims)
         try:
-            async with asyncio.timeout(MAX_STORE_CALL_SECONDS):
-                return await self.inbox.claim_within(key, session, retention=retention)
-        except TimeoutError as error:
-            raise TimeoutError(str(error) or no_answer(MAX_STORE_CALL_SECONDS)) from error
+            return await _within_limit(self.inbox.claim_within(key, session, retention=retention))
         finally:
             CLAIMING_WATCH.reset(token)
 
     async def claim_new(self, keys: Sequence[str], retention: timedelta) -> dict[str, IdempotencyClaim]:
-        claims: dict[str, IdempotencyClaim] = {}
+        def claim(session: Session) -> dict[str, IdempotencyClaim]:
+            return self.inbox.claim_new_on(writing_connection(session), keys, retention)
 
-        def claim(session: Session) -> None:
-            claims.update(self.inbox.claim_new_on(writing_connection(session), keys, retention))
-
-        if hasattr(self.inbox, "claim_new_on"):  # A program may have an inbox of its own.
-            await self._in_session(claim)
-        return claims
+        if not hasattr(self.inbox, "claim_new_on"):  # A program may have an inbox of its own.
+            return {}
+        session = self._session
+        assert session is not None
+        if isinstance(session, AsyncSession):
+            return await _within_limit(session.run_sync(claim))
+        if (watch := self._engine_watch) is None:
+            return claim(session)
+        with watch.claiming(watch.ensure_marked(writing_connection(session).connection)):
+            return claim(session)
 
     async def drop_connection(self) -> None:
         await self._in_session(lambda session: session.invalidate())
@@ -149,3 +152,12 @@ class SessionWork:
             await self._session.run_sync(call)
         elif self._session is not None:
             call(self._session)
+
+
+async def _within_limit(claiming: Awaitable[T]) -> T:
+    """The time limit also ends a wait for the pool, for a file, or for an inbox of the program's own."""
+    try:
+        async with asyncio.timeout(MAX_STORE_CALL_SECONDS):
+            return await claiming
+    except TimeoutError as error:
+        raise TimeoutError(str(error) or no_answer(MAX_STORE_CALL_SECONDS)) from error
