@@ -183,11 +183,11 @@ def waits_for_clock(awaited: object) -> bool:
 
 
 class InterruptibleSleep:
-    """Waits on a clock that can be ended early, all at once."""
+    """Waits on a clock that can be ended early, all at once and in the order of their start."""
 
     def __init__(self, clock: Clock) -> None:
         self._clock = clock
-        self._under_way: set[asyncio.Future[None]] = set()
+        self._under_way: dict[asyncio.Future[None], None] = {}
 
     async def pause(self, seconds: float) -> None:
         """Return after `seconds`, or as soon as `end` is called. The caller has to find out which it was."""
@@ -195,12 +195,12 @@ class InterruptibleSleep:
             return
         pause: ClockWait[None] = ClockWait()
         timer = self._clock.call_later(seconds, partial(_end, pause))
-        self._under_way.add(pause)
+        self._under_way[pause] = None
         try:
             await pause
         finally:
             timer.cancel()
-            self._under_way.discard(pause)
+            del self._under_way[pause]
 
     def end(self) -> None:
         """End all current waits. Later ones are not affected."""

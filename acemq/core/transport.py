@@ -402,6 +402,8 @@ class TransportState(msgspec.Struct, frozen=True, kw_only=True):
     """Unacknowledged messages that another client has deleted since opening, by queue."""
     partly_blocked: str | None = None
     """The broker's reason while it refuses publishes to some queues, such as those on one node of a cluster."""
+    publishes_apart: bool = False
+    """Publishes have a connection of their own that works, whatever the phase is."""
 
 
 class SubscriptionPhase(StrEnum):

@@ -18,6 +18,7 @@ from acemq.patterns.relay_targets import RelayTargets, ordered_target
 from acemq.stores import OutboxRecord
 from acemq.testing import MessageHarness
 from acemq.transports.memory import MemoryBroker
+from acemq.transports.memory.faults import delay
 from tests.waiting import until
 
 
@@ -259,19 +260,62 @@ async def test_a_sender_whose_sends_failed_during_the_change_sends_nothing(conne
 
 
 @pytest.mark.parametrize("method", ["send", "send_many"])
-async def test_a_send_that_waited_for_its_connection_during_the_change_is_reported(connect, name, diagnostics, method):
+async def test_a_send_that_was_under_way_during_the_change_is_reported(connect, name, diagnostics, method):
     old, new = await described(await connect(name="old")).declare(), await connect()
     broker = MemoryBroker.named(name)
-    broker.refuse_dials()
-    broker.disconnect("no route", client="old")
+    broker.faults.next("publish", delay(10))
     sending = asyncio.ensure_future(getattr(old, method)("a", timeout=60))
     await described(new, 8).declare()
-    broker.refuse_dials(False)
     await sending
     await until(lambda: KEY_MISPLACED in [each.name for each in diagnostics])
     broker.disconnect("no route", client="old")
     with pytest.raises(PartitionCountError):
         await old.send("a")
+
+
+@pytest.mark.parametrize("method", ["send", "send_many"])
+@pytest.mark.parametrize("outage", ["disconnected", "blocked"])
+async def test_a_send_that_waited_for_the_broker_during_the_change_is_refused(connect, name, outage, method):
+    old = await described(await connect(name="old", when_blocked=acemq.WhenBlocked.WAIT)).declare()
+    new, broker = await connect(), MemoryBroker.named(name)
+    await new.purge((await old.send("a")).routing_key)
+    if outage == "blocked":
+        broker.block("low on disk")
+    else:
+        broker.refuse_dials()
+        broker.disconnect("no route", client="old")
+    await asyncio.sleep(0.1)
+    sending = asyncio.ensure_future(getattr(old, method)("a", timeout=60))
+    grown = await described(new, 8).declare()
+    broker.refuse_dials(False)
+    broker.unblock()
+    with pytest.raises(PartitionCountError if method == "send" else BatchPublishError, match="now has 8 partitions"):
+        await sending
+    assert not any((await grown.depths()).values())
+
+
+@pytest.mark.virtual_time
+async def test_sends_that_wait_for_a_connection_keep_their_order_time_limit_and_expiry(connect, name):
+    ledger, handled = await described(await connect(), 1).declare(), []
+    broker, now = MemoryBroker.named(name), asyncio.get_running_loop().time
+    broker.refuse_dials()
+    broker.disconnect("no route")
+    await asyncio.sleep(0.1)
+    expiring = ledger.send("expired", timeout=60, expires_in=2)
+    sending = asyncio.gather(expiring, *(ledger.send(each, timeout=60) for each in "abcdefgh"))
+    began = now()
+    with pytest.raises(acemq.PublishRefusedError):
+        await ledger.send("late", timeout=5)
+    assert now() - began == pytest.approx(5, abs=0.1)
+    broker.refuse_dials(False)
+    await sending
+
+    async def note(payload: str):
+        handled.append(payload)
+
+    await ledger.consume(note)
+    await until(lambda: len(handled) >= 8)
+    assert handled == list("abcdefgh")
 
 
 async def test_a_count_that_has_failed_is_not_taken_for_an_answer(connect, name):

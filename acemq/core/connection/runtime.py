@@ -221,7 +221,7 @@ class Runtime:
         self.run_background(self.postponed.do(create, failed, gate.declaration_tried), "declares")
 
     def _transport_changed(self, state: TransportState) -> None:
-        self.producer.gate.set_blocked(state.blocked)
+        self.producer.gate.note_state(state)
         self.telemetry.set_endpoint(state.endpoint)
         if self.telemetry.metering:
             self.telemetry.transport_changed(self._counted_state, state)

@@ -33,6 +33,9 @@ class Gate:
     def __init__(self, when_blocked: WhenBlocked, clock: Clock) -> None:
         self.waits = when_blocked is WhenBlocked.WAIT
         self.is_shut = self.is_paused = False
+        self.awaits_broker = False
+        """Whether a publish would wait for the broker now, here or in the transport."""
+        self._is_connecting = False
         self._clock = clock
         self._blocked: str | None = None
         self._is_closing = False
@@ -41,7 +44,8 @@ class Gate:
         self._why_undeclared: Callable[[], str] = str
 
     def pause(self) -> None:
-        self.is_paused = self.is_shut = True
+        self.is_paused = True
+        self._update()
 
     def resume(self) -> None:
         self.is_paused = False
@@ -57,7 +61,7 @@ class Gate:
         the reason."""
         self._undeclared += 1
         self._why_undeclared = why
-        self.is_shut = True
+        self._update()
 
     def declaration_tried(self) -> None:
         self._undeclared -= 1
@@ -74,18 +78,30 @@ class Gate:
 
     def _update(self) -> None:
         self.is_shut = self.is_paused or self._blocked is not None or self.awaits_declaration
+        is_held = self.waits if self._blocked is not None else self._is_connecting
+        self.awaits_broker = (is_held or self.awaits_declaration) and not (self.is_paused or self._is_closing)
         self._waiting.end()
 
-    def set_blocked(self, blocked: str | None) -> None:
-        """Set the broker's reason for blocking publishes. `None`: it does not. Called by the transport."""
-        if self._is_closing or blocked == self._blocked:
+    async def wait_for_broker(self, within: float) -> float:
+        """Wait until `awaits_broker` is false, for at most `within` seconds. Return the seconds that are left."""
+        until = self._clock.monotonic() + within
+        while (left := until - self._clock.monotonic()) > 0 and self.awaits_broker:
+            await self._waiting.pause(left)
+        return left
+
+    def note_state(self, state: port.TransportState) -> None:
+        """Note whether the broker blocks publishes, and whether they would wait for a connection."""
+        is_away = state.phase in (port.Phase.CONNECTING, port.Phase.RECONNECTING)
+        is_connecting = is_away and not state.publishes_apart
+        if self._is_closing or (state.blocked == self._blocked and is_connecting == self._is_connecting):
             return
-        self._blocked = blocked
+        self._blocked = state.blocked
+        self._is_connecting = is_connecting
         self._update()
 
     async def may_retry(self, state: port.TransportState, within: float) -> bool:
         """After the broker has refused a publish as blocked: wait, and return whether to publish again."""
-        self.set_blocked(state.blocked)
+        self.note_state(state)
         # A broker that is blocked in part leaves the gate open, so only another attempt shows whether it has room.
         pause = RETRY_SECONDS if state.partly_blocked is not None else 0.0
         if within <= 2 * pause:

@@ -58,6 +58,13 @@ class Window:
     def messages(self) -> list[PendingPublish]:
         return [entry for entry in self.entries if isinstance(entry, PendingPublish)]
 
+    def refuse(self, error: Exception) -> None:
+        """Give this result to each message that would be written."""
+        for message in self.messages():
+            if message.outgoing is not None:
+                message.outgoing = None
+                message.result = error
+
     def results(self) -> list[Receipt | Exception]:
         """Return the result of each entry. Call it after the write."""
         results = [entry.result if isinstance(entry, PendingPublish) else entry for entry in self.entries]

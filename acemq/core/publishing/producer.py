@@ -17,6 +17,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from datetime import timedelta
 from functools import partial
+from typing import TypeAlias
 
 from msgspec.structs import replace
 
@@ -60,6 +61,9 @@ WRONG_LOOP_TEXT = (
 
 MAX_COUNTED_QUEUES = 10_000
 """Queues whose sends are counted. With more, the oldest count is dropped."""
+
+BeforeWrite: TypeAlias = Callable[[timedelta], Awaitable[timedelta]]
+"""A pattern's last check of encoded messages, which may raise. It gets their time limit, and returns the rest."""
 
 
 class Producer:
@@ -132,6 +136,7 @@ class Producer:
         internal: bool = False,
         reserved_headers: h.Headers = h.NONE,
         declared: DeclaredClasses | None = None,
+        before_write: BeforeWrite | None = None,
     ) -> Receipt:
         """Return once the broker has confirmed the message. `internal`: publish it even while publishing is paused.
 
@@ -158,6 +163,8 @@ class Producer:
             if draft is not None:
                 await self._preparer.encode_draft(message, draft, self.chain, within)
             if message.outgoing is not None:
+                if before_write is not None:
+                    within = await before_write(within)
                 await self._writer.write_one(message, within, transaction, internal)
         except BaseException as interruption:
             await self._end((message,), interruption)
@@ -200,7 +207,9 @@ class Producer:
             fill = partial(self._fill_with_payloads, remaining, checked, declared)
         return await self._publish_windows(fill, exchange or checked.final_key, within, transaction)
 
-    async def publish_batch(self, messages: Iterable[Draft], options: PublishOptions) -> list[Receipt]:
+    async def publish_batch(
+        self, messages: Iterable[Draft], options: PublishOptions, *, before_write: BeforeWrite | None = None
+    ) -> list[Receipt]:
         """Publish drafts like `publish_many`. If a hook or the codec refuses one, the others are still published.
 
         Of the `options`, only `timeout` and `transaction` apply.
@@ -208,7 +217,17 @@ class Producer:
         within, transaction = self._check_call(options)
         drafts = check_payloads("messages", messages)
         await self._begin_batch("", "", options)
-        return await self._publish_windows(partial(self._fill_with_drafts, drafts, None), "", within, transaction)
+
+        async def fill(window: Window, reservation: Reservation) -> None:
+            await self._fill_with_drafts(drafts, None, window, reservation)
+            if before_write is None or not window.entries:
+                return
+            try:
+                reservation.within = await before_write(within)
+            except AcemqError as error:
+                window.refuse(error)
+
+        return await self._publish_windows(fill, "", within, transaction)
 
     # Copies, replies and delayed messages of the library
 

@@ -7,8 +7,9 @@ The broker knows the number only by the queues that exist, and does not know the
 
 A sender that has not paused has left a message, or a consumer has taken it. Both prevent the change.
 
-A message that waits for the broker, as during a lost connection, can still arrive after a change. So a confirm that
-ends a pause is followed by the same question, and another number is reported.
+While the broker is away or blocked, a message waits here, and the question follows that wait. A message that the
+transport already has cannot be called back, and can still arrive after a change. So a confirm that ends a pause is
+followed by the same question, and another number is reported.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from __future__ import annotations
 import asyncio
 import time
 from contextlib import suppress
+from datetime import timedelta
 from math import inf
 
 from acemq._util.inspection import implements
@@ -37,6 +39,8 @@ MAX_WAIT_SECONDS = 2.0
 """Longest time by which the question delays a send. A later answer counts for the next send."""
 MAX_WAIT_IN_TRANSACTION_SECONDS = 0.1
 """The caller holds locks. On SQLite, the answer may even wait for them."""
+MIN_WRITE_SECONDS = 0.001
+"""A send whose time is over still goes to the transport, which knows the reason for its refusal."""
 
 
 async def check_change(runtime: Runtime, name: str, count: int) -> None:
@@ -97,6 +101,37 @@ class CountCheck:
         """All sends wait for this one event, so that they go on in the order of their calls."""
         self._waiting_sends = 0
         self._has_sent_unchecked = False
+        self._gate = runtime.producer.gate
+        self._sends_at_gate = 0
+
+    def holds_back(self) -> bool:
+        """Whether the next send must await `before_write`."""
+        return self._gate.awaits_broker or self._sends_at_gate > 0 or self.is_due()
+
+    async def before_write(self, options: PublishOptions, within: timedelta) -> timedelta:
+        """Wait for the broker, and `verify` if that is due. Return the rest of the time limit."""
+        left = within.total_seconds()
+        may_wait = "transaction" not in options  # The caller's own connection writes such a message.
+        while left > 0:
+            if may_wait and (self._gate.awaits_broker or self._sends_at_gate):
+                left = await self._wait_at_gate(left)
+            if self.is_due():
+                await self.verify(options)
+            if not (may_wait and self._gate.awaits_broker):
+                break
+        return timedelta(seconds=max(left, MIN_WRITE_SECONDS))
+
+    async def _wait_at_gate(self, seconds: float) -> float:
+        self._sends_at_gate += 1
+        try:
+            if self._gate.awaits_broker:
+                seconds = await self._gate.wait_for_broker(seconds)
+                self._counted_at = -inf
+            else:
+                await asyncio.sleep(0)  # The sends whose wait has just ended go first.
+        finally:
+            self._sends_at_gate -= 1
+        return seconds
 
     def is_due(self) -> bool:
         """Whether the next send must await `verify` first."""
@@ -119,7 +154,7 @@ class CountCheck:
     async def verify(self, options: PublishOptions) -> None:
         """Raise `PartitionCountError` if the broker has another number. The send itself reports all other failures."""
         state = self._runtime.transport.state
-        can_ask = state.phase is Phase.CONNECTED and state.blocked is None
+        can_ask = (state.phase is Phase.CONNECTED or state.publishes_apart) and state.blocked is None
         if can_ask or self._waiting_sends:
             self._runtime.check_usable()
             most = MAX_WAIT_IN_TRANSACTION_SECONDS if "transaction" in options else MAX_WAIT_SECONDS

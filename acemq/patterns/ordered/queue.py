@@ -43,7 +43,6 @@ from acemq.errors import (
     ClosedError,
     ConfigurationError,
     HandlerTypeError,
-    PartitionCountError,
     PublishingPausedError,
     PublishRefusedError,
 )
@@ -104,10 +103,11 @@ class OrderedQueue(Generic[T]):
         """
         queue, headers = self._route(self._key_of(payload) if key is None else key, key)
         checked = check_order(options) if options else None
-        if self._count is not None and self._count.is_due():
-            await self._count.verify(options)
+        check = None
+        if self._count is not None and self._count.holds_back():
+            check = partial(self._count.before_write, options)
         receipt = await self._runtime.producer.publish(
-            "", queue, payload, checked, reserved_headers=headers, declared=self._declared
+            "", queue, payload, checked, reserved_headers=headers, declared=self._declared, before_write=check
         )
         self._counters.sent += 1
         if self._count is not None:
@@ -176,11 +176,6 @@ class OrderedQueue(Generic[T]):
 
     async def _send_heads(self, heads: list[tuple[str, T]], options: PublishOptions) -> list[Receipt | Exception]:
         """Send at most one message of each key, so that their order does not matter."""
-        if self._count is not None and self._count.is_due():
-            try:
-                await self._count.verify(options)
-            except PartitionCountError as error:
-                return [error] * len(heads)
         if "transaction" in options:
             return await self._send_heads_in_transaction(heads, options)
         return await self._send_batch(heads, options)
@@ -194,7 +189,9 @@ class OrderedQueue(Generic[T]):
             draft.reserved_headers = headers
             draft.declared = self._declared
             drafts.append(draft)
-        results = await _results_of(self._runtime.producer.publish_batch(drafts, options), len(drafts))
+        check = None if self._count is None else partial(self._count.before_write, options)
+        sending = self._runtime.producer.publish_batch(drafts, options, before_write=check)
+        results = await _results_of(sending, len(drafts))
         if self._count is not None and any(isinstance(result, Receipt) for result in results):
             self._count.note_sent()
         return results

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from datetime import datetime
 
 from acemq._util.aio import TaskSet, end_task, supervise
-from acemq.core.clock import Clock, sleep
+from acemq.core.clock import Clock, InterruptibleSleep, sleep
 from acemq.core.retry import Backoff
 from acemq.core.transport import NotConnected, Phase, TransportError
 from acemq.errors import ClosedError, SecurityError
@@ -71,6 +71,7 @@ class BaseReconnector(ABC):
         self.last_error_at: datetime | None = None
         self.has_failed_permanently = False
         self._clock, self._pause_clock, self._backoff = clock, pause_clock, backoff
+        self._between_rounds = InterruptibleSleep(pause_clock)
         self._on_change, self._failures = on_change, failures
         self._loop = asyncio.get_running_loop()
         self._supervisor: asyncio.Task[None] | None = None
@@ -145,7 +146,7 @@ class BaseReconnector(ABC):
                 rounds = 0
             failed = 0
             while True:
-                await sleep(clock, self._pause_after(rounds))
+                await self._between_rounds.pause(self._pause_after(rounds))
                 rounds += 1
                 began = clock.monotonic()
                 is_connected = await self._try_connect(None)
@@ -158,6 +159,10 @@ class BaseReconnector(ABC):
                 failed += 1
                 self._failures.log(self.name, failed, self.last_error, clock.monotonic())
             self._connected()
+
+    def end_pause(self) -> None:
+        """Try to reconnect now, because the server is known to be back."""
+        self._between_rounds.end()
 
     def _pause_after(self, rounds: int) -> float:
         if rounds == 0:

@@ -182,6 +182,7 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
         notes = (*self._capabilities.notes, *exposure_notes(authenticator.tls))
         self._capabilities = replace(self._capabilities, notes=notes)
         self._generation = 0
+        self._publishing_generation = 0
         self._subscription_numbers = count(1)
 
     def __repr__(self) -> str:
@@ -219,11 +220,16 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
             generation=self._generation,
             outstanding=parts.publisher.outstanding if parts is not None else 0,
             restores=sum(reconnector.restores for reconnector in reconnectors),
+            publishes_apart=len(reconnectors) > 1 and reconnectors[0].phase is Phase.CONNECTED,
         )
 
     def _connections_changed(self) -> None:
         if self._parts is not None:
             phases = {reconnector.phase for reconnector in self._parts.reconnectors}
+            if (generation := self._parts.reconnectors[0].generation) != self._publishing_generation:
+                self._publishing_generation = generation
+                # A send that has waited may first have to ask for a queue, which takes the other connection.
+                self._parts.reconnectors[-1].end_pause()
         else:
             phases = set[Phase]()
         if self._is_open and phases == {Phase.CONNECTED}:
