@@ -195,14 +195,18 @@ async def test_a_batch_that_another_handler_passes_on_is_refused_and_not_claimed
 
 @pytest.mark.full
 @pytest.mark.parametrize("url", ["postgresql"], indirect=True)
-async def test_a_locked_claim_does_not_hold_up_the_other_messages_of_its_batch(url, engine, monkeypatch):
+async def test_a_locked_claim_does_not_hold_up_the_later_messages_of_its_batch(url, engine, monkeypatch):
     app = booking_app(engine)
     await deliver(app, [2])
     monkeypatch.setattr("acemq.patterns.unit_of_work.session_work.MAX_STORE_CALL_SECONDS", 1)
     async with MessageHarness(app) as h, engine.connect() as operator:
         await operator.exec_driver_sql("DELETE FROM acemq_idempotency")
         await h.mq.send_many("debits", [1, 2, 3])
-        await until(lambda: booked(url) == [1, 2, 3])
+        # The first message may be postponed, because the server ends the batch's transaction a little later.
+        await until(lambda: 3 in booked(url))
+        await operator.rollback()
+        await h.run_until_idle()
+    assert booked(url) == [1, 2, 3]
 
 
 @pytest.mark.full
