@@ -15,13 +15,14 @@ from acemq.jobs.stores.signals import ENDED, NOTES, TIMED_OUT, Entries, signal_e
 from acemq.jobs.values import EncodedResult
 
 NoteKind: TypeAlias = Literal[
-    "called", "seen", "failed", "cancelled", "excused", "withdrawn", "retry", "cut off", "progress", "plan"
+    "called", "seen", "failed", "cancelled", "timers", "excused", "withdrawn", "retry", "cut off", "progress", "plan"
 ]
 """
 - `called`: the handler has called the step or wait `name`.
 - `seen`: the handler has got its result. For a wait, `data` is a copy of the `entry` with its end.
 - `failed`: the step `name` has raised the error in `data`.
 - `cancelled`: the handler has cancelled the step `name`.
+- `timers`: sleeps or timeouts of the branch `name` have ended. `data` is a `FiredTimers`.
 - `excused`: a replay need not come to `name`, and its earlier notes set no order.
 - `withdrawn`: the note whose number is `name` no longer counts.
 - `retry`: the step `name` has failed, and runs again by its own policy. `data` is a `StepRetry`.
@@ -46,6 +47,23 @@ class Note(msgspec.Struct, frozen=True, omit_defaults=True):
     saga_step: str | None = None
     version: int = 1
     """The version of the task that has made the note."""
+    follows_timeout: bool = False
+    """The call has come after a timeout that has no note."""
+
+
+class FiredTimers(msgspec.Struct, omit_defaults=True):
+    """Timers of one branch and kind, with consecutive numbers."""
+
+    kind: str
+    first: int
+    shortest: float
+    longest: float
+    """The range of their delays, in seconds."""
+    count: int = 0
+    seconds: int = 0
+    """The longest time that a replay must expect to wait for one of them."""
+    goes_on: bool = False
+    """The branch has set the next one, as a polling loop does."""
 
 
 class StepRetry(msgspec.Struct, frozen=True):

@@ -18,11 +18,10 @@ from acemq.jobs.stores.memory import MemoryJobStore
 from acemq.jobs.values import Fetched, JobRecord, WorkerRecord
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.death_hooks import DeathHooks
-from acemq.jobs.worker.executors import follow_executor_calls
+from acemq.jobs.worker.loop_hooks import follow_handlers
 from acemq.jobs.worker.options import WorkerSettings
 from acemq.jobs.worker.threads import HandlerThreads
 from acemq.jobs.worker.worker import worker_parts
-from acemq.jobs.worker.workflow.branches import follow_new_tasks
 from acemq.testing.patience import Patience
 
 MAX_RUNS_PER_INSTANT = 100_000
@@ -86,10 +85,8 @@ class SteppedWorker:
 
     async def open(self) -> None:
         _open_workers.append(self)
-        restore_loop = follow_executor_calls(self._context.loop)
+        restore_loop = follow_handlers(self._context.loop)
         self._context.life.add_done_callback(lambda _: restore_loop())
-        restore_tasks = follow_new_tasks(self._context.loop)
-        self._context.life.add_done_callback(lambda _: restore_tasks())
         await self._serve_new_queues()
         await self._ticker.refresh()
 

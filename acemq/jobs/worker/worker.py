@@ -29,15 +29,14 @@ from acemq.jobs.values import Retention, WorkerRecord
 from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.death_hooks import DeathHooks
-from acemq.jobs.worker.executors import follow_executor_calls
 from acemq.jobs.worker.fetcher import JobFetcher, OnIdle
 from acemq.jobs.worker.heartbeats import Heartbeats
+from acemq.jobs.worker.loop_hooks import follow_handlers
 from acemq.jobs.worker.maintenance import Maintenance
 from acemq.jobs.worker.options import WorkerSettings
 from acemq.jobs.worker.reporter import JobReporter
 from acemq.jobs.worker.runs import Runs
 from acemq.jobs.worker.ticker import Ticker
-from acemq.jobs.worker.workflow.branches import follow_new_tasks
 
 log = logging.getLogger("acemq")
 
@@ -130,12 +129,10 @@ class Worker(Closable):
             await self._ticker.tick()  # otherwise the first fetch could stop the worker before the first tick
         await self._heartbeats.send()
         self._loop_watch.begin()
-        restore_loop = follow_executor_calls(self._context.loop)
-        restore_tasks = follow_new_tasks(self._context.loop)
+        restore_loop = follow_handlers(self._context.loop)
         self._start_loops()
         self._life = asyncio.create_task(self._live(), name="acemq worker")
         self._life.add_done_callback(lambda _: restore_loop())
-        self._life.add_done_callback(lambda _: restore_tasks())
         self._context.life = self._life
         self._reporter.worker_started(self.id, self.queues)
 

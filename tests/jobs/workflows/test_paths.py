@@ -262,18 +262,16 @@ async def test_a_failure_that_the_code_has_put_behind_it_is_not_retried(world, r
     assert ((await run(code)).state, world.calls) == ("succeeded", ["try", "mail"])
 
 
-@pytest.mark.parametrize("how", ["timeout", "other work"])
-async def test_a_replay_that_decides_a_race_differently_begins_nothing(world, start, how):
+async def test_a_replay_that_decides_a_race_differently_begins_nothing(world, start):
     async def rival(job):
         await job.step("rival", asyncio.sleep, 0)
-        await asyncio.sleep(1)
+        response = asyncio.Event()
+        asyncio.get_running_loop().call_later(1, lambda _: response.set(), "from a server")
+        await response.wait()
 
     async def handler(job: JobContext):
         check = asyncio.create_task(job.step("check", asyncio.sleep, 2))
-        if how == "timeout":
-            done, _ = await asyncio.wait([check], timeout=1)
-        else:
-            done, _ = await asyncio.wait([check, asyncio.create_task(rival(job))], return_when=asyncio.FIRST_COMPLETED)
+        done, _ = await asyncio.wait([check, asyncio.create_task(rival(job))], return_when=asyncio.FIRST_COMPLETED)
         await check
         name = "ship" if check in done else "refund"
         await job.step(name, world.do, name)

@@ -5,8 +5,11 @@ from itertools import count
 from zlib import crc32
 
 from acemq import RetryPolicy
+from tests.jobs.workflows.races import RACES
+from tests.simulation.workflows.one_run import OneRun
 
 LONGEST_SECONDS = 20_000
+RACE_SECONDS = 0.002
 
 
 class RefusedError(Exception): ...
@@ -40,6 +43,7 @@ class Drawing:
                 "timed group",
                 "children",
                 "turns",
+                *["race"] * depth,
                 *["gather", "group"] * depth,
             ]
         )
@@ -104,11 +108,25 @@ class Program:
                 return await job.wait_for_jobs(name, await job.step(name, self._start_children, name, seconds))
             case "turns":
                 return [await asyncio.sleep(0) for _ in range(seconds % 30)]
+            case "race":
+                if not isinstance(job, OneRun):  # Its clock would move on meanwhile, and a race has no effect.
+                    await self._race(job, name, RACES[seconds % len(RACES)], timeouts=seconds % 5)
+                return None
             case "gather":
                 return await asyncio.gather(*(self.run(job, each, seen) for each in parts))
         async with asyncio.TaskGroup() as group:
             tasks = [group.create_task(self.run(job, each, seen)) for each in parts]
         return [task.result() for task in tasks]
+
+    async def _race(self, job, name, race, timeouts):
+        """Time decides how often the step is late. Any count is right, but each replay must have the one acted on."""
+        task = asyncio.create_task(job.step(name, asyncio.sleep, timeouts * RACE_SECONDS))
+        count = 0
+        while not await race(task, RACE_SECONDS):
+            count += 1
+        await task
+        if await job.step(f"{name} counts", asyncio.sleep, 0, count) != count:
+            await self.effect(f"{name} has another count in a replay")
 
     async def _beside_sleep(self, job, name, call):
         """An error of the call cancels the other branch, unless that has ended before."""

@@ -8,15 +8,20 @@ from __future__ import annotations
 
 import asyncio
 import sys
-from collections.abc import Callable, Container, Iterator
+from collections.abc import Callable, Container, Iterator, Sequence
 from contextvars import ContextVar
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from hashlib import blake2b
 from itertools import pairwise
-from typing import Any, TypeAlias
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 from acemq._util.aio.loop_methods import wrap_method
 from acemq.core.reasons import flatten_errors
 from acemq.jobs.context import CURRENT_JOB, run_of
+
+if TYPE_CHECKING:
+    from acemq.jobs.worker.workflow.timer_order import TimerOrder
+    from acemq.jobs.worker.workflow.timers import BranchTimer
 
 AnyTask: TypeAlias = asyncio.Task[Any]
 
@@ -41,9 +46,14 @@ def follow_new_tasks(loop: asyncio.AbstractEventLoop) -> Callable[[], None]:
 
 def _create_task(create: Callable[..., AnyTask], /, *args: Any, **options: Any) -> AnyTask:
     task = create(*args, **options)
-    if (job := CURRENT_JOB.get()) is not None and (branches := getattr(run_of(job), "branches", None)) is not None:
+    if (branches := current_branches()) is not None:
         branches.note_new(task)
     return task
+
+
+def current_branches() -> Branches | None:
+    job = CURRENT_JOB.get()
+    return None if job is None else getattr(run_of(job), "branches", None)
 
 
 @dataclass(eq=False)
@@ -54,6 +64,21 @@ class Branch:
     parent: Branch | None
     handled: BaseException | None = None
     """The error of the `except` or `finally` block that has started it."""
+    name: str = ""
+    """Unlike the number, it does not depend on what other branches have started."""
+    timers: Sequence[BranchTimer] = ()
+    has_unrecorded_timeout: bool = False
+    _counts: dict[str, int] = field(default_factory=dict[str, int])
+
+    def count(self, function: str) -> int:
+        """Return how many tasks or timers with this function the branch has started before."""
+        earlier = self._counts.get(function, 0)
+        self._counts[function] = earlier + 1
+        return earlier
+
+    def name_child(self, task: AnyTask) -> str:
+        function = getattr(task.get_coro(), "__name__", "")
+        return blake2b(f"{self.name} {function} {self.count(function)}".encode(), digest_size=8).hexdigest()
 
     async def until_end_is_seen(self) -> None:
         """If this branch has just ended, let the tasks that await it go on first, and then those that await them.
@@ -81,12 +106,24 @@ class Branches:
         self.root = Branch(task, 0, None)
         self.last_number = 0
         self.on_end: Callable[[], None] | None = None
+        self.timer_order: TimerOrder | None = None
+        self.named = {self.root.name: self.root}
         self._alive = {task: self.root}
+
+    def current(self) -> Branch | None:
+        """Return the branch that is running. The caller must be outside of steps and waits."""
+        task = asyncio.current_task(self.root.task.get_loop())
+        if task is self.root.task:
+            return self.root
+        if task is None or _is_of_acemq(task):
+            return None
+        may_be_eager = task.get_loop().get_task_factory() is not None
+        return self.of(task) if may_be_eager else self._alive.get(task)
 
     def note_new(self, task: AnyTask) -> None:
         if not IS_IN_CALL.get() and (creator := asyncio.current_task(task.get_loop())) is not None:
             parent = self.of(creator)
-            self.of(task).parent = parent
+            self.of(task, parent).parent = parent
 
     def add_unannounced(self, left_behind: Container[AnyTask]) -> None:
         """Under an eager task factory, anyio makes its tasks without `create_task`. Their context shows the job."""
@@ -97,24 +134,33 @@ class Branches:
                 if context.get(CURRENT_JOB) is job and not context.get(IS_IN_CALL) and task not in left_behind:
                     self.of(task)
 
-    def of(self, task: AnyTask) -> Branch:
+    def of(self, task: AnyTask, creator: Branch | None = None) -> Branch:
         """Return the branch of a task. An eager task comes here before `create_task` has returned."""
         if task not in self._alive:
             self.last_number += 1
-            self._alive[task] = Branch(task, self.last_number, self.root, sys.exception())
+            name = (creator or self.root).name_child(task)
+            self._alive[task] = self.named[name] = Branch(task, self.last_number, self.root, sys.exception(), name)
             task.add_done_callback(self._remove)
         return self._alive[task]
 
     def _remove(self, task: AnyTask) -> None:
-        del self._alive[task]
+        branch = self._alive.pop(task)
+        branch.timers = ()
+        del self.named[branch.name]
+        if self.timer_order is not None:
+            self.timer_order.note_reached([branch], None)
         if self.on_end is not None:
             self.on_end()
 
     def others(self) -> Iterator[Branch]:
         """Yield the branches beside the handler's own task. The tasks of acemq's own connections do not count."""
         for task, branch in self._alive.items():
-            if branch is not self.root and not task.get_name().startswith("acemq "):
+            if branch is not self.root and not _is_of_acemq(task):
                 yield branch
+
+
+def _is_of_acemq(task: AnyTask) -> bool:
+    return task.get_name().startswith("acemq ")
 
 
 class Suspension:

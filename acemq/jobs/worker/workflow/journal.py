@@ -30,6 +30,7 @@ T = TypeVar("T")
 
 MAX_WRITES_AT_ONCE = 100
 _RETRY_SECONDS = 1.0
+_KINDS_OF_PATH = ("called", "seen", "failed", "cancelled", "timers")
 _NO_DATA = EncodedResult("", "")
 
 
@@ -38,6 +39,7 @@ class _Details(TypedDict, total=False):
     visit: int
     seconds: int
     entry: str
+    follows_timeout: bool
 
 
 class Journal:
@@ -175,7 +177,7 @@ class Journal:
 
     def forget_path(self) -> None:
         """Drop the calls and outcomes after which nothing has begun, so that failed steps run again."""
-        for note in [each for each in self._new_notes if each.kind in ("called", "seen", "failed", "cancelled")]:
+        for note in [each for each in self._new_notes if each.kind in _KINDS_OF_PATH]:
             self._new_notes.remove(note)
             self._notes[note.name].remove(note)
             if self._later.pop(final := f"{FINAL}{note.number}", None) is not None:

@@ -74,9 +74,13 @@ class OpenFailures:
         if not (stored := [note for note in notes if note in uncaught]):
             return
         # A later call may have waited for the end of such a step, as behind a semaphore.
-        for name in sorted({note.name for note in notes if note.number > stored[0].number}):
+        for name in sorted({note.name for note in notes if note.number > stored[0].number and note.kind != "timers"}):
             self._journal.note("excused", name)
-        for note in stored:
+        # The timeouts that have passed beside those steps must not end their next attempts.
+        calls = {(note.name, note.visit) for note in stored}
+        began = next(note.number for note in notes if (note.name, note.visit) in calls)
+        timers = [note for note in notes if note.kind == "timers" and note.number > began]
+        for note in (*timers, *stored):
             self._journal.withdraw(note)
         await self._journal.flush()
 

@@ -16,6 +16,7 @@ from acemq.jobs.notes import Note, name_of_wait
 from acemq.jobs.stores.signals import BEGAN, PREFIX, begun_waits
 from acemq.jobs.worker.workflow.branches import AnyTask, Branch
 from acemq.jobs.worker.workflow.journal import Journal
+from acemq.jobs.worker.workflow.timer_order import TimerOrder
 
 _Event: TypeAlias = tuple[Literal["call", "outcome"], str, int]
 
@@ -37,15 +38,22 @@ class WorkflowCall:
     """The task that awaits a step. Unlike `branch`, it is also known within another step."""
     retry: RetryPolicy | None = None
 
+    @property
+    def follows_timeout(self) -> bool:
+        """Whether a timeout without a note may have led to this call."""
+        return self.branch is not None and any(each.has_unrecorded_timeout for each in self.branch.lineage())
+
 
 class HandlerReplay:
     """Belongs to one call of a handler, or of a saga's step."""
 
-    def __init__(self, journal: Journal, time: Callable[[], float], *, is_saga: bool) -> None:
+    def __init__(self, journal: Journal, timers: TimerOrder, time: Callable[[], float], *, is_saga: bool) -> None:
         self._journal = journal
+        self._timers = timers
         self._time = time
         self._began_at = time()
         notes = journal.notes_of_handler()
+        timers.expect(note for note in notes if note.kind == "timers")
         excused = {note.name: note.number for note in notes if note.kind == "excused"}
         self._expected: dict[_Event, Note] = {
             ("call" if note.kind == "called" else "outcome", note.name, note.visit): note
@@ -65,7 +73,11 @@ class HandlerReplay:
 
     @property
     def is_complete(self) -> bool:
-        return self.is_lenient or not (self._expected or self._unreached)
+        return self.is_lenient or not (self.has_notes_left or self._unreached)
+
+    @property
+    def has_notes_left(self) -> bool:
+        return bool(self._expected or self._timers.recorded)
 
     @property
     def next_note(self) -> Note | None:
@@ -76,8 +88,9 @@ class HandlerReplay:
         return sorted(self._unreached.union(note.name for note in self._expected.values()))
 
     def calls_missed_after_race(self) -> list[Note]:
-        """Return the missing calls, if a branch has got a recorded outcome. It came sooner than in the first run."""
-        return [note for note in self._expected.values() if note.kind == "called"] if self._may_have_raced else []
+        """Return the missing calls that may depend on a race against work outside of steps."""
+        calls = (note for note in self._expected.values() if note.kind == "called")
+        return [note for note in calls if self._may_have_raced or note.follows_timeout]
 
     def is_beyond_records(self, call: WorkflowCall) -> bool:
         """Whether no earlier run has made this call, or any that is still to come."""
@@ -86,13 +99,21 @@ class HandlerReplay:
     def add_call(self, call: WorkflowCall, *, needs_note: bool) -> None:
         event: _Event = ("call", call.name, call.visit)
         self._unreached.discard(call.name)
-        self._expected.pop(event, None)
+        note = self._expected.pop(event, None)
+        if call.branch is not None and (note is not None or needs_note):
+            self._timers.note_reached(call.branch.lineage(), note)
+        if call.follows_timeout:
+            self._may_have_raced = True
         if needs_note and event not in self._noted:
             self._noted.add(event)
             self.note("called", call)
 
     def note(self, kind: Literal["called", "cancelled"], call: WorkflowCall) -> Note:
-        return self._journal.note(kind, call.name, visit=call.visit, seconds=round(self._time() - self._began_at))
+        self._timers.note_fired()
+        seconds = round(self._time() - self._began_at)
+        return self._journal.note(
+            kind, call.name, visit=call.visit, seconds=seconds, follows_timeout=call.follows_timeout
+        )
 
     def is_ordered(self, call: WorkflowCall) -> bool:
         return call.branch is not None and ("call", call.name, call.visit) in self._noted
@@ -104,8 +125,8 @@ class HandlerReplay:
     def is_due(self, call: WorkflowCall) -> bool:
         """Whether the handler may have the outcome of this call now. One without a note comes after all others."""
         if (note := self._expected.get(("outcome", call.name, call.visit))) is not None:
-            return note is self.next_note
-        return self.is_lenient or not self._expected
+            return note is self.next_note and self._timers.first_before(note) is None
+        return self.is_lenient or not self.has_notes_left
 
     def add_outcome(self, call: WorkflowCall, entry: str | None = None) -> None:
         """`entry` has the result. A failure has a note of its own instead."""
@@ -116,6 +137,7 @@ class HandlerReplay:
         elif self.is_lenient and self._expected:  # A deploy has put this call before others with earlier notes.
             self._journal.note("excused", call.name)
         elif entry is not None and self.is_ordered(call):
+            self._timers.note_fired()
             self._journal.note_seen(call.name, call.visit, entry)
 
     def excuse(self, *names: str) -> None:

@@ -278,6 +278,7 @@ class Steps:
         if not isinstance(error, Exception):
             return self._turns.replay.note("cancelled", step)
         data = self._errors_of(step).encode(error)
+        self._turns.timers.note_fired()
         return self._journal.note("failed", step.name, data, visit=step.visit, error_type=type(error).__qualname__)
 
     def _keep_open(self, step: Step, note: Note, error: BaseException) -> None:

@@ -5,9 +5,10 @@ things happens that is possible:
 
 1. If the replay is complete, the journal is flushed, and the new steps begin.
 2. An outcome is handed over.
-3. If the replay is not complete, the run waits for its missing calls.
-4. The wait that was due first ends.
-5. If no step runs, the handler is left, and the job is suspended.
+3. A recorded timer fires.
+4. If the replay is not complete, the run waits for its missing calls.
+5. The wait that was due first ends.
+6. If no step runs, the handler is left, and the job is suspended.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ import asyncio
 import logging
 from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager
+from contextvars import copy_context
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
 from weakref import WeakSet
@@ -28,10 +30,19 @@ from acemq.jobs.notes import WaitEnd
 from acemq.jobs.values import Snooze
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.failures import GivenUp
-from acemq.jobs.worker.workflow.branches import AnyTask, Branch, Branches, Suspended, Suspension, is_suspension
+from acemq.jobs.worker.workflow.branches import (
+    IS_IN_CALL,
+    AnyTask,
+    Branch,
+    Branches,
+    Suspended,
+    Suspension,
+    is_suspension,
+)
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.open_failures import OpenFailures
 from acemq.jobs.worker.workflow.replay import HandlerReplay, WorkflowCall
+from acemq.jobs.worker.workflow.timer_order import RecordedTimers, TimerOrder
 from acemq.jobs.worker.workflow.unknown_records import pass_unknown_records
 from acemq.jobs.worker.workflow.waits import LOOK_SECONDS, Wait, Waits
 
@@ -80,6 +91,7 @@ class BranchTurns:
         self.is_retrying = False
         """The fault is the error of a step, which is to run again before the handler acts on it."""
         self.failures = OpenFailures(self._journal)
+        self.timers = TimerOrder(self._worker.loop, self._journal, self._holds_timers, self._start_driver)
         self._replay: HandlerReplay | None = None
         self._suspension: Suspension | None = None
         self._has_branched = False
@@ -90,7 +102,8 @@ class BranchTurns:
     def replay(self) -> HandlerReplay:
         """The journal must have been read."""
         if self._replay is None:
-            self._replay = HandlerReplay(self._journal, self._worker.loop.time, is_saga=self._run.task.defaults.is_saga)
+            is_saga = self._run.task.defaults.is_saga
+            self._replay = HandlerReplay(self._journal, self.timers, self._worker.loop.time, is_saga=is_saga)
         return self._replay
 
     @property
@@ -105,6 +118,15 @@ class BranchTurns:
         task = asyncio.current_task()
         return task is not None and task.cancelling() > 0 and not self.is_over_for_caller
 
+    def follow_timers(self) -> None:
+        if self._run.branches is not None and not self.is_over_for_caller:
+            self.timers.follow(self._run.branches)
+
+    def _holds_timers(self) -> bool:
+        if self.fault is not None or self._run.cancelled is not None:
+            return False
+        return not self._journal.is_read or self.replay.has_notes_left
+
     def add_call(self, call: WorkflowCall, *, is_new: bool) -> None:
         if self.is_over_for_caller:
             return
@@ -115,7 +137,8 @@ class BranchTurns:
         if (branches := self._run.branches) is not None and any(branches.others()):
             self._has_branched = True
             branches.on_end = self._changed.set
-        self.replay.add_call(call, needs_note=is_new and (self._has_branched or bool(self.failures)))
+        is_ordered = self._has_branched or bool(self.failures) or call.follows_timeout
+        self.replay.add_call(call, needs_note=is_new and is_ordered)
         self.failures.add_call(call)
         self._wake()
 
@@ -193,8 +216,7 @@ class BranchTurns:
     async def _block(self, callers: dict[_Caller, Any], call: WorkflowCall, value: object) -> Any:
         caller = _Caller(call, self._worker.loop.create_future())
         callers[caller] = value
-        if self._driver is None or self._driver.done():
-            self._driver = self._worker.loop.create_task(self._drive(), name="acemq worker runs a workflow")
+        self._start_driver()
         self._wake()
         try:
             return await caller.future
@@ -212,13 +234,28 @@ class BranchTurns:
 
     # The driver
 
+    @property
+    def _has_work(self) -> bool:
+        return bool(self._starting or self._finished or self._waiting or self.timers.held()) and not self._is_leaving
+
+    def _start_driver(self) -> None:
+        self._changed.set()
+        if (self._driver is None or self._driver.done()) and self._has_work:
+            context = copy_context()
+            context.run(IS_IN_CALL.set, True)
+            self._driver = context.run(
+                self._worker.loop.create_task, self._drive(), name="acemq worker runs a workflow"
+            )
+
     async def _drive(self) -> None:
         try:
-            while (self._starting or self._finished or self._waiting) and not self._is_leaving:
+            await asyncio.sleep(0)  # An eager task must not fire a timer in the midst of the handler's code.
+            while self._has_work:
                 self._changed.clear()
                 try:
                     await self._take_turn()
                 except JobStoppedError as error:
+                    self.timers.close()
                     self._raise_in_all(error)
                 except Exception as error:  # The handler would take it for the failure of its step.
                     self.fail(error)
@@ -230,29 +267,75 @@ class BranchTurns:
 
     async def _take_turn(self) -> None:
         if self.fault is not None:
+            self.timers.close()
             if self.running:
                 await self._changed.wait()
             else:
                 self._leave()
+        elif not self._journal.is_read:
+            await self._journal.read()
+        elif self.timers.held() and not self._holds_timers():
+            self.timers.restart_held()
         elif self._starting and self.replay.is_complete:
             starting = list(self._starting)
             await self._journal.flush()
             for caller in starting:
                 _resume(caller)
         elif due := next((each for each in self._finished if self.replay.is_due(each.call)), None):
-            await _hand_over(due)
+            await self._hand_over(due)
+        elif record := self.timers.first_before(self.replay.next_note):
+            await self._replay_timer(record)
+        elif self.timers.held():
+            await self._release_timers()
         elif self._finished or not self.replay.is_complete:
             await self._await_missing_calls()
         else:
             await self._end_wait_or_suspend()
 
-    async def _await_missing_calls(self) -> None:
-        """A call may follow from a timeout of asyncio, so it gets the time that it has taken before."""
+    async def _hand_over(self, caller: _Caller, value: object = None) -> None:
+        """Give out one outcome alone. A race would otherwise have one winner in the first run, and two in a replay."""
+        async with self.timers.paused():
+            _resume(caller, value)
+            if (branch := caller.call.branch) is not None:
+                await asyncio.wait([caller.future])
+                await branch.until_end_is_seen()
+
+    async def _replay_timer(self, record: RecordedTimers) -> None:
+        timers = self.timers
+        has_fired = timers.fire_next(self.replay.next_note, hurries=bool(self._blocked() or self.running))
+        if not has_fired:
+            seconds = timers.seconds_for(record, self._patience) if self._has_free_branches() else 0
+            if self._still_seconds < seconds and not any(
+                record.is_around(each.call.branch) for each in self._blocked()
+            ):
+                timers.end_new_sleeps(record)
+            has_fired = await self._stays_still(seconds) and timers.stop_waiting_for(record)
+        if has_fired:
+            self._wake()
+            await timers.until_seen()
+
+    async def _release_timers(self) -> None:
+        """A call is missing, and may come after a sleep that the earlier runs did not have."""
+        unrecorded = [each for each in self.timers.held() if not self.timers.is_recorded(each)]
+        seconds = self._seconds_for_call()
+        if not await self._stays_still(0 if unrecorded else seconds):
+            return
+        if self._still_seconds >= seconds and self._blocked() and not self.running:
+            await self._give_up_missing_calls()
+        else:
+            for timer in unrecorded or self.timers.held():
+                timer.fire_unrecorded()
+
+    def _seconds_for_call(self) -> float:
+        """A call may follow other work, so it gets the time that it has taken before."""
         note = self.replay.next_note
+        return self._patience + (note.seconds if note else 0)
+
+    async def _await_missing_calls(self) -> None:
         may_come = self._has_free_branches() or any(each.call.is_from_pool for each in self._blocked())
         if self.running:
             await self._changed.wait()
-        elif not may_come or await self._stays_still(self._patience + (note.seconds if note else 0)):
+        elif not may_come or await self._stays_still(self._seconds_for_call()):
             await self._give_up_missing_calls()
 
     async def _give_up_missing_calls(self) -> None:
@@ -271,7 +354,7 @@ class BranchTurns:
         if self._changed.is_set():
             return
         if due is not None:
-            await _hand_over(callers[due.wait], due.end)
+            await self._hand_over(callers[due.wait], due.end)
         elif self.running:
             await self._pause(self._worker.clock.call_later, LOOK_SECONDS)
         elif await self._is_at_rest():
@@ -335,6 +418,7 @@ class BranchTurns:
             self.snooze = None
             return
         self._is_leaving = True
+        self.timers.close()
         self._suspension = self._plan_suspension()
         if self._suspension is None:
             self._raise_in_all(self._suspended())
@@ -352,6 +436,7 @@ class BranchTurns:
             caller.future.set_exception(error)
 
     def _stop(self) -> None:
+        self.timers.close()
         if self._driver is not None:
             self._driver.cancel()
             self._driver = None
@@ -413,14 +498,6 @@ class BranchTurns:
     def close(self) -> None:
         self.is_closed = True
         self._stop()
-
-
-async def _hand_over(caller: _Caller, value: object = None) -> None:
-    """Give out one outcome alone. A race would otherwise have one winner in the first run, and two in a replay."""
-    _resume(caller, value)
-    if (branch := caller.call.branch) is not None:
-        await asyncio.wait([caller.future])
-        await branch.until_end_is_seen()
 
 
 def _resume(caller: _Caller, value: object = None) -> None:

@@ -78,6 +78,7 @@ class Workflow:
     async def _enter(self, what: str) -> None:
         if self._run.transaction is not None:
             raise FatalError(f"{what} comes after finish_in(), which has ended the job; call that last")
+        self.turns.follow_timers()
         try:
             await self.journal.read()
         except asyncio.CancelledError:

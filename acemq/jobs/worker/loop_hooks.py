@@ -1,0 +1,19 @@
+"""The methods of the event loop that a worker wraps while it runs."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from contextlib import ExitStack
+
+from acemq.jobs.worker.executors import follow_executor_calls
+from acemq.jobs.worker.workflow.branches import follow_new_tasks
+from acemq.jobs.worker.workflow.timers import follow_timers
+
+
+def follow_handlers(loop: asyncio.AbstractEventLoop) -> Callable[[], None]:
+    """Make the loop tell each run of its handler's threads, tasks and timers. Returns a function that ends this."""
+    ends = ExitStack()
+    for follow in (follow_executor_calls, follow_new_tasks, follow_timers):
+        ends.callback(follow(loop))
+    return ends.close

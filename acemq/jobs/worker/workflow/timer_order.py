@@ -1,0 +1,249 @@
+"""Keeps the timers of a handler in their first order among the outcomes of its steps.
+
+A recorded step returns at once, so it would win each race against a timeout. Therefore a timer that fires beside other
+branches gets a note, and a replay fires it at the place of that note. The ticks of a polling loop share one note.
+
+A replay cuts ticks short while a recorded outcome waits for them. The last timeout of a branch takes its real time,
+because it may limit a call outside of steps, which needs its chance in a retry.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import AsyncGenerator, Callable, Iterable
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+from math import inf
+
+import msgspec
+
+from acemq.jobs.notes import FiredTimers, Note
+from acemq.jobs.stores.signals import as_entry
+from acemq.jobs.worker.workflow.branches import Branch, Branches
+from acemq.jobs.worker.workflow.journal import Journal
+from acemq.jobs.worker.workflow.timers import BranchTimer
+
+log = logging.getLogger("acemq")
+
+_TOLERANCE_SECONDS = 0.05
+
+
+@dataclass(eq=False)
+class RecordedTimers:
+    """A note of fired timers, as a replay works through it."""
+
+    note: Note
+    fired: FiredTimers
+    left: int
+    is_last: bool = False
+    """The branch has no later note for timers of this kind."""
+
+    def has_number_of(self, timer: BranchTimer) -> bool:
+        return self._has_kind_of(timer) and 0 <= timer.number - self.fired.first < self.fired.count
+
+    def has_delay_of(self, timer: BranchTimer) -> bool:
+        is_within = self.fired.shortest - _TOLERANCE_SECONDS <= timer.delay <= self.fired.longest + _TOLERANCE_SECONDS
+        return is_within and self._has_kind_of(timer)
+
+    def _has_kind_of(self, timer: BranchTimer) -> bool:
+        return (timer.branch.name, timer.kind) == (self.note.name, self.fired.kind)
+
+    def is_around(self, branch: Branch | None) -> bool:
+        return branch is not None and any(each.name == self.note.name for each in branch.lineage())
+
+    def may_cut_short(self, timer: BranchTimer) -> bool:
+        is_tick = self.left > 1 or self.fired.goes_on or not self.is_last
+        return is_tick and timer.can_fire_early and self.has_number_of(timer) and self.has_delay_of(timer)
+
+
+class TimerOrder:
+    """Belongs to one call of a handler. While `is_replaying`, elapsed timers are held for `BranchTurns` to fire."""
+
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        journal: Journal,
+        is_replaying: Callable[[], bool],
+        wake: Callable[[], None],
+    ) -> None:
+        self._loop, self._journal, self._is_replaying, self._wake = loop, journal, is_replaying, wake
+        self.recorded: dict[int, RecordedTimers] = {}
+        """The notes to which the replay has yet to come, by their numbers."""
+        self._branches: Branches | None = None
+        self._held: list[BranchTimer] = []
+        self._reached: dict[str, float] = {}
+        """For each branch, the number of the latest note that it or its children have come to."""
+        self._has_waited_in_vain = False
+        self._unnoted: dict[tuple[Branch, str, int], FiredTimers] = {}
+        """The key names the timer that would continue the series."""
+        self._last_event_at = loop.time()
+        self._woken: dict[Branch, None] = {}
+        self._deferred: list[BranchTimer] | None = None
+
+    def follow(self, branches: Branches) -> None:
+        self._branches = branches
+        branches.timer_order = self
+
+    def close(self) -> None:
+        """Leave all timers to the event loop."""
+        if self._branches is not None:
+            self._branches.timer_order = None
+        for timer in self.held():
+            self._loop.call_soon(timer.fire)
+        self._held.clear()
+
+    # New timers
+
+    def add_elapsed(self, timer: BranchTimer) -> None:
+        if self._is_replaying():
+            self._held.append(timer)
+            self._wake()
+        elif self._deferred is not None:
+            self._deferred.append(timer)
+        else:
+            self._count(timer)
+            self._fire(timer)
+
+    def _fire(self, timer: BranchTimer) -> None:
+        self._woken[timer.branch] = None
+        self._last_event_at = self._loop.time()
+        timer.fire()
+
+    def _count(self, timer: BranchTimer) -> None:
+        delay = round(max(timer.delay, 0), 3)
+        fired = self._unnoted.pop((timer.branch, timer.kind, timer.number), None)
+        fired = fired or FiredTimers(timer.kind, timer.number, shortest=delay, longest=delay)
+        fired.count += 1
+        fired.shortest = min(fired.shortest, delay)
+        fired.longest = max(fired.longest, delay)
+        fired.seconds = round(max(fired.seconds, delay, self._loop.time() - self._last_event_at))
+        self._unnoted[timer.branch, timer.kind, timer.number + 1] = fired
+
+    def note_fired(self) -> None:
+        """A call or an outcome is about to get its note, so the timers before it need theirs."""
+        for (branch, kind, number), fired in self._unnoted.items():
+            fired.goes_on = any(
+                each.is_pending and (each.kind, each.number) == (kind, number) for each in branch.timers
+            )
+            self._journal.note("timers", branch.name, as_entry(fired))
+        self._unnoted.clear()
+        self._last_event_at = self._loop.time()
+
+    @asynccontextmanager
+    async def paused(self) -> AsyncGenerator[None]:
+        """Keep timers apart from an outcome. The handler would otherwise see both at once, and in a replay only one."""
+        deferred: list[BranchTimer] = []
+        self._deferred = deferred
+        try:
+            await self.until_seen()
+            yield
+        finally:
+            self._deferred = None
+            for timer in deferred:
+                timer.elapse()
+
+    async def until_seen(self) -> None:
+        """Let the branches go on whose timers have fired."""
+        if woken := list(self._woken):
+            self._woken.clear()
+            await asyncio.sleep(0)
+            for branch in woken:
+                await branch.until_end_is_seen()
+
+    # Replay
+
+    def expect(self, notes: Iterable[Note]) -> None:
+        for note in notes:
+            fired = msgspec.json.decode(note.data.payload, type=FiredTimers)
+            self.recorded[note.number] = RecordedTimers(note, fired, fired.count)
+        for last in {(each.note.name, each.fired.kind): each for each in self.recorded.values()}.values():
+            last.is_last = True
+
+    def note_new(self, timer: BranchTimer) -> None:
+        if any(each.has_number_of(timer) or each.has_delay_of(timer) for each in self.recorded.values()):
+            self._wake()
+
+    def note_reached(self, branches: Iterable[Branch], note: Note | None) -> None:
+        """Without a note, the branches have ended or have come beyond all records."""
+        if self.recorded:
+            for branch in branches:
+                self._reached[branch.name] = max(self._reached.get(branch.name, 0), note.number if note else inf)
+
+    def is_passed(self, record: RecordedTimers) -> bool:
+        return self._reached.get(record.note.name, 0) > record.note.number
+
+    def first_before(self, note: Note | None) -> RecordedTimers | None:
+        first = next(iter(self.recorded.values()), None)
+        return first if first is not None and (note is None or first.note.number < note.number) else None
+
+    def held(self) -> list[BranchTimer]:
+        self._held = [each for each in self._held if each.is_pending]
+        return self._held.copy()
+
+    def is_recorded(self, timer: BranchTimer) -> bool:
+        return any(each.has_number_of(timer) for each in self.recorded.values())
+
+    def timer_for(self, record: RecordedTimers) -> BranchTimer | None:
+        """A library may shift the numbers, and a delay may be computed. So one of them is enough, if need be."""
+        branch = self._branches.named.get(record.note.name) if self._branches else None
+        timers = [each for each in (*self._held, *(branch.timers if branch else ())) if each.is_pending]
+        by_number = list(filter(record.has_number_of, timers))
+        found = list(filter(record.has_delay_of, by_number))
+        if not found and not self.is_passed(record):
+            found = list(filter(record.has_delay_of, timers)) or by_number
+        return found[0] if found else None
+
+    def fire_next(self, before: Note | None, *, hurries: bool) -> bool:
+        """Fire a timer whose turn it is, if there is one.
+
+        A note stands at the place of its last tick. Its earlier ticks may have alternated with those of other notes.
+        """
+        for place, record in enumerate(self.recorded.values()):
+            if before is not None and record.note.number > before.number:
+                break
+            timer = self.timer_for(record) if place == 0 or record.left > 1 else None
+            if timer is not None and (timer in self._held or (hurries and record.may_cut_short(timer))):
+                self._replay(record, timer)
+                return True
+        return False
+
+    def _replay(self, record: RecordedTimers, timer: BranchTimer) -> None:
+        record.left -= 1
+        if not record.left:
+            del self.recorded[record.note.number]
+        self._fire(timer)
+
+    def end_new_sleeps(self, record: RecordedTimers) -> None:
+        """The recorded timer limits no step here, and the work that it limits may succeed this time."""
+        for timer in self.held():
+            if timer.is_sleep and record.is_around(timer.branch) and not self.is_recorded(timer):
+                timer.fire()
+
+    def seconds_for(self, record: RecordedTimers, patience: float) -> float:
+        """Return how long to wait for a timer. A task of a library may be missing with many, which must not add up."""
+        if self.timer_for(record) is None and (self._has_waited_in_vain or self.is_passed(record)):
+            return 0
+        return patience + record.fired.seconds
+
+    def stop_waiting_for(self, record: RecordedTimers) -> bool:
+        """Fire the timer although its delay has grown, or go on without it. Returns whether it has fired."""
+        if (timer := self.timer_for(record)) is not None:
+            self._replay(record, timer)
+            return True
+        if not (self.is_passed(record) or self._has_waited_in_vain):
+            self._has_waited_in_vain = True
+            log.warning(
+                "job %s goes on without a sleep or timeout that an earlier run has had beside its steps; "
+                "if that decides on the path, put it into a step",
+                self._journal.job.id,
+            )
+        del self.recorded[record.note.number]
+        self._journal.withdraw(record.note)
+        return False
+
+    def restart_held(self) -> None:
+        """The replay is over. It must not have used up the time limit of a step that is yet to begin."""
+        for timer in self.held():
+            self._loop.call_later(timer.delay, timer.elapse)
+        self._held.clear()

@@ -1,0 +1,110 @@
+"""The timers that a handler sets outside of steps, as by `asyncio.sleep` or `asyncio.wait(timeout=…)`.
+
+asyncio does not say that a timeout has passed, so a worker wraps the event loop's `call_at` and `call_later` while it
+runs. That changes nothing until a handler has both branches and steps. See `timer_order`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from contextlib import ExitStack
+from contextvars import Context, copy_context
+from functools import partial
+from typing import Any
+
+from acemq._util.aio.loop_methods import wrap_method
+from acemq.jobs.worker.workflow.branches import IS_IN_CALL, Branch, Branches, current_branches
+
+MAX_TIMERS_PER_BRANCH = 100
+"""A replay looks for a recorded timer among so many pending ones. It finds the others when they elapse."""
+_MODULES = ("asyncio.", "anyio.")
+"""The callbacks of other modules do the housekeeping of libraries, which may serve the whole program."""
+
+
+class BranchTimer:
+    """Each run knows a timer by its branch, the name of its callback, and its number among those with that name."""
+
+    handle: asyncio.TimerHandle
+    """The handler cancels the timer by this, also after its time has passed."""
+
+    def __init__(self, branches: Branches, branch: Branch, call: partial[object], delay: float, context: Context):
+        self._branches, self.branch, self._call, self.delay, self._context = branches, branch, call, delay, context
+        self._has_fired = False
+        self.kind: str = getattr(call.func, "__qualname__", "")
+        self.number = branch.count(self.kind)
+
+    @property
+    def is_pending(self) -> bool:
+        return not (self._has_fired or self.handle.cancelled())
+
+    @property
+    def can_fire_early(self) -> bool:
+        """A callback of anyio looks at the clock, and would only set another timer."""
+        return self._call.func.__module__.startswith("asyncio.")
+
+    @property
+    def is_sleep(self) -> bool:
+        return self._call.func.__module__ == "asyncio.futures"
+
+    def elapse(self) -> None:
+        if not self.is_pending:
+            return
+        if self.branch.task.done() or not any(self._branches.others()):
+            self.fire()
+        elif self._branches.timer_order is None:
+            self.fire_unrecorded()
+        else:
+            self._branches.timer_order.add_elapsed(self)
+
+    def fire(self) -> None:
+        if self.is_pending:
+            self._has_fired = True
+            self.handle.cancel()
+            self._context.copy().run(self._call)
+
+    def fire_unrecorded(self) -> None:
+        if self.is_pending and not self.is_sleep:
+            self.branch.has_unrecorded_timeout = True
+        self.fire()
+
+
+def follow_timers(loop: asyncio.AbstractEventLoop) -> Callable[[], None]:
+    """Make the loop tell each run of the timers that its handler sets. Returns a function that ends this."""
+
+    def call_at(schedule: Callable[..., asyncio.TimerHandle], /, *args: Any, **options: Any) -> object:
+        return _set_timer(loop.time, schedule, *args, **options)
+
+    ends = ExitStack()
+    ends.callback(wrap_method(loop, "call_at", call_at))
+    if not isinstance(loop, asyncio.BaseEventLoop):  # In asyncio's own loops, `call_later` goes through `call_at`.
+        ends.callback(wrap_method(loop, "call_later", _call_later))
+    return ends.close
+
+
+def _call_later(call_later: Callable[..., asyncio.TimerHandle], /, delay: float, *args: Any, **options: Any) -> object:
+    return _set_timer(lambda: 0.0, call_later, delay, *args, **options)
+
+
+def _set_timer(
+    now: Callable[[], float],
+    schedule: Callable[..., asyncio.TimerHandle],
+    /,
+    when: float,
+    callback: Callable[..., object],
+    *args: object,
+    context: Context | None = None,
+) -> asyncio.TimerHandle:
+    if (
+        IS_IN_CALL.get()
+        or not str(getattr(callback, "__module__", "")).startswith(_MODULES)
+        or (branches := current_branches()) is None
+        or (branch := branches.current()) is None
+    ):
+        return schedule(when, callback, *args, context=context)
+    timer = BranchTimer(branches, branch, partial(callback, *args), when - now(), context or copy_context())
+    timer.handle = schedule(when, timer.elapse, context=context)
+    branch.timers = [*(each for each in branch.timers if each.is_pending), timer][-MAX_TIMERS_PER_BRANCH:]
+    if branches.timer_order is not None:
+        branches.timer_order.note_new(timer)
+    return timer.handle
