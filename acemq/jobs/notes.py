@@ -5,7 +5,7 @@ Both are plain JSON, so that programs without the job's codec can read them.
 
 from __future__ import annotations
 
-from datetime import datetime
+from datetime import datetime, timedelta
 from operator import attrgetter
 from typing import Literal, TypeAlias
 
@@ -71,6 +71,15 @@ class StepRetry(msgspec.Struct, frozen=True):
     failed_at: datetime
     until: datetime
     is_timeout: bool
+    period: timedelta | None = None
+    """The retries after `until` follow at this interval, without notes of their own."""
+
+    def next_after(self, time: datetime) -> datetime:
+        if self.period is None or time < self.until:
+            return self.until
+        if not self.period:
+            return time
+        return self.until + ((time - self.until) // self.period + 1) * self.period
 
 
 class WaitEnd(msgspec.Struct, frozen=True, omit_defaults=True):

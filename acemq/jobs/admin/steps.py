@@ -43,7 +43,8 @@ def steps_of(entries: Entries, codecs: Codecs, *, is_saga: bool) -> list[JobStep
     steps: dict[str, JobStep] = {}
     for note in notes_of(entries):
         if note.kind == "retry":
-            until = msgspec.json.decode(note.data.payload, type=StepRetry).until
+            retry = msgspec.json.decode(note.data.payload, type=StepRetry)
+            until = retry.until if retry.period is None else None
             steps[note.name] = JobStep(note.name, "retrying", error_type=note.error_type, retry_at=until)
         elif note.kind in ("failed", "cancelled"):
             steps[note.name] = JobStep(note.name, note.kind, error_type=note.error_type)

@@ -16,7 +16,10 @@ from acemq import (
     JsonCodec,
     Keyring,
     Retention,
+    RetryPolicy,
+    Saga,
     Until,
+    current_job,
 )
 from tests.jobs.workflows.kills import open_world
 
@@ -205,3 +208,52 @@ async def test_calls_with_dedupe_keys_may_change_their_arguments_and_order(world
 
     await world.result(await start(handler))
     assert world.calls == ["a1", "b2"]
+
+
+@pytest.mark.parametrize("option", ["headers", "delay", "run_at", "priority"])
+async def test_calls_that_differ_only_in_an_option_are_different_jobs(world, jobs, start, option):
+    child, unmarked, today = jobs.task("child")(world.do), [1, 2, 3], world.clock.now()
+
+    async def fan_out(job):
+        for row in unmarked.copy():
+            values = {"headers": {"tenant": str(row)}, "delay": row * DAY, "run_at": today + row * DAY, "priority": row}
+            await child.options(**{option: values[option]}).enqueue("remind")
+            if (row, job.fence) == (2, 1):
+                raise ConnectionError
+            unmarked.remove(row)
+
+    async def handler(job: JobContext):
+        await job.step("start", fan_out, job)
+
+    await start(handler, retry=RetryPolicy.fixed(2, HOUR))
+    await world.advance(4 * DAY)
+    assert world.calls == ["remind"] * 3
+
+
+async def test_a_due_time_from_the_clock_makes_no_other_job(world, jobs, start):
+    child, tomorrow = jobs.task("child")(world.do), world.clock.now() + DAY
+
+    async def fan_out(job):
+        await child.options(delay=tomorrow - world.clock.now()).enqueue("a")
+        await child.options(run_at=world.clock.now() + 2 * DAY).enqueue("b")
+        if job.fence == 1:
+            raise ConnectionError
+
+    async def handler(job: JobContext):
+        await job.step("start", fan_out, job)
+
+    await start(handler, retry=RetryPolicy.fixed(2, HOUR))
+    await world.advance(4 * DAY)
+    assert world.calls == ["a", "b"]
+
+
+async def test_a_step_does_not_share_its_jobs_with_a_saga_step_of_its_name(world, jobs):
+    child = jobs.task("child")(world.do)
+
+    async def notify(order):
+        await child.enqueue("a")
+        await current_job().step("notify", child.enqueue, "a")
+
+    await jobs.saga(Saga("s", int).step("notify", notify)).enqueue(1)
+    await world.advance(1)
+    assert world.calls == ["a", "a"]

@@ -5,13 +5,13 @@ from __future__ import annotations
 import asyncio
 import json
 import logging
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Generator, Sequence
 from contextlib import contextmanager, suppress
 from datetime import datetime, timedelta
 from functools import partial
 from hashlib import blake2b
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 import msgspec
 from msgspec.structs import replace
@@ -26,6 +26,7 @@ from acemq.errors import (
 )
 from acemq.jobs.deaths import error_line
 from acemq.jobs.enqueueing import IDS_OF_STEP, Enqueuer, JobHandle
+from acemq.jobs.headers import is_reserved
 from acemq.jobs.ids import derived_job_id
 from acemq.jobs.limits import JOB_RETRY, TIMEOUT
 from acemq.jobs.notes import WaitEnd
@@ -43,6 +44,8 @@ if TYPE_CHECKING:
 log = logging.getLogger("acemq")
 
 MAX_IDS_PER_ENTRY = 600
+SAME_TIME_SECONDS = 60
+"""Due times that are so close count as the same, since a step may compute them from the clock."""
 LONGEST_INTERVAL = timedelta(hours=12)
 """How often a waiting job collects the ends so far. The retention must not delete an early child before that."""
 _SHORTEST_INTERVAL = timedelta(seconds=5)
@@ -50,18 +53,28 @@ _RESULT = f"{PREFIX}result "
 _NO_RESULT = EncodedResult("", "none")
 
 
+class _EnqueuedCall(NamedTuple):
+    key: str
+    id: str
+    due_at: int
+    delay: int
+    """Both are in seconds. A step that runs again keeps one of them, depending on how it computes the time."""
+
+    def is_due_like(self, other: _EnqueuedCall) -> bool:
+        return min(abs(self.due_at - other.due_at), abs(self.delay - other.delay)) < SAME_TIME_SECONDS
+
+
 class ChildIds:
     """Gives each call that a step enqueues the same id in each run of the step. The id is recorded before the job.
 
-    A call is known by its task and arguments. By its position, a run that enqueues in another order would lose jobs.
-    So a call with other arguments is another job, unless it has a dedupe key, which stands for the arguments.
+    A call is known by its task, arguments and options. By its position, a run that enqueues in another order would
+    lose jobs. So a call that differs is another job, unless it has a dedupe key, which stands for the differences.
     """
 
     def __init__(self, step: str, worker: WorkerContext, journal: Journal) -> None:
         self._step, self._worker, self._journal = step, worker, journal
-        self._counts = Counter[str]()
-        self._ids: dict[str, str] | None = None
-        """The ids that earlier runs have recorded, and that this one has not used yet."""
+        self._earlier: dict[str, list[_EnqueuedCall]] | None = None
+        """The calls that earlier runs have recorded, and that this one has not repeated yet."""
         self._is_over = False
         self._has_new_calls = False
 
@@ -73,10 +86,10 @@ class ChildIds:
         finally:
             self._is_over = True  # A task that the step has started keeps the context.
             IDS_OF_STEP.reset(token)
-            if self._ids and self._has_new_calls:
+            if self._earlier and any(self._earlier.values()) and self._has_new_calls:
                 log.warning(
-                    "step %r of job %s has run again, and has enqueued calls with other arguments as further jobs; "
-                    "if they stand for its earlier calls, compute the arguments in a step before it",
+                    "step %r of job %s has run again, and has enqueued calls with other arguments or options as further "
+                    "jobs; if they stand for its earlier calls, compute those values in a step before it",
                     self._step, self._journal.job.id,
                 )  # fmt: skip
 
@@ -87,27 +100,35 @@ class ChildIds:
         if asyncio.get_running_loop() is not loop:
             return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(self._with_ids(jobs), loop))
         prefix = f"{ENQUEUED}{_digest(self._step)} "
-        if self._ids is None:
+        if self._earlier is None:
             found = (entry for name, entry in self._journal.entries.items() if name.startswith(prefix))
-            self._ids = dict(pair for entry in found for pair in msgspec.json.decode(entry.payload))
+            calls = (call for entry in found for call in msgspec.json.decode(entry.payload, type=list[_EnqueuedCall]))
+            self._earlier = defaultdict(list)
+            for call in sorted(calls):
+                self._earlier[call.key].append(call)
         changed: dict[str, NewJob] = {}
-        new: list[tuple[str, str]] = []
+        new: list[_EnqueuedCall] = []
         for job in jobs:
             after = tuple(changed[each].id if each in changed else each for each in job.after)
-            if (key := self._key_of(job, after)) not in self._ids:
-                new.append((key, job.id))
+            call = self._call_of(job, after)
+            equals = self._earlier.get(call.key, [])
+            if earlier := next((each for each in equals if job.dedupe or each.is_due_like(call)), None):
+                equals.remove(earlier)
+            else:
+                new.append(call)
                 self._has_new_calls = True
-            changed[job.id] = replace(job, id=self._ids.pop(key, job.id), after=after)
+            changed[job.id] = replace(job, id=(earlier or call).id, after=after)
         parts = [new[first : first + MAX_IDS_PER_ENTRY] for first in range(0, len(new), MAX_IDS_PER_ENTRY)]
-        await self._journal.write_all({prefix + part[0][1]: as_entry(part) for part in parts})
+        await self._journal.write_all({prefix + part[0].id: as_entry(part) for part in parts})
         return list(changed.values())
 
-    def _key_of(self, job: NewJob, after: tuple[str, ...]) -> str:
-        """Return the digest of a call, and its number among equal calls."""
-        subject = job.dedupe.key if job.dedupe else self._arguments_of(job)
-        call = _digest(job.task, subject, job.queue, job.lock, job.group, after)
-        self._counts[call] += 1
-        return f"{call} {self._counts[call]}"
+    def _call_of(self, job: NewJob, after: tuple[str, ...]) -> _EnqueuedCall:
+        headers = sorted(each for each in job.headers.items() if not is_reserved(each[0]))
+        subject = job.dedupe.key if job.dedupe else (self._arguments_of(job), headers, job.priority, sorted(job.tags))
+        key = _digest(job.task, subject, job.queue, job.node, job.lock, job.group, after)
+        now = self._worker.clock.now()
+        due_at = job.run_at or now + job.delay
+        return _EnqueuedCall(key, job.id, round(due_at.timestamp()), max(round((due_at - now).total_seconds()), 0))
 
     def _arguments_of(self, job: NewJob) -> object:
         """Return the arguments in a form that is the same in each process."""

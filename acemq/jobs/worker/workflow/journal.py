@@ -110,6 +110,10 @@ class Journal:
         notes = (note for each in self._notes.values() for note in each if note.saga_step == self.saga_step)
         return sorted(notes, key=attrgetter("number"))
 
+    def is_excused(self, name: str) -> bool:
+        notes = self._notes.get(name, ())
+        return any(note.kind == "excused" and note.saga_step == self.saga_step for note in notes[-1:])
+
     def failed_steps(self) -> list[str]:
         """Return the names of the steps that have a recorded failure and no result."""
         return [name for name in self._notes if name not in self.entries and self.notes(name, "failed")]

@@ -9,6 +9,7 @@ from collections.abc import Callable, Generator
 from contextlib import AbstractContextManager, contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field
+from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, NoReturn
 
 import msgspec
@@ -38,6 +39,8 @@ from acemq.jobs.worker.workflow.waits import Wait
 if TYPE_CHECKING:
     from acemq.jobs.worker.job_run import JobRun
 
+MAX_EQUAL_RETRY_NOTES = 20
+"""Each run reads all notes, so endless retries get only so many once their pause has stopped growing."""
 RUNNING_STEP: ContextVar[Step | None] = ContextVar("acemq_running_step", default=None)
 
 
@@ -68,6 +71,8 @@ class Step(WorkflowCall):
     """The names of the steps that the current attempt has called."""
     inner_failures: dict[Step, BaseException] = field(default_factory=dict["Step", BaseException])
     """The failures of those steps that are not final yet."""
+    failed_at: datetime | None = None
+    """The time of its last failure in this run, if it is to run again."""
     codec: StepCodec = field(init=False)
 
 
@@ -180,14 +185,15 @@ class Steps:
         self._names.check_room(f"step {step.name!r}")
         if step.outer is not None:
             await self._keep_inner_failures(step, step.outer)
-            self._journal.note("excused", step.name)  # No replay comes here once the outer step is recorded.
+            if not self._journal.is_excused(step.name):  # No replay comes here once the outer step is recorded.
+                self._journal.note("excused", step.name)
             await self._journal.flush()
             if self._turns.fault is not None or self._turns.is_retrying:
                 raise Suspended(str(self._turns.fault))
             self._journal.check_may_begin()
             return
         if retries := await self._retries_of(step):
-            pause = StoredWait(retries[-1].failed_at, retries[-1].until)
+            pause = StoredWait(retries[-1].failed_at, await self._next_attempt(step, retries[-1]))
             await self._turns.for_end_of(step, Wait(WaitRequest(step.name), "", pause))
         await self._turns.for_start(step)
 
@@ -303,6 +309,14 @@ class Steps:
             death = await self._journal.last_death()
         return [each for each in retries if each.fence > death]
 
+    async def _next_attempt(self, step: Step, retry: StepRetry) -> datetime:
+        """Among retries without notes, the previous run has made those that were due before its end."""
+        if retry.period is None or step.failed_at is not None:
+            return retry.next_after(step.failed_at or retry.failed_at)
+        with self._turns.working():
+            runs = await self._journal.earlier_runs()
+        return retry.next_after(runs[-1].ended_at if runs else retry.failed_at)
+
     async def _plan_retry(self, step: Step, policy: RetryPolicy, error: Exception) -> bool:
         earlier = await self._retries_of(step)
         rules = copy.copy(self._run.task)
@@ -311,8 +325,11 @@ class Steps:
         if isinstance(retry := decide(self._journal.job, error, rules, len(earlier) + 1, None), Retry):
             now = await self._journal.now()
             if policy.max_age is None or not earlier or now - earlier[0].failed_at < policy.max_age:
-                planned = StepRetry(self._journal.job.fence, now, now + retry.delay, has_timeout(error))
-                self._journal.note("retry", step.name, as_entry(planned), error_type=type(error).__qualname__)
+                step.failed_at = now
+                period = _period_of(policy, len(earlier) + 1, retry.delay)
+                planned = StepRetry(self._journal.job.fence, now, now + retry.delay, has_timeout(error), period)
+                if not _only_repeats(planned, earlier):
+                    self._journal.note("retry", step.name, as_entry(planned), error_type=type(error).__qualname__)
                 self._run.report_step_retry(step.name, retry.delay, error)
                 return True
         self._run.given_up += (GivenUp(error, any(each.is_timeout for each in earlier)),)
@@ -380,6 +397,20 @@ class Steps:
         wait.add_done_callback(self._waits.discard)
         work.add_done_callback(lambda _: _end(wait))
         return wait
+
+
+def _period_of(policy: RetryPolicy, attempt: int, delay: timedelta) -> timedelta | None:
+    """Return the steady pause of endless retries, unless the error has asked for a longer `delay`."""
+    if policy.max_attempts is not None or attempt <= MAX_EQUAL_RETRY_NOTES:
+        return None
+    period = policy.wait_after(attempt)
+    is_steady = period == policy.wait_after(attempt - MAX_EQUAL_RETRY_NOTES)
+    return period if is_steady and delay <= period * (1 + policy.jitter) else None
+
+
+def _only_repeats(retry: StepRetry, earlier: list[StepRetry]) -> bool:
+    is_first_timeout = retry.is_timeout and not any(each.is_timeout for each in earlier)
+    return retry.period is not None and retry.period == earlier[-1].period and not is_first_timeout
 
 
 def _end(wait: asyncio.Future[None]) -> None:

@@ -1,0 +1,44 @@
+"""A worker follows the timers of its handlers on each kind of event loop."""
+
+import asyncio
+import sys
+
+import pytest
+
+from acemq import JobContext
+from tests.jobs.workflows.kills import open_world
+from tests.jobs.workflows.races import RACES
+
+
+def uvloop():
+    return pytest.importorskip("uvloop").new_event_loop()
+
+
+def eager_loop():
+    if sys.version_info < (3, 12):
+        pytest.skip("Eager tasks need Python 3.12.")
+    loop = asyncio.new_event_loop()
+    loop.set_task_factory(asyncio.eager_task_factory)
+    return loop
+
+
+@pytest.mark.parametrize("new_loop", [asyncio.new_event_loop, uvloop, eager_loop])
+def test_a_late_step_is_late_again_and_the_loop_is_restored(new_loop):
+    async def handler(job: JobContext):
+        for race in RACES:
+            may_end = asyncio.Event()
+            task = asyncio.create_task(job.step(race.__name__, may_end.wait))
+            results.extend([await race(task, 0.002) for _ in range(2)])
+            may_end.set()
+            await task
+        await job.sleep("nap", 60)
+
+    async def main():
+        async with open_world() as world:
+            await world.result(await world.jobs.task("t", keep_result=60)(handler).enqueue())
+
+    results = []
+    with asyncio.Runner(loop_factory=new_loop) as runner:
+        runner.run(main())
+        assert not {"call_at", "call_later"} & vars(runner.get_loop()).keys()
+    assert results == [False] * 4 * len(RACES)
