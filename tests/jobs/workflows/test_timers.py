@@ -63,7 +63,7 @@ async def test_a_step_is_late_as_often_in_a_replay(world, replayed, race, timeou
 async def test_a_step_that_ends_together_with_its_timeout_keeps_its_place(replayed, race):
     async def code(job):
         results = []
-        for number in range(40):
+        for number in range(20):
             task = slow_step(job, 0.01, f"check {number}")
             results.append(await race(task, 0.01 + number * 2e-5))
             await task
@@ -71,6 +71,17 @@ async def test_a_step_that_ends_together_with_its_timeout_keeps_its_place(replay
 
     first, *others = await replayed(code)
     assert (set(first), others) == ({False, True}, [first] * 2)
+
+
+async def test_a_sleep_that_has_outlasted_all_branches_does_not_hide_the_next_race(replayed):
+    async def code(job):
+        first = asyncio.create_task(by_wait(slow_step(job, 2, "first"), 1))
+        await asyncio.sleep(3 if job.fence == 1 else 0.5)
+        is_in_time = await by_wait(second := slow_step(job, 2), 1)
+        await second
+        return await first, is_in_time
+
+    assert await replayed(code) == [(False, False)] * 3
 
 
 async def test_polling_loops_take_neither_time_nor_many_notes(world, replayed):

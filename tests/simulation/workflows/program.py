@@ -121,6 +121,7 @@ class Program:
     async def _race(self, job, name, race, timeouts):
         """Time decides how often the step is late. Any count is right, but each replay must have the one acted on."""
         task = asyncio.create_task(job.step(name, asyncio.sleep, timeouts * RACE_SECONDS))
+        task.add_done_callback(lambda _: task.cancelled() or task.exception())  # A killed run does not await it.
         count = 0
         while not await race(task, RACE_SECONDS):
             count += 1

@@ -88,8 +88,8 @@ class ChildIds:
             IDS_OF_STEP.reset(token)
             if self._earlier and any(self._earlier.values()) and self._has_new_calls:
                 log.warning(
-                    "step %r of job %s has run again, and has enqueued calls with other arguments or options as further "
-                    "jobs; if they stand for its earlier calls, compute those values in a step before it",
+                    "step %r of job %s has run again, and has enqueued calls with other arguments or options as "
+                    "further jobs; if they stand for its earlier calls, compute those values in a step before it",
                     self._step, self._journal.job.id,
                 )  # fmt: skip
 

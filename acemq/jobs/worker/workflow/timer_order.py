@@ -96,11 +96,13 @@ class TimerOrder:
     # New timers
 
     def add_elapsed(self, timer: BranchTimer) -> None:
-        if self._is_replaying():
+        if self._deferred is not None:
+            self._deferred.append(timer)
+        elif not timer.can_race:
+            timer.fire()
+        elif self._is_replaying():
             self._held.append(timer)
             self._wake()
-        elif self._deferred is not None:
-            self._deferred.append(timer)
         else:
             self._count(timer)
             self._fire(timer)
@@ -243,7 +245,8 @@ class TimerOrder:
         return False
 
     def restart_held(self) -> None:
-        """The replay is over. It must not have used up the time limit of a step that is yet to begin."""
+        """Set those timers anew that need no more holding. A replay must not use up the time limit of a new step."""
         for timer in self.held():
-            self._loop.call_later(timer.delay, timer.elapse)
-        self._held.clear()
+            if not (timer.can_race and self._is_replaying()):
+                self._held.remove(timer)
+                self._loop.call_later(timer.delay, timer.elapse)

@@ -47,15 +47,19 @@ class BranchTimer:
     def is_sleep(self) -> bool:
         return self._call.func.__module__ == "asyncio.futures"
 
+    @property
+    def can_race(self) -> bool:
+        return not self.branch.task.done() and any(self._branches.others())
+
     def elapse(self) -> None:
         if not self.is_pending:
             return
-        if self.branch.task.done() or not any(self._branches.others()):
-            self.fire()
-        elif self._branches.timer_order is None:
+        if self._branches.timer_order is not None:
+            self._branches.timer_order.add_elapsed(self)
+        elif self.can_race:
             self.fire_unrecorded()
         else:
-            self._branches.timer_order.add_elapsed(self)
+            self.fire()
 
     def fire(self) -> None:
         if self.is_pending:

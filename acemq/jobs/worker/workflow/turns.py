@@ -252,8 +252,10 @@ class BranchTurns:
             await asyncio.sleep(0)  # An eager task must not fire a timer in the midst of the handler's code.
             while self._has_work:
                 self._changed.clear()
+                self.timers.restart_held()
                 try:
-                    await self._take_turn()
+                    if self._has_work:
+                        await self._take_turn()
                 except JobStoppedError as error:
                     self.timers.close()
                     self._raise_in_all(error)
@@ -274,8 +276,6 @@ class BranchTurns:
                 self._leave()
         elif not self._journal.is_read:
             await self._journal.read()
-        elif self.timers.held() and not self._holds_timers():
-            self.timers.restart_held()
         elif self._starting and self.replay.is_complete:
             starting = list(self._starting)
             await self._journal.flush()
@@ -305,9 +305,8 @@ class BranchTurns:
         has_fired = timers.fire_next(self.replay.next_note, hurries=bool(self._blocked() or self.running))
         if not has_fired:
             seconds = timers.seconds_for(record, self._patience) if self._has_free_branches() else 0
-            if self._still_seconds < seconds and not any(
-                record.is_around(each.call.branch) for each in self._blocked()
-            ):
+            limits_call = any(record.is_around(each.call.branch) for each in self._blocked())
+            if self._still_seconds < seconds and not limits_call:
                 timers.end_new_sleeps(record)
             has_fired = await self._stays_still(seconds) and timers.stop_waiting_for(record)
         if has_fired:
