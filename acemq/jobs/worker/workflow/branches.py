@@ -46,7 +46,7 @@ def follow_new_tasks(loop: asyncio.AbstractEventLoop) -> Callable[[], None]:
 
 def _create_task(create: Callable[..., AnyTask], /, *args: Any, **options: Any) -> AnyTask:
     task = create(*args, **options)
-    if (branches := current_branches()) is not None:
+    if CURRENT_JOB.get() is not None and (branches := current_branches()) is not None:
         branches.note_new(task)
     return task
 

@@ -14,6 +14,7 @@ from functools import partial
 from typing import Any
 
 from acemq._util.aio.loop_methods import wrap_method
+from acemq.jobs.context import CURRENT_JOB
 from acemq.jobs.worker.workflow.branches import IS_IN_CALL, Branch, Branches, current_branches
 
 MAX_TIMERS_PER_BRANCH = 100
@@ -75,40 +76,29 @@ class BranchTimer:
 
 def follow_timers(loop: asyncio.AbstractEventLoop) -> Callable[[], None]:
     """Make the loop tell each run of the timers that its handler sets. Returns a function that ends this."""
-
-    def call_at(schedule: Callable[..., asyncio.TimerHandle], /, *args: Any, **options: Any) -> object:
-        return _set_timer(loop.time, schedule, *args, **options)
-
     ends = ExitStack()
-    ends.callback(wrap_method(loop, "call_at", call_at))
+    ends.callback(wrap_method(loop, "call_at", _timer_hook(loop.time)))
     if not isinstance(loop, asyncio.BaseEventLoop):  # In asyncio's own loops, `call_later` goes through `call_at`.
-        ends.callback(wrap_method(loop, "call_later", _call_later))
+        ends.callback(wrap_method(loop, "call_later", _timer_hook(lambda: 0.0)))
     return ends.close
 
 
-def _call_later(call_later: Callable[..., asyncio.TimerHandle], /, delay: float, *args: Any, **options: Any) -> object:
-    return _set_timer(lambda: 0.0, call_later, delay, *args, **options)
+def _timer_hook(origin: Callable[[], float]) -> Callable[..., asyncio.TimerHandle]:
+    """Return the wrapper of a method whose times count from `origin`."""
 
+    def set_timer(schedule: Callable[..., asyncio.TimerHandle], /, *args: Any, **options: Any) -> asyncio.TimerHandle:
+        if CURRENT_JOB.get() is None or IS_IN_CALL.get() or not args[1:]:
+            return schedule(*args, **options)
+        when, callback, *arguments = args
+        is_followed = str(getattr(callback, "__module__", "")).startswith(_MODULES)
+        if not is_followed or (branches := current_branches()) is None or (branch := branches.current()) is None:
+            return schedule(*args, **options)
+        context = options.get("context") or copy_context()
+        timer = BranchTimer(branches, branch, partial(callback, *arguments), when - origin(), context)
+        timer.handle = schedule(when, timer.elapse, **options)
+        branch.timers = [*(each for each in branch.timers if each.is_pending), timer][-MAX_TIMERS_PER_BRANCH:]
+        if branches.timer_order is not None:
+            branches.timer_order.note_new(timer)
+        return timer.handle
 
-def _set_timer(
-    now: Callable[[], float],
-    schedule: Callable[..., asyncio.TimerHandle],
-    /,
-    when: float,
-    callback: Callable[..., object],
-    *args: object,
-    context: Context | None = None,
-) -> asyncio.TimerHandle:
-    if (
-        IS_IN_CALL.get()
-        or not str(getattr(callback, "__module__", "")).startswith(_MODULES)
-        or (branches := current_branches()) is None
-        or (branch := branches.current()) is None
-    ):
-        return schedule(when, callback, *args, context=context)
-    timer = BranchTimer(branches, branch, partial(callback, *args), when - now(), context or copy_context())
-    timer.handle = schedule(when, timer.elapse, context=context)
-    branch.timers = [*(each for each in branch.timers if each.is_pending), timer][-MAX_TIMERS_PER_BRANCH:]
-    if branches.timer_order is not None:
-        branches.timer_order.note_new(timer)
-    return timer.handle
+    return set_timer
