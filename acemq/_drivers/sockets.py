@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import os
+import select
 import socket
 import struct
 import sys
 from collections.abc import Generator
 from contextlib import contextmanager, suppress
+from typing import NamedTuple
 
 KEEPALIVE: dict[int, int] = {
     getattr(socket, name): value
@@ -20,7 +22,18 @@ UNACKNOWLEDGED_SECONDS = 45
 _UNANSWERED_PACKETS = 3
 _TCP_INFO = struct.Struct("2xBB52xI")
 """These are `tcpi_retransmits`, `tcpi_probes` and `tcpi_last_ack_recv` of Linux."""
+_TCP_TRAFFIC = struct.Struct("44xI4xII60xQQ")
+"""These are `tcpi_last_data_sent`, `tcpi_last_data_recv`, `tcpi_last_ack_recv`, and the bytes of each direction."""
+_DELAYED_ACK_MILLISECONDS = range(20, 500)
 _LINGER_FOR_NO_TIME = struct.pack("HH" if sys.platform == "win32" else "ii", 1, 0)
+
+
+class Traffic(NamedTuple):
+    sent_bytes: int
+    received_bytes: int
+    has_unread: bool
+    has_sent_last: bool
+    """It is `False` if the order is unknown."""
 
 
 def discard_unsent(transport: asyncio.BaseTransport) -> None:
@@ -59,13 +72,33 @@ def is_unacknowledged(number: int) -> bool:
     return False
 
 
+def traffic_of(number: int) -> Traffic | None:
+    """Return what has passed through a socket. Only Linux tells this, and only for TCP.
+
+    The kernel's clock has steps of up to 10 ms. If data went both ways within one step, a delayed acknowledgement shows
+    that this side was the last, because an answer would have carried it. The next keepalive erases that trace.
+    """
+    if sys.platform == "linux":
+        with suppress(OSError, ValueError, struct.error), borrow_socket(number) as borrowed:
+            info = borrowed.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, _TCP_TRAFFIC.size)
+            sent_ago, received_ago, acknowledged_ago, sent, received = _TCP_TRAFFIC.unpack(info)
+            has_late_ack = sent_ago - acknowledged_ago in _DELAYED_ACK_MILLISECONDS
+            has_sent_last = sent_ago < received_ago or (sent_ago == received_ago and has_late_ack)
+            unread = select.poll()
+            unread.register(number, select.POLLIN)
+            if received:  # A sandbox may leave the counters empty.
+                return Traffic(sent, received, bool(unread.poll(0)), has_sent_last)
+    return None
+
+
 @contextmanager
 def borrow_socket(number: int) -> Generator[socket.socket]:
     """Wrap the file descriptor of a driver, and leave it open."""
     is_blocking = sys.platform != "win32" and os.get_blocking(number)
-    borrowed = socket.socket(fileno=number)
+    # With this flag, Python leaves the mode of the socket alone, which another thread may be reading.
+    borrowed = socket.socket(type=socket.SOCK_STREAM | getattr(socket, "SOCK_NONBLOCK", 0), fileno=number)
     try:
-        if is_blocking and borrowed.gettimeout() is not None:  # Python has applied `socket.setdefaulttimeout`.
+        if is_blocking and borrowed.gettimeout():  # Python has applied `socket.setdefaulttimeout`.
             borrowed.settimeout(None)
         yield borrowed
     finally:

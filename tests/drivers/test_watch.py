@@ -19,7 +19,7 @@ import acemq
 from acemq import DbIdempotencyStore, RetryPolicy, Topology
 from acemq._drivers import sockets
 from acemq._drivers.sql.database import drop_idle, run_transaction
-from acemq._drivers.sql.watch import inspector, logins, statements, thread
+from acemq._drivers.sql.watch import inspector, logins, probes, statements, thread
 from acemq._drivers.sql.watch.engines import note_worker, watch_of
 from acemq.core.consuming import stalls
 from acemq.core.consuming.lease_standby import is_standby_thread
@@ -99,7 +99,9 @@ async def rounds(engine, count):
 async def become_worker(engine):
     note_worker(sync(engine))
     await run(engine)
-    await until(lambda: watch_of(sync(engine)).inspector._latest)
+    ticks = watch_of(sync(engine)).inspector
+    began_at = ticks.now
+    await until(lambda: ticks.probes.heard_at > began_at)
 
 
 async def is_lost(engine):
@@ -192,7 +194,7 @@ async def test_the_transaction_of_once_outlasts_a_pause_but_not_the_silence_of_i
             await mq.send("q", 1)
             await has_begun.wait()
             waiting = asyncio.create_task(run(other, "UPDATE account SET cents = 3"))
-            await rounds(other, 2 * inspector.FROZEN_ROUNDS)
+            await rounds(other, 2 * probes.FROZEN_ROUNDS)
             assert not waiting.done()
             proxy.swallow("to_server")
             await waiting
@@ -254,7 +256,7 @@ async def test_a_worker_whose_probe_is_refused_is_not_taken_for_frozen(url, name
 
     async def pause(message, unit):
         runs.append(message.payload)
-        await rounds(other, inspector.FROZEN_ROUNDS + 3)
+        await rounds(other, probes.FROZEN_ROUNDS + 3)
 
     def refuse_probe(*_):
         if is_standby_thread():
@@ -283,7 +285,7 @@ async def test_a_worker_whose_pooler_is_full_is_not_taken_for_frozen(url, postgr
             for _ in range(4):
                 holder = await stack.enter_async_context(engine.begin())
                 await holder.execute(mark)
-            await rounds(other, 2 * inspector.FROZEN_ROUNDS + 3)
+            await rounds(other, 2 * probes.FROZEN_ROUNDS + 3)
 
 
 @on("asyncpg", "asyncmy")
@@ -297,7 +299,7 @@ async def test_among_several_writable_servers_only_the_silence_of_its_own_ends_a
             proxy.lead_to(second_port)
             async with engine.begin() as second:
                 await second.exec_driver_sql("SELECT 1")
-                await rounds(other, inspector.FROZEN_ROUNDS + 3)
+                await rounds(other, probes.FROZEN_ROUNDS + 3)
             await first.exec_driver_sql("SELECT 1")
             proxy.strand()
             with pytest.raises(sa.exc.DBAPIError):
@@ -327,7 +329,7 @@ async def test_a_login_outlasts_a_blocked_event_loop(url, monkeypatch):
     waiting = asyncio.create_task(run(engine))
     while not ticks.logins:
         await asyncio.sleep(0)
-    while ticks._latest is None:
+    while not ticks.probes.heard_at:
         time.sleep(0.01)  # noqa: ASYNC251
     await waiting
     await engine.dispose()
@@ -365,7 +367,7 @@ async def test_a_pool_of_the_driver_gets_its_connections_back_unchanged(url, pos
         for _ in range(5):
             await run(engine)
         with engine.connect():
-            await until(lambda: ticks._latest)
+            await until(lambda: ticks.probes.heard_at)
         await until(lambda: pool.get_stats()["pool_available"] == 2)
         with pool.connection() as first, pool.connection() as second:
             assert (first.autocommit, second.autocommit) == (False, False)

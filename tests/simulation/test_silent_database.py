@@ -12,6 +12,7 @@ from math import inf
 
 import pytest
 
+from acemq._drivers.sql.watch.connections import QuietPeriod
 from acemq._drivers.sql.watch.inspector import Inspector
 from acemq._drivers.sql.watch.probe import Survey
 from acemq._drivers.sql.watch.statements import HEARTBEAT_SECONDS
@@ -36,9 +37,12 @@ class Connection:
         self.host, self.process, self.session = server, process, next(server.numbers)
         self.server = server.name if is_direct and not server.is_frozen else None
         self.opened_at = self.used_since = process.inspector.now
+        self.is_pooled, self.quiet = not is_direct, QuietPeriod(self.opened_at)
         server.sessions[self.session] = self
         process.inspector.connections.add(self)
         process.inspector.begin_heartbeat()
+
+    def observe(self, now): ...
 
     def end(self, reason=None):
         self.is_open = False
@@ -64,7 +68,7 @@ class Probe:
         server.heartbeats[self._process] = now = time.time()
         stopped = {process for process, at in server.heartbeats.items() if now - at > HEARTBEAT_SECONDS}
         orphans = {(session, 0) for session, each in server.sessions.items() if each.process in stopped}
-        self.outcome = Survey(server.name, self._is_direct, dict.fromkeys(server.sessions, False), orphans)
+        self.outcome = Survey(server.name, self._is_direct, dict.fromkeys(server.sessions, "idle"), orphans)
         for session, _ in frozen & orphans:
             del server.sessions[session]
 

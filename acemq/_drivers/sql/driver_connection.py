@@ -73,6 +73,11 @@ def session_id(raw: Any) -> int | None:
     return None
 
 
+def has_pipelines(raw: Any) -> bool:
+    """Whether the program can send statements without waiting for their answers, as with psycopg."""
+    return hasattr(raw, "pipeline")
+
+
 def lift_read_timeout(raw: Any) -> None:
     """Let the queries of PyMySQL take any time, unless the program has limited them."""
     if getattr(raw, "_read_timeout", None) is LOGIN_READ_TIMEOUT:

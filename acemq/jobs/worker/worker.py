@@ -17,6 +17,7 @@ import msgspec
 from acemq._util.aio import Closable, LoopWatch, shielded, supervise, wait_until_done
 from acemq._util.aio.signals import HURRIED_LIMIT
 from acemq._util.checks import check_count
+from acemq._util.standstills import find_standstill
 from acemq._util.urls import without_secrets
 from acemq.core.clock import Duration, InterruptibleSleep, check_duration
 from acemq.core.connection import HealthPart
@@ -226,7 +227,7 @@ class Worker(Closable):
         problem = self._context.threads.problem or self._outages.problem or self._heartbeats.problem
         if self._life.done():
             problem = "the worker has stopped"
-        if not problem and (waiting := self._runs.left_jobs.problem):
+        if not problem and (waiting := self._runs.left_jobs.problem or find_standstill()):
             return HealthPart(f"jobs.worker {self.id}", "degraded", waiting)
         return HealthPart(f"jobs.worker {self.id}", "down" if problem else "up", without_secrets(problem))
 

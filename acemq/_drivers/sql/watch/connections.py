@@ -3,36 +3,58 @@ socket ends."""
 
 from __future__ import annotations
 
+import asyncio
 import os
 import socket
 import sys
+import weakref
 from collections.abc import Callable
 from contextlib import suppress
 from math import inf
 from typing import Any
 
-from acemq._drivers.sockets import borrow_socket, is_unacknowledged, keep_alive, shut_down
-from acemq._drivers.sql.driver_connection import session_id, socket_number, user_name
+from acemq._drivers.sockets import Traffic, borrow_socket, is_unacknowledged, keep_alive, shut_down, traffic_of
+from acemq._drivers.sql.driver_connection import has_pipelines, session_id, socket_number, user_name
+
+
+class QuietPeriod:
+    """The time in which no byte has passed through a connection."""
+
+    def __init__(self, since: int, traffic: Traffic | None = None) -> None:
+        self.since, self.traffic = since, traffic
+        self.is_waiting = False
+        """Whether the client is known to wait for an answer."""
+        self.explained_at = since
+        """When the server has last shown that it runs the statement."""
+        self.stuck_since: int | None = None
+
+    def note_waiting(self) -> None:
+        self.is_waiting = True
 
 
 class WatchedConnection:
     """The state of one connection. Its times are ticks of the `Inspector`."""
 
-    def __init__(self, raw: Any, now: int) -> None:
+    def __init__(self, raw: Any, now: int, loop: asyncio.AbstractEventLoop | None = None) -> None:
         """It keeps no reference to the driver's connection, which the garbage collector must be able to close."""
         self.session = session_id(raw)
         self.user = user_name(raw)
+        self.has_pipelines = has_pipelines(raw)
         self.opened_at = now
+        self.quiet = QuietPeriod(now)
         self.used_since: int | None = now
         """It is `None` while the connection is idle in its pool."""
         self.deadline = inf
         self.is_doubted = False
-        """Whether it is older than a failover, and has completed no work since."""
+        """Whether it is older than a failover, and has received nothing since."""
         self.server: str | None = None
         """The server of its session. It is `None` before the introduction, and behind a pooler."""
+        self.is_pooled = False
+        """Whether the introduction has shown that it leads to a pooler."""
         self.is_of_worker: bool | None = None
         """Whether it was introduced as a connection of a worker. It is `None` before the introduction."""
         self.end_reason: str | None = None
+        self._loop = None if loop is None else weakref.ref(loop)
         self._number = socket_number(raw)
         self.identity = _identity_of(self._number)
         keep_alive(self._number)
@@ -44,6 +66,31 @@ class WatchedConnection:
     @property
     def is_unreachable(self) -> bool:
         return is_unacknowledged(self._number)
+
+    def observe(self, now: int) -> None:
+        """Update `quiet` from the counters of the kernel, which cost a statement nothing."""
+        before = self.quiet.traffic
+        traffic = traffic_of(self._number)
+        if traffic is None:
+            if (used_since := self.used_since) is not None and used_since > self.quiet.since:
+                self.quiet = QuietPeriod(used_since)
+            return
+        has_received = before is not None and traffic.received_bytes != before.received_bytes
+        if has_received:
+            self.is_doubted = False
+        if before is None or has_received or traffic.sent_bytes != before.sent_bytes:
+            self.quiet = QuietPeriod(now)
+        self.quiet.traffic = traffic
+        if traffic.has_sent_last and not self.quiet.is_waiting:
+            self._note_waiting()
+
+    def _note_waiting(self) -> None:
+        """A blocked event loop may still have the rest of a large statement, so the wait counts once that has run."""
+        if self._loop is not None and (loop := self._loop()) is not None:
+            with suppress(RuntimeError):  # The loop is closed.
+                loop.call_soon_threadsafe(self.quiet.note_waiting)
+                return
+        self.quiet.note_waiting()
 
     def end(self, reason: str) -> None:
         self.end_reason = reason

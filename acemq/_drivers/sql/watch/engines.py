@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Generator
-from contextlib import contextmanager, nullcontext, suppress
+from contextlib import ExitStack, contextmanager, nullcontext, suppress
 from contextvars import ContextVar
 from functools import partial
 from typing import Any
@@ -130,18 +130,20 @@ class EngineWatch(Watch):
     @contextmanager
     def _connect_probe(self, probe: Probe) -> Generator[Any]:
         _probing.set(probe)
-        connection = self._open_without_pool(probe)
-        try:
+        with ExitStack() as ending:
+            connection = self._open_without_pool(probe, ending)
             connection.rollback()
             # On MySQL, the statements of a probe begin no transaction.
             with _autocommitting(connection) if self._dialect.name == "postgresql" else nullcontext():
                 yield connection
-        finally:
-            with suppress(Exception):  # Each driver has its own error for a lost connection.
-                self._dialect.do_terminate(connection)
 
-    def _open_without_pool(self, probe: Probe) -> Any:
+    def _terminate(self, connection: Any) -> None:
+        with suppress(Exception):  # Each driver has its own error for a lost connection.
+            self._dialect.do_terminate(connection)
+
+    def _open_without_pool(self, probe: Probe, ending: ExitStack) -> Any:
         def note_login(made: Any, entry: object) -> None:
+            ending.callback(self._terminate, made)  # SQLAlchemy leaves it open if a later listener fails.
             probe.note_login(self._dialect.get_driver_connection(made))
 
         if (engine := next(iter(self.engines), None)) is None:

@@ -1,13 +1,16 @@
 """The rules of a watch. The duration of a statement is never a reason to end it.
 
-A probe asks one server for its sessions in each round. An address may lead to several, so the probe decides nothing
-about a connection to another server. A connection is ended in four cases:
+In each round, the probes ask their servers for the sessions. A connection is ended in four cases:
 
 - Its server does not have its session.
-- The probe gets no answer, and neither do new logins.
-- The probe gets no answer, and then a new probe or another server does answer. Older connections have one round to
-  complete their work, unless the server is running their statement. This case also holds behind a pooler.
+- It is stuck: it waits for its server, which waits for it.
+- Its server no longer answers its probe, and either another server answers, or no login succeeds.
 - The other machine no longer acknowledges its packets.
+
+A pooler hides the server and the session of a connection, and a full one can be as silent as a frozen one. Behind a
+pooler, a connection is therefore judged only if it is *doubted*: a probe got no answer, a newer probe or another server
+did answer, and the connection has received nothing since. A server that no probe has reached is not judged either, as
+it may be running the statement while its address leads elsewhere. Such waits are reported as `standstill`.
 
 Time is counted in ticks of about a second, so a process that was itself frozen does not blame the server.
 """
@@ -15,227 +18,203 @@ Time is counted in ticks of about a second, so a process that was itself frozen 
 from __future__ import annotations
 
 import logging
+import threading
 from collections.abc import Callable, Iterable
 
 import msgspec
 
-from acemq._drivers.sql.errors import error_text
-
 from .connections import PendingLogin, WatchedConnection
-from .probe import Orphan, Probe, Survey
+from .probe import Probe, Survey
+from .probes import Inquiry, ServerProbes
 
 log = logging.getLogger("acemq.sql")
 
 ROUND_TICKS = 5
 SILENCE_TICKS = 15
-FROZEN_ROUNDS = 7
-"""A session is ended when it was an orphan in so many rounds in a row. After an outage, its process thus has time to
-send a heartbeat."""
-_FAILURES_OF_REFUSAL = 4
+STUCK_TICKS = 15
+STANDSTILL_TICKS = 40
+_SEARCH_TICKS = 60
+"""New probes look for the server of a connection for this time after its login, and while it is in use."""
 
 
-class _Inquiry(msgspec.Struct):
-    probe: Probe
-    opened_at: int
-    asked_at: int = 0
-    is_read: bool = False
-    is_overtaken: bool = False
+class _Silence(msgspec.Struct):
+    """A question that a server has not answered within a round."""
+
+    asked_at: int
+    overtaken_at: int | None = None
 
 
 class Inspector:
-    """Any thread may add to `connections` and `logins`. One thread calls the methods."""
+    """Any thread may add to `connections` and `logins`, and call the methods. None of them waits for a server."""
 
     def __init__(self, endpoint: str, open_probe: Callable[[], Probe]) -> None:
-        self._endpoint, self._open_probe = endpoint, open_probe
+        self._endpoint = endpoint
         self.now = 0
         self.connections: set[WatchedConnection] = set()
         self.logins: set[PendingLogin] = set()
-        self._current: _Inquiry | None = None
-        self._overdue: _Inquiry | None = None
-        """The first probe without an answer stays open, because a late answer shows that the server was only slow."""
+        self.probes = ServerProbes(endpoint, open_probe, self.connections)
+        self._silences: dict[str | None, _Silence] = {}
+        """The key is the server. It is `None` for a probe that has only logged in."""
         self._next_round_at = ROUND_TICKS
-        self._heard_at = 0
-        self._failures = 0
-        self._latest: Survey | None = None
-        self._has_missed_answer = False
-        """Whether a probe that had logged in was overdue since the latest survey."""
-        self._orphan_rounds: dict[Orphan, int] = {}
+        self._lock = threading.Lock()
 
     @property
-    def is_refused(self) -> bool:
-        """Whether the probes keep failing, so that this process sends no heartbeat."""
-        return self._failures >= _FAILURES_OF_REFUSAL
+    def standstill(self) -> str | None:
+        """Describe the longest wait for a statement that no server is known to run, if that wait is too long."""
+        waits = (each.quiet for each in self._in_use() if each.quiet.is_waiting and each.is_open)
+        ticks = max((self.now - each.explained_at for each in waits), default=0)
+        if ticks < STANDSTILL_TICKS:
+            return None
+        return f"the database {self._endpoint} has not answered a statement for {ticks} s, and may not be running it"
 
     def tick(self, *, is_worker: bool) -> None:
         """A worker always probes. Another process does so only while it uses a connection for long."""
-        self.now += 1
-        self.connections -= {each for each in self.connections.copy() if not each.is_open}
-        late = [each for each in self.connections.copy() if each.deadline < self.now]
-        if late:
-            self._end(late, "it has not answered a claim in time")
-            self.end_idle()
-        self._read_overdue()
-        self._read_current()
-        if is_worker and self._is_silent:  # A plain handler keeps its partition for as long as its login waits.
-            self._give_up_logins(before=self.now - ROUND_TICKS)
-        if self.now >= self._next_round_at:
-            self._end((each for each in self.connections.copy() if each.is_unreachable), "their packets are lost")
-            if is_worker or self._has_long_use():
-                self._begin_round()
-            else:
-                self.rest()
+        with self._lock:
+            self.now += 1
+            self.connections -= {each for each in self.connections.copy() if not each.is_open}
+            for each in self._in_use():
+                each.observe(self.now)
+            if late := [each for each in self.connections.copy() if each.deadline < self.now]:
+                self._end(late, "it has not answered a claim in time")
+                self.end_idle()
+            for inquiry, survey in self.probes.read(self.now):
+                self._judge(inquiry, survey)
+            if is_worker and self._silent():  # A plain handler keeps its partition for as long as its login waits.
+                self._give_up_logins(before=self.now - ROUND_TICKS)
+            if self.now >= self._next_round_at:
+                self._end((each for each in self.connections.copy() if each.is_unreachable), "their packets are lost")
+                if is_worker or self._has_long_use():
+                    self._begin_round()
+                else:
+                    self._rest()
 
-    def begin_heartbeat(self) -> None:
-        """Any thread may ask for the first round at the next tick, because an earlier freeze would go unnoticed."""
-        if self._current is None and self._latest is None and not self._failures:
-            self._next_round_at = self.now
+    def begin_heartbeat(self) -> Probe | None:
+        """Open the first probe now. Return it for as long as its first answer is worth waiting for."""
+        # A handler of the log can use the database during a tick.
+        if not self.probes.inquiries and not self.probes.failures and self._lock.acquire(timeout=0.1):
+            try:
+                if not self.probes.inquiries:
+                    self._begin_round()
+            finally:
+                self._lock.release()
+        first = next(iter(self.probes.inquiries), None)
+        return None if first is None or first.is_overdue or self.probes.failures else first.probe
 
     def rest(self) -> None:
         """Close the probes, and forget their answers."""
-        self._close_current()
-        self._close_overdue()
-        self._latest = None
-        self._orphan_rounds = {}
-        self._next_round_at = self.now + ROUND_TICKS
+        with self._lock:
+            self._rest()
 
     def end_idle(self) -> None:
-        """Any thread may call this after a time limit. A firewall silences idle connections, but not the probe."""
+        """Call this after a time limit. A firewall silences idle connections, but not the probe."""
         for each in self.connections.copy():
             if each.used_since is None:
                 each.end_reason = reason = "another connection has gone silent"
                 if each.used_since is None:  # A pool that takes it from now on sees the reason, and replaces it.
                     each.end(reason)
 
-    @property
-    def _is_silent(self) -> bool:
-        return self._overdue is not None and self.now - self._heard_at >= SILENCE_TICKS
+    # Asking
+
+    def _rest(self) -> None:
+        self.probes.close()
+        self._silences = {}
+        self._next_round_at = self.now + ROUND_TICKS
 
     def _has_long_use(self) -> bool:
         starts = [each.used_since for each in self.connections.copy()] + [each.began_at for each in self.logins.copy()]
         return any(start is not None and self.now - start > 1 for start in starts)
 
-    # Asking
-
     def _begin_round(self) -> None:
-        if self._current is not None and not self._current.is_read:
-            self._note_no_answer(self._current)
-        overdue = self._overdue
-        if overdue is not None and overdue.probe.has_logged_in and self._is_silent:
-            self._end(self._probed_before(self.now - 1), f"it has not answered for {SILENCE_TICKS} s")
-        inquiry = self._current = self._current or _Inquiry(self._open_probe(), self.now)
-        inquiry.asked_at = self.now
-        inquiry.is_read = False
         self._next_round_at = self.now + ROUND_TICKS
-        # A session can have its mark before a blocked event loop reads the answer, so all get a heartbeat.
-        sessions = {each.session for each in self.connections.copy() if each.session is not None}
-        inquiry.probe.ask(sessions, {each for each, rounds in self._orphan_rounds.items() if rounds >= FROZEN_ROUNDS})
+        self.probes.ask_all(self.now)
+        for inquiry in self.probes.overdue:
+            if inquiry.probe.has_logged_in:
+                self._silences.setdefault(inquiry.server, _Silence(inquiry.asked_at))
+        for inquiry in self._silent():
+            if inquiry.probe.has_logged_in:
+                direct = (each for each in self._of(inquiry.server, before=self.now - 1) if not each.is_pooled)
+                self._end(direct, f"it has not answered for {SILENCE_TICKS} s")
+        if self._needs_new_probe():
+            self.probes.add(self.now)
 
-    def _note_no_answer(self, inquiry: _Inquiry) -> None:
-        self._orphan_rounds = {}
-        self._has_missed_answer |= inquiry.probe.has_logged_in
-        if self._overdue is None:
-            self._overdue = inquiry
-            self._current = None
-            self._heard_at = inquiry.asked_at
-            return
-        if inquiry.probe.has_logged_in:  # A pooler whose sessions are all busy still accepts logins.
-            self._heard_at = self.now
-        self._close_current()
+    def _needs_new_probe(self) -> bool:
+        recent = [each for each in self.connections.copy() if each.opened_at > self.now - _SEARCH_TICKS]
+        servers = {each.server for each in recent + self._in_use() if each.server is not None}
+        has_slow_login = any(each.began_at < self.now - ROUND_TICKS for each in self.logins.copy())
+        return has_slow_login or not self.probes.cover(servers)
 
-    def _read_overdue(self) -> None:
-        overdue = self._overdue
-        if overdue is None or overdue.probe.outcome is None:
-            return
-        if isinstance(overdue.probe.outcome, Exception):
-            self._close_overdue()
-            return
-        self._close_current()
-        self._current = overdue
-        self._overdue = None
-        if overdue.is_overtaken:
-            overdue.is_overtaken = False
-            for each in self.connections.copy():
-                each.is_doubted = False
-
-    def _read_current(self) -> None:
-        inquiry = self._current
-        if inquiry is None or inquiry.is_read or (outcome := inquiry.probe.outcome) is None:
-            return
-        inquiry.is_read = True
-        if isinstance(outcome, Survey):
-            self._failures = 0
-            self._judge(inquiry, outcome)
-            return
-        self._failures += 1
-        if self._failures == _FAILURES_OF_REFUSAL and self.connections:
-            log.warning(
-                "the database %s cannot be watched: %s. Until it accepts one more connection, a failover or a "
-                "freeze of this process can go unnoticed",
-                self._endpoint,
-                error_text(outcome),
-            )
-        self._close_current()
-        self._orphan_rounds = {}
-        if self._latest is None or not self._latest.is_direct:  # A busy pooler may also refuse further clients.
-            self._heard_at = self.now
-
-    def _close_current(self) -> None:
-        if self._current is not None:
-            self._current.probe.close()
-            self._current = None
-
-    def _close_overdue(self) -> None:
-        if self._overdue is not None:
-            self._overdue.probe.close()
-            self._overdue = None
+    def _silent(self) -> list[Inquiry]:
+        heard_at = self.probes.heard_at
+        return [each for each in self.probes.overdue if self.now - max(each.asked_at, heard_at) >= SILENCE_TICKS]
 
     # Judging
 
-    def _judge(self, inquiry: _Inquiry, survey: Survey) -> None:
-        self._heard_at = self.now
-        self._orphan_rounds = {each: self._orphan_rounds.get(each, 0) + 1 for each in survey.orphans}
-        running = {(survey.server, session) for session, is_running in survey.sessions.items() if is_running}
-        doubted = (each for each in self.connections.copy() if each.is_doubted)
-        stuck = (each for each in doubted if (each.server, each.session) not in running)
-        self._end(stuck, "only newer connections get answers, as after a failover")
+    def _judge(self, inquiry: Inquiry, survey: Survey) -> None:
         self._give_up_logins(before=min(inquiry.opened_at, self.now - ROUND_TICKS))
-        self._doubt_after_failover(inquiry, survey)
-        self._latest = survey
-        self._has_missed_answer = False
+        self.probes.close_overdue(None, before=inquiry.opened_at)
+        for server, silence in self._silences.copy().items():
+            self._judge_silence(server, silence, inquiry, survey)
+        if self._silences and inquiry.asked_at == inquiry.opened_at:  # The next login may reach the silent server.
+            self.probes.add(self.now)
         if survey.is_direct:
             self._end_without_session(inquiry, survey)
-        servers = {each.server for each in self.connections.copy()} - {None}
-        if servers and survey.server not in servers:  # The next probe may reach a server that this process uses.
-            self._close_current()
+        self._end_stuck(inquiry, survey)
 
-    def _doubt_after_failover(self, inquiry: _Inquiry, survey: Survey) -> None:
-        doubted: list[WatchedConnection] = []
-        if self._has_missed_answer and self._latest is not None and self._latest.server != survey.server:
-            doubted += self._probed_before(inquiry.asked_at)
-        overdue = self._overdue
-        if overdue is not None and overdue.probe.has_logged_in and not overdue.is_overtaken:
-            overdue.is_overtaken = True
-            doubted += self._probed_before(overdue.asked_at + 1 if survey.is_direct else inquiry.asked_at)
-        else:
-            self._close_overdue()
-        for each in doubted:
-            each.is_doubted = True
+    def _judge_silence(self, server: str | None, silence: _Silence, inquiry: Inquiry, survey: Survey) -> None:
+        is_other_server = server not in (None, survey.server)
+        if silence.overtaken_at is None and (is_other_server or inquiry.opened_at > silence.asked_at):
+            silence.overtaken_at = self.now
+            for each in self._of(server, before=inquiry.asked_at):
+                each.is_doubted = True
+            self.end_idle()
+        if is_other_server and silence.overtaken_at is not None:
+            if self.now - silence.overtaken_at < ROUND_TICKS:
+                return
+            doubted = (each for each in self._of(server, before=self.now) if each.is_doubted)
+            # A pooler may have given a later transaction to the other server.
+            lost = (each for each in doubted if not each.is_pooled or each.quiet.since <= silence.asked_at + 1)
+            self._end(lost, "only another server answers, as after a failover")
+        del self._silences[server]
+        self.probes.close_overdue(server, before=self.now)
 
-    def _end_without_session(self, inquiry: _Inquiry, survey: Survey) -> None:
-        visible = (each for each in self._probed_before(inquiry.asked_at) if each.user == survey.user)
+    def _end_without_session(self, inquiry: Inquiry, survey: Survey) -> None:
+        visible = (each for each in self._of(survey.server, before=inquiry.asked_at) if each.user == survey.user)
         # A new connection has one round to tell its server.
         located = (each for each in visible if each.server or each.opened_at < inquiry.asked_at - ROUND_TICKS)
         self._end((each for each in located if each.session not in survey.sessions), "it does not have their sessions")
+
+    def _end_stuck(self, inquiry: Inquiry, survey: Survey) -> None:
+        """Two surveys must agree, because an answer may be on its way during the first."""
+        stuck: list[WatchedConnection] = []
+        for each in self._in_use():
+            quiet = each.quiet
+            if each.server not in (None, survey.server) or quiet.since >= inquiry.asked_at:
+                continue
+            if each.server is not None and survey.state_of(each) == "running":
+                quiet.explained_at = self.now
+                if quiet.traffic is not None and each.session in survey.slow_sessions:
+                    quiet.note_waiting()  # The kernel does not always know that an answer is due.
+            if not _looks_stuck(each, survey):
+                quiet.stuck_since = None
+            elif quiet.stuck_since is None:
+                quiet.stuck_since = self.now
+            elif inquiry.asked_at > quiet.stuck_since and self.now - quiet.explained_at >= STUCK_TICKS:
+                stuck.append(each)
+        if stuck:
+            self._end(stuck, "they get no answer although it runs none of their statements")
+            self.end_idle()
 
     def _give_up_logins(self, *, before: int) -> None:
         for login in self.logins.copy():
             if login.began_at < before:
                 login.give_up()
 
-    def _probed_before(self, tick: int) -> list[WatchedConnection]:
-        """Return the older connections, except those to another server than that of the latest survey."""
-        server = None if self._latest is None else self._latest.server
-        return [each for each in self.connections.copy() if each.opened_at < tick and each.server in (None, server)]
+    def _in_use(self) -> list[WatchedConnection]:
+        return [each for each in self.connections.copy() if each.used_since is not None]
+
+    def _of(self, server: str | None, *, before: int) -> list[WatchedConnection]:
+        """Return the connections from before that tick, except those that are known to lead to another server."""
+        return [each for each in self.connections.copy() if each.opened_at < before and each.server in (None, server)]
 
     def _end(self, connections: Iterable[WatchedConnection], reason: str) -> None:
         ending = [each for each in connections if each.is_open]
@@ -243,3 +222,21 @@ class Inspector:
             log.warning("ending %d connections to the database %s: %s", in_use, self._endpoint, reason)
         for each in ending:
             each.end(reason)
+
+
+def _looks_stuck(connection: WatchedConnection, survey: Survey) -> bool:
+    quiet = connection.quiet
+    if connection.is_pooled or (connection.server is None and not survey.is_direct):
+        may_wait = quiet.is_waiting or quiet.traffic is None
+        return connection.is_doubted and may_wait and not survey.slow_sessions
+    match survey.state_of(connection):
+        case "running" | None:
+            return False
+        case "writing" if quiet.traffic is not None:
+            return not quiet.traffic.has_unread
+        case "idle":
+            return quiet.is_waiting or connection.is_doubted
+        case "reading" if not connection.has_pipelines:
+            return quiet.is_waiting or connection.is_doubted
+        case _:  # The program may pause after data that needs no answer.
+            return connection.is_doubted

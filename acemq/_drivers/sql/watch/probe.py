@@ -11,7 +11,7 @@ import threading
 from collections.abc import Callable, Mapping, Set
 from contextlib import AbstractContextManager
 from queue import SimpleQueue
-from typing import Any, TypeAlias
+from typing import Any, Literal, TypeAlias
 
 import msgspec
 from sqlalchemy.util import greenlet_spawn
@@ -26,6 +26,8 @@ log = logging.getLogger("acemq.sql")
 
 _MYSQL_UNKNOWN_SESSION = "1094"
 
+SessionState: TypeAlias = Literal["running", "idle", "reading", "copying", "writing"]
+"""A wait for a lock counts as running. In the last three states, the server waits for its client within a statement."""
 Orphan: TypeAlias = tuple[int, int]
 """A session and its transaction."""
 Connect: TypeAlias = Callable[["Probe"], AbstractContextManager[Any]]
@@ -38,11 +40,15 @@ class Survey(msgspec.Struct, frozen=True):
     server: str
     is_direct: bool
     """Whether the probe has a session of its own on a writable server. Behind a pooler, it has none."""
-    sessions: Mapping[int, bool]
-    """Says for each session whether it is running a statement. A wait for a lock counts as running."""
+    sessions: Mapping[int, SessionState]
     orphans: Set[Orphan]
     user: object = None
     """MySQL shows only the sessions of this user."""
+    slow_sessions: Set[int] = frozenset()
+    """Their statements have taken over a second. Behind a pooler, each may belong to any connection."""
+
+    def state_of(self, connection: WatchedConnection) -> SessionState | None:
+        return None if connection.session is None else self.sessions.get(connection.session)
 
 
 class Probe:
@@ -52,6 +58,7 @@ class Probe:
         self._connect, self._statements, self._watch, self._is_async = connect, statements, watch, is_async
         self.outcome: Survey | Exception | None = None
         """It is `None` until the latest question is answered. After an error, the probe has ended."""
+        self.has_first_outcome = threading.Event()
         self.logins: set[PendingLogin] = set()
         self._connection: WatchedConnection | None = None
         self._is_closed = False
@@ -86,6 +93,7 @@ class Probe:
                 self._serve()
         except Exception as error:  # Each driver has errors of its own, and the next probe starts anew.
             self.outcome = error
+        self.has_first_outcome.set()
 
     def _serve(self) -> None:
         question = self._questions.get()
@@ -95,10 +103,11 @@ class Probe:
                 own, frozen = question
                 survey = self._read(execute(connection, self._statements.survey(self._watch, own, before - own)))
                 for session, transaction in frozen & survey.orphans:
-                    if not survey.sessions[session]:
+                    if survey.sessions[session] != "running":
                         self._end(connection, session, transaction)
                 before = own
                 self.outcome = survey
+                self.has_first_outcome.set()
                 question = self._questions.get()
 
     def _read(self, rows: list[Any]) -> Survey:
@@ -107,9 +116,10 @@ class Probe:
         return Survey(
             server,
             is_direct=own_session is not None and own_session == self._connection.session,
-            sessions={session: bool(is_running) for _, _, session, is_running, *_ in rows},
+            sessions={session: state for _, _, session, state, *_ in rows},
             orphans={(session, began) for _, _, session, _, began, *_ in rows if began is not None},
             user=self._connection.user,
+            slow_sessions={session for _, _, session, _, _, is_slow, *_ in rows if is_slow},
         )
 
     def _end(self, connection: object, session: int, transaction: int) -> None:

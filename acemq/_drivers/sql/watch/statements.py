@@ -37,18 +37,20 @@ def execute(connection: Any, statement: str) -> list[Any]:
 class PostgresStatements:
     _SERVER = "extract(epoch FROM pg_postmaster_start_time())::text"
 
-    def introduce(self, watch: int, session: int, *, marks: bool) -> str:
-        """Return the server of a session, and mark that if asked to. Behind a pooler, there is no row and no mark."""
-        mark = f"pg_try_advisory_lock_shared({_MARK}, {watch})" if marks else "0"
-        return f"SELECT {self._SERVER}, {mark} WHERE pg_backend_pid() = {session}"
+    def locate(self, session: int) -> str:
+        """Return the server of a session, or no row behind a pooler. It only reads, so it is routed as queries are."""
+        return f"SELECT {self._SERVER} WHERE pg_backend_pid() = {session}"
+
+    def mark(self, watch: int, session: int) -> str:
+        return f"SELECT pg_try_advisory_lock_shared({_MARK}, {watch}) WHERE pg_backend_pid() = {session}"
 
     def survey(self, watch: int, own: Set[int], closed: Set[int]) -> str:
         """Renew the heartbeat, and return a row for each session.
 
-        The columns are the server, the own session unless this is a replica, a session, whether that is running, and
-        its transaction if it is an orphan. Behind a pooler, heartbeats stay on any session, so each survey releases
-        those on its own that are no longer evidence. A full pooler also stops a heartbeat. It is known to have room if
-        a session with that heartbeat is idle, or has served this watch, too.
+        The columns are the server, the own session unless this is a replica, a session, its state, its transaction if
+        it is an orphan, and whether it has a slow statement. Behind a pooler, heartbeats stay on any session, so each
+        survey releases those on its own that are no longer evidence. A full pooler also stops a heartbeat. It is known
+        to have room if a session with that heartbeat is idle, or has served this watch, too.
         """
         second = "floor(extract(epoch FROM clock_timestamp()))::bigint"
         return f"""
@@ -70,12 +72,18 @@ WITH locks AS (
 SELECT {self._SERVER},
     CASE WHEN NOT pg_is_in_recovery() THEN pg_backend_pid() END,
     pid,
-    wait_event_type IS DISTINCT FROM 'Client',
+    CASE WHEN wait_event_type IS DISTINCT FROM 'Client' THEN 'running'
+        WHEN wait_event = 'ClientWrite' THEN 'writing'
+        WHEN state ~ '^idle' THEN 'idle'
+        WHEN state = 'active' AND query !~* 'copy' THEN 'reading'
+        ELSE 'copying' END,
     CASE WHEN pid IN (
         SELECT pid FROM marks JOIN frozen USING (watch)
         UNION ALL
         SELECT pid FROM locks WHERE kind = {_MARK} AND watch = {watch} AND pid <> ALL(ARRAY{sorted(own)}::int[])
     ) AND datname = current_database() THEN (extract(epoch FROM xact_start) * 1000)::bigint END,
+    datname = current_database() AND usename = session_user AND pid <> pg_backend_pid() AND COALESCE(
+        backend_type = 'client backend' AND state !~ '^idle' AND query_start < now() - interval '1 second', true),
     (SELECT pg_try_advisory_lock_shared(({_HEARTBEAT} + ({second} & 65535))::int, {watch})),
     (SELECT count(pg_advisory_unlock_shared(kind::int, watch::int)) FROM heartbeats
         WHERE pid = pg_backend_pid() AND age > {2 * HEARTBEAT_SECONDS}
@@ -94,10 +102,13 @@ class MySqlStatements:
 
     _SERVER = "CONCAT_WS(' ', @@hostname, @@port, @@server_id)"
 
-    def introduce(self, watch: int, session: int, *, marks: bool) -> str:
+    def locate(self, session: int) -> str:
+        return f"SELECT {self._SERVER} FROM DUAL WHERE CONNECTION_ID() = {session}"
+
+    def mark(self, watch: int, session: int) -> str:
         probe = f"COALESCE(IS_USED_LOCK('acemq watch {watch}'), 0)"
-        mark = f"{_take(_mark_name(session, watch))}, {_take(_link_name(session, probe))}" if marks else "0"
-        return f"SELECT {self._SERVER}, {mark} FROM DUAL WHERE CONNECTION_ID() = {session}"
+        locks = f"{_take(_mark_name(session, watch))}, {_take(_link_name(session, probe))}"
+        return f"SELECT {locks} FROM DUAL WHERE CONNECTION_ID() = {session}"
 
     def survey(self, watch: int, own: Set[int], closed: Set[int]) -> str:
         """Return the same columns as on PostgreSQL. The age of a heartbeat is the idle time of its probe.
@@ -117,10 +128,11 @@ WITH probes AS (
 SELECT {self._SERVER},
     IF(CONCAT(@@read_only) IN ('0', 'OFF') AND NOT @@innodb_read_only, {this}, NULL),
     id,
-    command <> 'Sleep' OR time < 1,
+    IF(command <> 'Sleep' OR time < 1, 'running', 'idle'),
     CASE WHEN IS_USED_LOCK({_mark_name("id", watch)}) THEN IF(id IN ({", ".join(map(str, own)) or 0}), NULL, 0)
         WHEN db = DATABASE() AND EXISTS (SELECT 1 FROM probes WHERE is_old AND {is_linked})
         THEN IF(EXISTS (SELECT 1 FROM probes WHERE NOT is_old AND {is_linked}), NULL, 0) END,
+    command IN ('Query', 'Execute') AND time >= 1,
     IF(id = {this}, CONCAT_WS('', {", ".join(locks)}), NULL)
 FROM information_schema.processlist AS sessions"""
 

@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
+import asyncio
 import secrets
 import threading
 from collections.abc import Generator
 from contextlib import contextmanager, suppress
+from functools import partial
 from math import inf
 
+from sqlalchemy.util import await_only
+
+from acemq._util.aio import in_own_thread
 from acemq._util.aio.forks import after_fork
+from acemq._util.standstills import report_standstills_of
 from acemq.core.consuming import MAX_STORE_CALL_SECONDS
 
 from .connections import WatchedConnection
@@ -17,6 +23,8 @@ from .probe import Connect, Probe
 from .statements import CLAIMING_WATCH, MySqlStatements, PostgresStatements, execute
 
 TICK_SECONDS = 1.0
+FIRST_HEARTBEAT_SECONDS = 2.0
+"""The longest wait of a worker for its first heartbeat."""
 _LINGER_TICKS = 3
 """The probe outlasts the last connection, as some pools keep none. `DROP DATABASE` waits five seconds for it."""
 
@@ -27,6 +35,7 @@ class Watch:
         self._statements = PostgresStatements() if dialect == "postgresql" else MySqlStatements()
         self._reset()
         after_fork(self, Watch._reset)
+        report_standstills_of(self)
 
     def _reset(self) -> None:
         self.inspector = Inspector(self._endpoint, self._open_probe)
@@ -39,7 +48,7 @@ class Watch:
 
     def add(self, raw: object) -> WatchedConnection:
         """Watch a connection of a driver until it closes. A pool of the driver gives the same one many times."""
-        connection = WatchedConnection(raw, self.inspector.now)
+        connection = WatchedConnection(raw, self.inspector.now, self._running_loop())
         if connection.session is None:
             return connection
         for known in self.inspector.connections.copy():
@@ -50,23 +59,47 @@ class Watch:
         return connection
 
     @property
+    def standstill(self) -> str | None:
+        return self.inspector.standstill
+
+    @property
     def mark_of_claims(self) -> int:
         """The value for `CLAIMING_WATCH`. Behind a pooler, the last heartbeat of a refused probe stays and ages."""
-        return 0 if self.inspector.is_refused else self.id
+        return 0 if self.inspector.probes.are_refused else self.id
 
     def introduce(self, connection: WatchedConnection, of_pep_249: object) -> None:
         """Learn the server of a connection, and mark the session of a worker. Raises the error of the driver."""
         connection.is_of_worker = self.is_worker  # A refusal is not tried again.
         if connection.session is None or not connection.is_open:
             return
-        try:
-            rows = execute(of_pep_249, self._statements.introduce(self.id, connection.session, marks=self.is_worker))
-        except Exception:
-            connection.server = connection.server or "a server that no probe finds"
-            raise
-        connection.server = rows[0][0] if rows else None
         if self.is_worker:
-            self.inspector.begin_heartbeat()
+            self._wait_for_first_heartbeat()
+        if connection.server is None and not connection.is_pooled:
+            try:
+                rows = execute(of_pep_249, self._statements.locate(connection.session))
+            except Exception:
+                connection.server = "a server that no probe finds"
+                raise
+            connection.server = rows[0][0] if rows else None
+            connection.is_pooled = not rows
+        if self.is_worker and not connection.is_pooled:
+            execute(of_pep_249, self._statements.mark(self.id, connection.session))
+
+    def _wait_for_first_heartbeat(self) -> None:
+        """Without a heartbeat, other workers could not tell a frozen process from one whose probe is refused."""
+        with suppress(RuntimeError):  # The program ends, and starts no more threads.
+            self.wake()
+            probe = self.inspector.begin_heartbeat()
+            if probe is None or probe.has_first_outcome.is_set():
+                return
+            wait = partial(probe.has_first_outcome.wait, FIRST_HEARTBEAT_SECONDS)
+            if self._is_async:
+                await_only(in_own_thread(wait, "acemq waits for its heartbeat"))
+            else:
+                wait()
+
+    def _running_loop(self) -> asyncio.AbstractEventLoop | None:
+        return asyncio.get_running_loop() if self._is_async else None
 
     @contextmanager
     def claiming(self, connection: WatchedConnection) -> Generator[None]:

@@ -1,0 +1,249 @@
+"""The watch tells one stuck connection, server or worker from a healthy one that looks much the same."""
+
+import asyncio
+import sys
+import time
+from contextlib import AsyncExitStack, asynccontextmanager
+
+import pytest
+import sqlalchemy as sa
+from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+
+import acemq
+from acemq import DbIdempotencyStore, RetryPolicy, Topology
+from acemq._drivers.sql.database import drop_idle
+from acemq._drivers.sql.watch import inspector, thread
+from acemq._drivers.sql.watch.engines import note_worker, watch_of
+from acemq.jobs import Jobs
+from tests.drivers import test_watch
+from tests.drivers.test_watch import DRIVERS, become_worker, is_lost, on, pooler_before, proxied, rounds, run
+from tests.proxy import Proxy
+from tests.waiting import LIMIT_SECONDS, until
+
+pytestmark = [*test_watch.pytestmark, pytest.mark.skipif(sys.platform != "linux", reason="only Linux counts traffic")]
+
+url, second_port, short_ticks = test_watch.url, test_watch.second_port, test_watch.short_ticks
+
+
+@asynccontextmanager
+async def with_own_line(url, *, is_worker=True):
+    """The only connection in the pool leads through a proxy that no probe uses."""
+    async with proxied(url) as (engine, proxy), Proxy(url.host, url.port) as line:
+        if is_worker:
+            await become_worker(engine)
+        await drop_idle(engine)
+        proxy.lead_to(line.port)
+        await run(engine)
+        proxy.lead_to(url.port)
+        await kernel_tick()
+        yield engine, line
+
+
+async def kernel_tick():
+    """Let the clock of the kernel advance, so that it knows which side has sent last."""
+    await asyncio.sleep(0.02)
+
+
+@on(*DRIVERS)
+@pytest.mark.parametrize("way", ["to_server", "to_client"])
+async def test_a_query_that_is_stuck_in_a_proxy_is_ended(url, way):
+    async with with_own_line(url, is_worker=way == "to_server") as (engine, line):
+        line.swallow(way)
+        assert await is_lost(engine)
+        await run(engine)
+
+
+@on("psycopg_async")
+async def test_a_slow_query_whose_answer_is_stuck_after_a_notice_is_ended(url):
+    slow = "DO 'BEGIN PERFORM pg_sleep(0.1); RAISE NOTICE ''begun''; PERFORM pg_advisory_xact_lock(1); END'"
+    async with with_own_line(url) as (engine, line), engine.connect() as stuck:
+        has_begun = asyncio.Event()
+        (await stuck.get_raw_connection()).driver_connection.add_notice_handler(lambda _: has_begun.set())
+        async with engine.begin() as holder:
+            await holder.exec_driver_sql("SELECT pg_advisory_xact_lock(1)")
+            waiting = asyncio.create_task(stuck.exec_driver_sql(slow))
+            await has_begun.wait()
+            line.strand()
+            await rounds(engine, 6)
+            assert not waiting.done()
+        with pytest.raises(sa.exc.DBAPIError):
+            await asyncio.wait_for(waiting, LIMIT_SECONDS)
+
+
+@on("asyncpg")
+async def test_a_large_result_that_is_stuck_half_way_is_ended(url):
+    async with with_own_line(url) as (engine, line):
+        reading = asyncio.create_task(run(engine, "SELECT repeat('x', 100000) FROM generate_series(1, 5000)"))
+        await until(lambda: line.passed["to_client"] > 100_000)
+        line.swallow("to_client")
+        with pytest.raises(sa.exc.DBAPIError):
+            await reading
+
+
+@on("asyncpg")
+async def test_a_login_that_is_stuck_beside_an_older_probe_is_given_up(url):
+    async with proxied(url) as (engine, proxy), Proxy(url.host, url.port) as line:
+        await become_worker(engine)
+        await drop_idle(engine)
+        line.swallow("to_client")
+        proxy.lead_to(line.port)
+        waiting = asyncio.create_task(run(engine))
+        await until(lambda: line.accepted)
+        proxy.lead_to(url.port)
+        with pytest.raises(TimeoutError, match="has not answered this login"):
+            await waiting
+
+
+@on("asyncpg", "asyncmy")
+@pytest.mark.slow
+async def test_once_goes_on_after_its_commit_was_stuck_in_a_proxy(url, name):
+    async def book(message, unit):
+        await unit.session.execute(sa.text("UPDATE account SET cents = cents + 1"))
+        await kernel_tick()
+        line.strand()
+
+    async with with_own_line(url) as (engine, line), acemq.connect(f"memory://{name}") as mq:
+        await run(engine, "CREATE TABLE account AS SELECT 0 AS cents")
+        await mq.declare(Topology().queue("q"))
+        once = mq.once(book, session=async_sessionmaker(engine), inbox=DbIdempotencyStore(engine))
+        async with mq.consume("q", int, once, retry=RetryPolicy.none()) as consumer:
+            await mq.send("q", 1)
+            await until(lambda: consumer.counters.acked)
+        async with engine.connect() as connection:
+            assert await connection.scalar(sa.text("SELECT cents FROM account")) == 1
+
+
+@on("asyncpg", "pgbouncer")
+async def test_a_stuck_session_of_a_job_is_ended_or_degrades_the_health(url, request):
+    jobs, done = Jobs(acemq.MemoryJobStore()), []
+
+    @jobs.task("book.v1", retry=RetryPolicy.fixed(2, 0.01))
+    async def book() -> None:
+        async with async_sessionmaker(engine)() as session:
+            done.append(await session.scalar(sa.text("SELECT 1")))
+
+    async with with_own_line(url) as (engine, line), jobs, jobs.work("default") as worker:
+        line.swallow("to_server")
+        await book.enqueue()
+        if request.node.callspec.params["url"] == "pgbouncer":
+            await until(lambda: "has not answered a statement" in worker.health().detail)
+            assert (await jobs.health()).status == "degraded"
+            line.release()
+        await until(lambda: done and worker.health().status == "up")
+
+
+@on("psycopg_async")
+async def test_pauses_in_a_copy_a_pipeline_a_large_result_and_a_listener_are_not_ended(url):
+    async def copy(raw):
+        await raw.execute("CREATE TABLE lines (line text)")
+        async with raw.cursor().copy("COPY lines FROM STDIN") as copying:
+            await kernel_tick()
+            await copying.write("x\n" * 50_000)
+            await rounds(engine, 6)
+
+    async def pipeline(raw):
+        async with raw.pipeline():
+            await raw.execute("SELECT 1")
+            await kernel_tick()
+            await raw.execute("SELECT length(%s)", ["x" * 100_000])
+            await rounds(engine, 6)
+
+    async def read(raw):
+        async for number, _ in raw.cursor().stream("SELECT n, repeat('x', 100000) FROM generate_series(1, 300) n"):
+            if number == 1:
+                await rounds(engine, 6)
+
+    async def listen(raw):
+        await raw.execute("LISTEN news")
+        await raw.commit()
+        await rounds(engine, 6)
+
+    async def use(pause):
+        async with engine.begin() as connection:
+            await pause((await connection.get_raw_connection()).driver_connection)
+            await connection.exec_driver_sql("SELECT 1")
+
+    async with proxied(url) as (engine, _):
+        await become_worker(engine)
+        await asyncio.gather(*map(use, (copy, pipeline, read, listen)))
+
+
+@on("asyncpg")
+async def test_a_large_statement_outlasts_an_event_loop_that_is_blocked_half_way(url):
+    engine = create_async_engine(url)
+    await become_worker(engine)
+    ticks = watch_of(engine.sync_engine).inspector
+
+    def block():
+        end = ticks.now + 6 * inspector.ROUND_TICKS
+        while ticks.now < end:
+            time.sleep(0.01)
+
+    async with engine.connect() as connection:
+        raw = (await connection.get_raw_connection()).driver_connection
+        length = await raw.prepare("SELECT length($1::text)")
+        await kernel_tick()
+        asyncio.get_running_loop().call_soon(block)
+        assert await length.fetchval("x" * 30_000_000) == 30_000_000
+    await engine.dispose()
+
+
+@on("asyncpg", "asyncmy")
+@pytest.mark.slow
+async def test_the_freeze_of_a_second_server_ends_only_its_connections(url, second_port):
+    async with proxied(url) as (engine, proxy), Proxy(url.host, second_port) as line:
+        await become_worker(engine)
+        async with engine.begin() as first:
+            await first.exec_driver_sql("SELECT 1")
+            proxy.lead_to(line.port)
+            await run(engine)
+            await rounds(engine, 4)
+            line.strand()
+            proxy.lead_to(url.port)
+            assert await is_lost(engine)
+            await first.exec_driver_sql("SELECT 1")
+
+
+@on("asyncpg", "asyncmy")
+@pytest.mark.slow
+async def test_the_locks_of_a_worker_that_freezes_in_its_first_transaction_are_freed(url, monkeypatch):
+    monkeypatch.setattr(thread, "FIRST_HEARTBEAT_SECONDS", LIMIT_SECONDS)
+    async with proxied(url) as (other, _), proxied(url) as (engine, proxy):
+        await become_worker(other)
+        await run(other, "CREATE TABLE account AS SELECT 1 AS cents")
+        await until(lambda: proxy.open_connections == 1)
+        note_worker(engine.sync_engine)
+        async with engine.connect() as holder:
+            proxy.refuse()
+            await holder.exec_driver_sql("UPDATE account SET cents = 2")
+            proxy.strand()
+            try:
+                await run(other, "UPDATE account SET cents = 3")
+            finally:
+                proxy.cut()
+                await holder.invalidate()
+
+
+@on("pgbouncer")
+@pytest.mark.parametrize("new_logins", ["reach another pooler", "wait for the pool"])
+async def test_transactions_that_fill_a_pooler_are_not_ended(url, postgres_url, new_logins, monkeypatch):
+    """With `auth_query`, a login needs a session of the pool."""
+    with pooler_before(postgres_url) as second:
+        async with proxied(url) as (engine, proxy), Proxy(second.host, second.port) as line, AsyncExitStack() as stack:
+            await become_worker(engine)
+            await run(engine, "CREATE TABLE account AS SELECT 1 AS cents")
+            holder, *others = [await stack.enter_async_context(engine.connect()) for _ in range(4)]
+            proxy.lead_to(line.port)
+            if new_logins == "wait for the pool":
+                line.swallow("to_client")
+            monkeypatch.setattr(inspector, "SILENCE_TICKS", 15)
+
+            async def update(connection):
+                await connection.exec_driver_sql("UPDATE account SET cents = 3")
+                await connection.commit()
+
+            await holder.exec_driver_sql("UPDATE account SET cents = 2")
+            waiting = asyncio.gather(*map(update, others))
+            await rounds(engine, 8)
+            await holder.commit()
+            await waiting
