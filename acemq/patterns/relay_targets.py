@@ -102,11 +102,11 @@ class RelayTargets:
         known = self._partitions.get(name)
         if known is None:
             return None
-        if known.is_due():
+        if known.is_outdated():
             with suppress(PartitionCountError):
                 async with asyncio.timeout_at(deadline):
                     await known.verify({})
-            if known.is_due():  # the number has changed, or the broker could not be asked
+            if known.is_outdated():  # the number has changed, or the broker could not be asked
                 self._partitions.pop(name, None)
                 return None
         return known.count

@@ -336,6 +336,19 @@ async def test_a_busy_sender_counts_once(connect, name):
     assert asked == ["ledger.4", "ledger.3"]
 
 
+async def test_two_passes_of_a_relay_share_one_count(connect, name):
+    ledger, asked = await described(mq := await connect()).declare(), []
+    headers = {ID: "m-1", TARGET: ordered_target(len(ledger.queues), "a")}
+    record = OutboxRecord.written(
+        "", "ledger.0", b"", content_type=None, headers=headers, key="a", now=datetime.now(UTC)
+    )
+    targets = RelayTargets(runtime_of(mq))
+    await targets.check([record], 10)
+    MemoryBroker.named(name).faults.next("exists", "fail", match=asked.append)
+    await asyncio.gather(*(targets.check([record] * 10, 10) for _ in range(2)))
+    assert asked == ["ledger.4", "ledger.3"]
+
+
 async def test_a_relay_without_a_connection_does_not_trust_its_last_count(connect, name):
     old = await described(mq := await connect(name="old")).declare()
     headers = {ID: "m-1", TARGET: ordered_target(len(old.queues), "a")}

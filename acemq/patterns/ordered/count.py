@@ -135,9 +135,10 @@ class CountCheck:
 
     def is_due(self) -> bool:
         """Whether the next send must await `verify` first."""
-        return self._waiting_sends > 0 or self._is_outdated()
+        return self._waiting_sends > 0 or self.is_outdated()
 
-    def _is_outdated(self) -> bool:
+    def is_outdated(self) -> bool:
+        """Whether the broker has not confirmed the number lately."""
         now = time.monotonic()
         return now - self._used_at >= QUIET_SECONDS or now - self._counted_at >= RECOUNT_SECONDS
 
@@ -159,7 +160,7 @@ class CountCheck:
             self._runtime.check_usable()
             most = MAX_WAIT_IN_TRANSACTION_SECONDS if "transaction" in options else MAX_WAIT_SECONDS
             seconds = min(most, check_duration("timeout", options.get("timeout", most)).total_seconds())
-            if can_ask and self._wait_ended is None and self._is_outdated():
+            if can_ask and self._wait_ended is None and self.is_outdated():
                 self._wait_ended = asyncio.Event()
                 self._start_asking()
             await self._wait(seconds)
