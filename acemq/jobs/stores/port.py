@@ -132,6 +132,7 @@ class JobStore(Protocol):
         """Count the attempts, and begin the leases. `False`: cancelled, paused or recovered meanwhile.
 
         `False` too for the last jobs of the batch that exceed the rate limit of their task or queue. They stay fetched.
+        So may a job with an uncommitted duplicate.
         Safe to repeat: a job that already runs under this token is `True`.
         """
         ...

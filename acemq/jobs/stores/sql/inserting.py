@@ -160,6 +160,18 @@ def retake_keys(tx: JobTransaction, dead: Sequence[Row]) -> set[str]:
     return {job_id for job_id, key in keyed.items() if owners[key] != job_id}
 
 
+def lock_keys(tx: JobTransaction, ids: Iterable[str], *, skip: bool) -> set[str]:
+    """Lock the dedupe keys of these jobs. Returns the jobs whose key was skipped, or is gone meanwhile."""
+    t = tx.tables.dedupe_keys
+    missed = set[str]()
+    for chunk in chunks(ids):
+        found = sa.select(*t.c["task", "dedupe_key", "job_id"]).where(tx.by_id(t, chunk, "job_id"))
+        if owners := _by_key(tx.all(found)):
+            locked = _by_key(tx.lock(tx.through_key(_select_owners(t, sorted(owners))), skip=skip))
+            missed |= {owners[key] for key in owners.keys() - locked.keys()}
+    return missed
+
+
 def _take(tx: JobTransaction, rows: Mapping[_Key, Values]) -> dict[_Key, str]:
     """Take dedupe keys. Returns the job that has each: that of its row, if the key was free."""
     t = tx.tables.dedupe_keys

@@ -202,16 +202,22 @@ _IS_RUN = "j.id = ANY (ARRAY[b.id]) AND j.fence = b.fence"
 """`ANY` rules out hash and merge joins. Rows are found by their key, and locked in the order of the batch."""
 
 START = f"""
-WITH started AS (
+WITH keyed AS MATERIALIZED (SELECT job_id FROM {{dedupe_keys}} WHERE job_id = ANY ($2::text::text[]) AND until = 1),
+locked AS MATERIALIZED (
+  SELECT FROM {{dedupe_keys}} WHERE job_id = ANY (ARRAY(
+    SELECT id FROM {{jobs}} WHERE id = ANY (ARRAY(SELECT job_id FROM keyed)) FOR UPDATE SKIP LOCKED))
+  FOR UPDATE SKIP LOCKED),
+started AS (
   UPDATE {{jobs}} j SET state = 2, attempt = attempt + 1, started_at = {_NOW}, lease_until = {_NOW} + b.lease,
     max_attempts = b.max_attempts, max_age = b.max_age, retry_after_crash = b.again
   FROM unnest($2::text::text[], $3::text::bigint[], $4::text::bigint[], $5::text::int[], $6::text::bigint[],
     $7::text::smallint[]) AS b (id, fence, lease, max_attempts, max_age, again)
-  WHERE {_IS_RUN} AND j.state + 0 = 1
+  WHERE {_IS_RUN} AND j.state + 0 = 1 AND (SELECT count(*) FROM locked) = (SELECT count(*) FROM keyed)
     AND j.queue <> ALL (ARRAY(SELECT name FROM {{queues}} WHERE paused_at IS NOT NULL OR rate_starts IS NOT NULL))
   RETURNING j.id, j.dedupe_until),
 freed AS (DELETE FROM {{dedupe_keys}} WHERE job_id = ANY (ARRAY(SELECT id FROM started WHERE dedupe_until = 1)))
 SELECT count(*) FROM started"""
+"""It starts nothing if it would have to wait for a dedupe key. `leases.start` then decides which jobs start."""
 
 
 def _archiving(condition: str) -> str:

@@ -256,3 +256,41 @@ async def test_jobs_finished_on_one_connection_share_a_row_of_the_series(url, op
             assert await bench.store.finish_in(connection, Succeed(job=run))
             await connection.commit()
     assert execute(url, "SELECT n FROM acemq_job_series") == [3]
+
+
+async def starts_of_keyed_jobs(store, keys):
+    await store.insert([job(key, dedupe=Dedupe(key, Until.STARTED)) for key in keys])
+    request = JobFetchRequest(fetch_id="f", worker="w", queues=("q",), tasks=frozenset("a"), most=9, lease=LEASE)
+    terms = {"lease": LEASE, "max_attempts": 1, "max_age": None, "retry_after_crash": False}
+    return [Start(job=each.job, **terms) for each in (await store.fetch(request)).jobs]
+
+
+async def is_duplicate(store, within, key):
+    (inserted,) = await store.insert_in(within, [job(f"second-{key}", dedupe=Dedupe(key, Until.STARTED))])
+    return not inserted.was_new
+
+
+@pytest.mark.slow
+async def test_start_leaves_out_a_job_with_an_uncommitted_duplicate(store, url):
+    starts = await starts_of_keyed_jobs(store, "abc")
+    async with transaction(url) as within:
+        assert await is_duplicate(store, within, "b")
+        for _ in range(2):  # A start is safe to repeat.
+            assert await store.start(starts) == [True, False, True]
+        assert not await is_duplicate(store, within, "a")
+    assert await store.start(starts) == [True] * 3
+
+
+@on_postgresql
+async def test_start_waits_for_one_key_if_all_its_jobs_have_uncommitted_duplicates(store, url):
+    async def is_waiting():
+        waits = "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()"
+        async with transaction(url) as other:
+            return await other.scalar(sa.text(waits))
+
+    starts = await starts_of_keyed_jobs(store, "ab")
+    async with transaction(url) as within:
+        assert [await is_duplicate(store, within, key) for key in "ab"] == [True, True]
+        starting = asyncio.create_task(store.start(starts))
+        await until_async(is_waiting)
+    assert await starting == [True, False]
