@@ -5,12 +5,13 @@ The simulation plays them in virtual time, and the soak with real servers. Each 
     await start(partitions)   returns a process, or `None` if it was refused for its number of partitions
     await stop(process)       stops it in order
     owned(process)            its partitions
+    await send(entry)         returns when the service has stored this key and number
     await bookings()          the key, the number and the `time.time()` of each effect, in their order
     gateway_away()            a block in which the handlers fail
     cut_off(process)          a block in which the process does not reach its database
     broker_frozen()           a block in which the broker answers nothing, and closes no connection
-    await outbox()            returns a store that retires a record at its first failure
-    transaction()             an `async` block whose value is a transaction for that store
+    await health()            the status of each process
+    await used_attempts()     the attempts that outbox records have used so far
     await fail_over()         freezes the database, and returns when another server answers at its address
     await enqueue()           starts a job whose first run stays in a statement of its session
     job_runs()                the steps of that job so far: `begins`, `fails` and `succeeds`
@@ -21,7 +22,6 @@ import asyncio
 import itertools
 import time
 from collections import defaultdict
-from contextlib import asynccontextmanager
 
 import msgspec
 
@@ -43,7 +43,7 @@ class Figure(msgspec.Struct, frozen=True):
         return self.value <= self.bound
 
     def __str__(self):
-        return f"{self.name:72}{round(self.value, 1):>8g}, at most {self.bound:g}"
+        return f"{self.name:80}{round(self.value, 1):>8g}, at most {self.bound:g}"
 
 
 def ledger_of(owner, partitions=PARTITIONS):
@@ -56,20 +56,18 @@ class BadDay:
         self._stage, self._rate = stage, rate
         self._processes, self._figures, self._sent = [], [], {}
         self._is_over = False
-        self._outbox, self._sending = None, asyncio.Lock()
 
-    async def run(self, mq, *events):
-        """Play the events under steady load, and return the figures."""
-        self._mq = mq
+    async def run(self, event):
+        """Play the event under steady load, and return the figures."""
         await self._scale_to(2)
         await self._until_even()
         async with asyncio.TaskGroup() as tasks:
-            tasks.create_task(self._send(await ledger_of(mq).declare()))
-            for event in events:
-                await asyncio.sleep(2)
-                await event()
+            tasks.create_task(self._send_steadily(tasks))
+            await asyncio.sleep(2)
+            await event()
             self._is_over = True
         await self._longest_standstill(time.time())
+        await self._check_results()
         await self._scale_to(0)
         booked = _by_key(await self._stage.bookings())
         wrong = sum(booked[key] != numbers for key, numbers in _by_key(self._sent).items())
@@ -78,11 +76,12 @@ class BadDay:
 
     # The events
 
-    async def gateway_away(self, seconds):
+    async def gateway_away(self, seconds, *meanwhile):
         with self._stage.gateway_away():
-            await asyncio.sleep(seconds)
+            await asyncio.gather(asyncio.sleep(seconds), *meanwhile)
+        length = f"{seconds:g} s" if seconds < 60 else "long"
         standstill = await self._longest_standstill(time.time())
-        self._note(f"the handler's system is away for {seconds:g} s: standstill afterwards, s", standstill, 60)
+        self._note(f"the handler's system is away for {length}: standstill afterwards, s", standstill, 60)
 
     async def scaling(self):
         for count in (8, 1, 3):
@@ -99,27 +98,24 @@ class BadDay:
         self._note(f"{name}: standstill, s", await self._longest_standstill(began), 30)
         self._note(f"{name}: uneven shares afterwards, s", await self._until_even(), EVEN_SECONDS)
 
-    async def broker_frozen(self, seconds):
-        name, store = f"the broker freezes for {seconds:g} s", await self._stage.outbox()
-        async with self._sending_through(store) as relay:
-            await asyncio.sleep(2)
-            with self._stage.broker_frozen():
-                await asyncio.sleep(seconds)
-                health = await self._mq.health()
-            self._note(f"{name}: standstill afterwards, s", await self._longest_standstill(time.time()), 20)
-        self._note(f"{name}: attempts that outbox records have used", relay.counters.failed, 0)
-        self._note(f"{name}: health checks that say up", int(health.status == "up"), 0)
+    async def broker_frozen(self, seconds, *meanwhile):
+        name = "the broker freezes"
+        with self._stage.broker_frozen():
+            await asyncio.gather(asyncio.sleep(seconds), *meanwhile)
+            health = await self._stage.health()
+        self._note(f"{name}: standstill afterwards, s", await self._longest_standstill(time.time()), 20)
+        self._note(f"{name}: health checks that say up", health.count("up"), 0)
 
     async def failover(self):
         name, stage = "the database freezes and is replaced", self._stage
         await stage.enqueue()
-        await _seconds_until(stage.job_runs)
+        await seconds_until(stage.job_runs)
         await stage.fail_over()
         answered = time.time()
-        self._note(f"{name}: wait of a job's session, s", await _seconds_until(lambda: "fails" in stage.job_runs()), 20)
+        self._note(f"{name}: wait of a job's session, s", await seconds_until(lambda: "fails" in stage.job_runs()), 20)
         await asyncio.sleep(CALM_SECONDS)
         self._note(f"{name}: standstill afterwards, s", await self._longest_standstill(answered), 20)
-        await _seconds_until(lambda: "succeeds" in stage.job_runs())
+        await seconds_until(lambda: "succeeds" in stage.job_runs())
         is_retried_once = stage.job_runs() == ["begins", "fails", "begins", "succeeds"]
         self._note(f"{name}: jobs not done by one retry", int(not is_retried_once), 0)
 
@@ -132,39 +128,36 @@ class BadDay:
         self._note(f"{name}: uneven shares afterwards, s", await self._until_even(), EVEN_SECONDS)
 
     async def other_number(self):
+        name, began = "a roll-out has another number of partitions", time.time()
         wrong = [await self._stage.start(count) for count in (2 * PARTITIONS, PARTITIONS // 2)]
         rollback = await self._stage.start(PARTITIONS)
         self._processes += filter(None, (*wrong, rollback))
-        self._note("a roll-out has another number of partitions: processes that start", sum(map(bool, wrong)), 0)
-        self._note("a roll-out has another number of partitions: refused rollbacks", int(rollback is None), 0)
+        self._note(f"{name}: processes that start", sum(map(bool, wrong)), 0)
+        self._note(f"{name}: refused rollbacks", int(rollback is None), 0)
+        self._note(f"{name}: standstill, s", await self._longest_standstill(began), 5)
 
     # Acting and measuring
 
     def _note(self, name, value, bound):
         self._figures.append(Figure(name, value, bound))
 
-    async def _send(self, ledger):
+    async def _check_results(self):
+        self._note("attempts that outbox records have used", await self._stage.used_attempts(), 0)
+
+    async def _send_steadily(self, tasks):
+        """A send that hangs delays only its own key, and counts as a standstill."""
+        turns = defaultdict(asyncio.Lock)
+
+        async def send(key, number):
+            self._sent[key, number] = time.time()
+            async with turns[key]:
+                await self._stage.send((key, number))
+
         for count in itertools.count():
             if self._is_over:
                 return
-            entry = f"account-{count % KEYS}", count // KEYS
-            async with self._sending:
-                if self._outbox is None:
-                    await ledger.send(entry)
-                else:
-                    async with self._stage.transaction() as transaction:
-                        await self._outbox.bind(transaction).send(ledger, entry)
-            self._sent[entry] = time.time()
+            tasks.create_task(send(f"account-{count % KEYS}", count // KEYS))
             await asyncio.sleep(1 / self._rate)
-
-    @asynccontextmanager
-    async def _sending_through(self, store):
-        self._outbox = self._mq.outbox(store)
-        async with self._outbox.relay() as relay:
-            yield relay
-            async with self._sending:  # A direct send must not pass the last records.
-                await self._longest_standstill(time.time())
-                self._outbox = None
 
     async def _scale_to(self, count):
         while len(self._processes) < count:
@@ -205,7 +198,7 @@ class BadDay:
         )
 
 
-async def _seconds_until(condition):
+async def seconds_until(condition):
     began = time.time()
     while not condition() and time.time() - began < PATIENCE_SECONDS:
         await asyncio.sleep(LOOK_SECONDS)

@@ -3,7 +3,7 @@
 import asyncio
 import itertools
 import time
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager
 from random import Random
 
 import pytest
@@ -50,6 +50,19 @@ class Stage:
     def __init__(self, world, options, is_silent):
         self._world, self._options, self._numbers = world, options, itertools.count()
         self._books, self._gateway = Books(is_silent), Outage()
+
+    async def open(self, mq):
+        self._mq = mq
+        self._ledger = await ledger_of(mq).declare()
+
+    async def send(self, entry):
+        await self._ledger.send(entry)
+
+    async def health(self):
+        return [(await self._mq.health()).status]
+
+    async def used_attempts(self):
+        return 0
 
     async def start(self, partitions):
         process = BareProcess(self._world, f"p{next(self._numbers)}")
@@ -98,18 +111,28 @@ class Stage:
         for verb in VERBS:
             self._world.broker.release(verb)
 
-    async def outbox(self):
-        with pytest.warns(UserWarning, match="is no outbox"):
-            return MemoryOutboxStore(max_attempts=1, clock=self._world.clock)
 
-    transaction = nullcontext
+class OutboxStage(Stage):
+    async def open(self, mq):
+        await super().open(mq)
+        with pytest.warns(UserWarning, match="is no outbox"):
+            self._outbox = mq.outbox(MemoryOutboxStore(max_attempts=1, clock=self._world.clock))
+        self._relay = await self._outbox.relay()
+
+    async def send(self, entry):
+        await self._outbox.bind(None).send(self._ledger, entry)
+
+    async def used_attempts(self):
+        return self._relay.counters.failed
 
 
 def broken_bounds(event, broker, seed=0, *, rate=4, is_silent=False, stage=Stage, **options):
     async def play():
-        day = BadDay(stage(world, options, is_silent), rate=rate)
+        service = stage(world, options, is_silent)
+        day = BadDay(service, rate=rate)
         async with connect(world, "sender") as mq:
-            return await day.run(mq, lambda: event(day))
+            await service.open(mq)
+            return await day.run(lambda: event(day))
 
     scheduler, errors = Scheduler(Random(seed)), []
     with isolated(scheduler, seed, errors):
@@ -151,4 +174,4 @@ def test_a_database_that_goes_silent_is_left_in_time(options):
 @pytest.mark.full
 @pytest.mark.parametrize("broker", ["leased", "rabbitmq3", "rabbitmq4"])
 def test_a_frozen_broker_costs_no_attempt_and_each_key_moves_soon_after_it(broker):
-    assert broken_bounds(lambda day: day.broker_frozen(600), broker, rate=1) == []
+    assert broken_bounds(lambda day: day.broker_frozen(600), broker, rate=1, stage=OutboxStage) == []

@@ -11,16 +11,15 @@ import tempfile
 from math import inf
 from pathlib import Path
 
-from msgspec.structs import replace
-
-from tests.bad_day import BadDay
 from tests.services import CannotBeHad
+from tests.soak.day import EVENTS, play_day
+from tests.soak.day_results import stored_days_table
 from tests.soak.results import stored_table
-from tests.soak.rollback import play_with_processes
 from tests.soak.runner import Soak
-from tests.soak.servers import DURABLE_BROKERS, WITHOUT_DISK, start_servers
-from tests.soak.stage import play, play_bad_day
+from tests.soak.servers import CLUSTER, DURABLE_BROKERS, WITHOUT_DISK, start_servers
 from tests.versions.install import CannotInstall
+
+DAY_MINUTES = {CLUSTER: 45, "redis": 15, "postgresql": 15}
 
 
 def positive(text):
@@ -33,17 +32,23 @@ def parse_options():
     parser = argparse.ArgumentParser(prog="python -m tests.soak", description=__doc__, allow_abbrev=False)
     add = parser.add_argument
     add("--broker", choices=(*DURABLE_BROKERS, WITHOUT_DISK), help="run only on this one; the last one must fail")
-    add("--minutes", type=positive, default=10, help="time of sending and killing, on each broker (default: 10)")
-    add("--seed", type=int, default=secrets.randbelow(10**9), help="draws the kills (default: at random)")
-    add("--rate", type=positive, default=100, help="messages a second that the senders offer (default: 100)")
-    add("--kills", type=positive, default=10, help="kills a minute (default: 10)")
-    add("--store", action="store_true", help="store the results, also of a failed run, by broker and seed")
-    add("--silence", choices=("postgresql", "mariadb"), help="play only a freeze and a failover, on this database")
+    add("--bad-day", action="store_true", help="take the payments service through all events, with kills between them")
+    add("--minutes", type=positive, help="time on each broker (default: 10; a bad day: 15, and 45 on the cluster)")
+    add("--seed", type=int, default=secrets.randbelow(10**9), help="draws the kills and events (default: at random)")
+    add("--rate", type=positive, help="messages a second that the senders offer (default: 100; a bad day: 3 payments)")
+    add("--kills", type=positive, help="kills a minute, without --bad-day (default: 10)")
+    add("--events", nargs="+", choices=EVENTS, help="play only these events of the bad day, by default once")
+    add("--database", choices=("postgresql", "mariadb"), help="the database of the bad day (default: postgresql)")
+    add("--store", action="store_true", help="store the results, also of a failed run")
     add("--table", action="store_true", help="print the table of the stored results, and run nothing")
     options = parser.parse_args()
     if options.store and options.broker == WITHOUT_DISK:
         parser.error(f"a run on {WITHOUT_DISK} only tests the soak itself; leave out --store")
-    if options.minutes * 60 < 5:
+    if (options.events or options.database) and (options.store or not options.bad_day):
+        parser.error("--events and --database vary the bad day; use them with --bad-day, and without --store")
+    if options.bad_day and options.kills:
+        parser.error("a bad day has one kill after each event; leave out --kills")
+    if options.minutes and options.minutes * 60 < 5:
         parser.error("a run takes at least 5 seconds; raise --minutes")
     return options
 
@@ -51,13 +56,7 @@ def parse_options():
 def passes(broker, options):
     folder = Path(tempfile.mkdtemp(prefix="acemq-soak-"))
     print(f"Soak on {broker} with seed {options.seed}. The history and the logs are in {folder}", flush=True)
-    with start_servers(broker) as servers:
-        pace = {"seconds": options.minutes * 60, "rate": options.rate, "kills_per_minute": options.kills}
-        result = asyncio.run(Soak(servers, folder, seed=options.seed, **pace).run())
-        if broker != WITHOUT_DISK:
-            figures = asyncio.run(play_with_processes(servers, folder, together_seconds=min(options.minutes, 5) * 60))
-            figures += asyncio.run(play_bad_day(servers, folder, outage_seconds=min(options.minutes, 10) * 60))
-            result = replace(result, bad_day=tuple(figures))
+    result = (run_day if options.bad_day else run_kills)(broker, folder, options)
     print(result, end="\n\n", flush=True)
     if options.store:
         result.store()
@@ -66,30 +65,30 @@ def passes(broker, options):
     return not result.failures
 
 
-def survives_silence(broker, database):
-    folder = Path(tempfile.mkdtemp(prefix="acemq-soak-"))
-    print(f"The logs are in {folder}", flush=True)
-    with start_servers(broker, database) as servers:
-        asyncio.run(servers.create_tables())
-        figures = asyncio.run(play(servers, folder, BadDay.frozen_process, BadDay.failover))
-    print(*figures, sep="\n")
-    return all(figure.holds for figure in figures)
+def run_kills(broker, folder, options):
+    pace = {"seconds": (options.minutes or 10) * 60, "rate": options.rate or 100}
+    with start_servers(broker) as servers:
+        return asyncio.run(Soak(servers, folder, seed=options.seed, kills_per_minute=options.kills or 10, **pace).run())
+
+
+def run_day(broker, folder, options):
+    minutes = options.minutes or (0 if options.events else DAY_MINUTES.get(broker, 15))
+    pace = {"seconds": minutes * 60, "rate": options.rate or 3}
+    with start_servers(broker, options.database or "postgresql", may_share=True) as servers:
+        return asyncio.run(play_day(servers, folder, options.events or list(EVENTS), seed=options.seed, **pace))
 
 
 def main():
     options = parse_options()
     if options.table:
         try:
-            print(stored_table())
+            print(stored_days_table() if options.bad_day else stored_table())
         except ValueError as reason:
             return str(reason)
         return 0
+    brokers = DAY_MINUTES if options.bad_day else DURABLE_BROKERS
     try:
-        if options.silence:
-            return 0 if survives_silence(options.broker or "redis", options.silence) else "A bound was exceeded."
-        failed = [
-            each for each in ([options.broker] if options.broker else DURABLE_BROKERS) if not passes(each, options)
-        ]
+        failed = [each for each in ([options.broker] if options.broker else brokers) if not passes(each, options)]
     except (CannotBeHad, CannotInstall) as reason:
         return str(reason)
     except KeyboardInterrupt:

@@ -8,7 +8,6 @@ from statistics import median
 import msgspec
 
 from benches.page import table
-from tests.bad_day import Figure
 from tests.soak.checker import JOB_FLOWS, MESSAGE_FLOWS, RULES
 
 STORED = Path(__file__).with_name("stored")
@@ -61,7 +60,6 @@ class Result(msgspec.Struct, frozen=True, kw_only=True):
     megabytes: Growth
     files: Growth
     megabytes_on_disk: int
-    bad_day: tuple[Figure, ...] = ()
 
     @property
     def failures(self):
@@ -73,15 +71,14 @@ class Result(msgspec.Struct, frozen=True, kw_only=True):
                 found.append(f"memory grows: {self.megabytes} MB")
             if self.files.late > self.files.early + MAX_MORE_FILES:
                 found.append(f"file handles grow: {self.files}")
-        return found + [str(figure) for figure in self.bad_day if not figure.holds]
+        return found
 
     def count(self, what, flows=MESSAGE_FLOWS):
         return sum(self.counts.get(flow, {}).get(what, 0) for flow in flows)
 
     def store(self, folder=STORED):
         folder.mkdir(exist_ok=True)
-        name = self.broker.split()[0].lower() + ("-cluster" if self.broker.endswith("nodes") else "")
-        path = folder / f"{name}-{self.seed}.json"
+        path = folder / f"{file_stem(self.broker)}-{self.seed}.json"
         path.write_bytes(msgspec.json.format(msgspec.json.encode(self), indent=2) + b"\n")
 
     def __str__(self):
@@ -91,8 +88,11 @@ class Result(msgspec.Struct, frozen=True, kw_only=True):
         notes.append(f"The longest standstill was that of {self.longest_standstill_of}.")
         if self.seconds < MIN_GROWTH_SECONDS:
             notes.append(f"Growth is judged only in runs of {MIN_GROWTH_SECONDS // 60} minutes or more.")
-        notes += [f"  {figure}" for figure in self.bad_day]
         return "\n".join([head, *rows, *notes, *([f"FAILED: {each}" for each in self.failures] or ["passed"])])
+
+
+def file_stem(broker):
+    return broker.split()[0].lower() + ("-cluster" if broker.endswith("nodes") else "")
 
 
 def _stored(folder):

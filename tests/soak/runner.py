@@ -22,7 +22,7 @@ from tests.soak.checker import FLOWS, MESSAGE_FLOWS, SERVERS, Checker
 from tests.soak.kills import SURVIVOR, draw_kills
 from tests.soak.program import SHARES, WORKERS, Plan, hold_file
 from tests.soak.results import Growth, Result
-from tests.soak.servers import title_of
+from tests.soak.servers import restart, title_of
 
 LOOK_SECONDS = 0.5
 PROGRESS_SECONDS = 60
@@ -31,7 +31,6 @@ MAX_BACKLOG_SECONDS = 60
 PATIENCE_SECONDS = 60
 """After the last kill, work counts as lost when none has ended or become due for this long."""
 MAX_START_SECONDS = 300
-MAX_SERVER_STARTS = 30
 
 
 class Soak:
@@ -175,14 +174,7 @@ class Soak:
         """Kill the server, or the nodes of a cluster in turn."""
         nodes = self._servers.nodes(name)
         server = nodes[(self._kills[f"{name} killed"] - 1) % len(nodes)]
-        await asyncio.to_thread(server.kill)
-        await asyncio.sleep(seconds)
-        for _ in range(MAX_SERVER_STARTS - 1):
-            try:
-                return await asyncio.to_thread(server.start)
-            except RuntimeError:  # PostgreSQL refuses to start while a child of the killed server is left
-                await asyncio.sleep(1)
-        return await asyncio.to_thread(server.start)
+        await restart(server, after=seconds)
 
     async def _freeze_server(self, name, seconds):
         nodes = self._servers.nodes(name)

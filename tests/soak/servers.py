@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import re
 from contextlib import ExitStack, contextmanager
@@ -19,6 +20,7 @@ CLUSTER = "rabbitmq-cluster"
 DURABLE_BROKERS = ("rabbitmq", CLUSTER, "redis", "postgresql")
 WITHOUT_DISK = "redis-without-disk"
 """It loses its messages at each kill, so a run on it must fail."""
+MAX_SERVER_STARTS = 30
 
 
 @dataclass(frozen=True)
@@ -30,6 +32,10 @@ class Servers:
         """Return the processes of the `broker` or the `database`."""
         server = getattr(self, name)
         return server.nodes if isinstance(server, RabbitMQCluster) else [server]
+
+    def with_database(self, database):
+        """Return the servers after a failover."""
+        return Servers(database if self.broker is self.database else self.broker, database)
 
     def urls(self, ports):
         """Return the URLs of a worker. `ports`: by the port of each node, the one through which it reaches that."""
@@ -60,9 +66,23 @@ class Servers:
 
 
 @contextmanager
-def start_servers(broker, database="postgresql"):
+def start_servers(broker, database="postgresql", *, may_share=False):
+    """`may_share`: one server is both the broker and the database, if they are of one kind."""
     with ExitStack() as stack:
-        yield Servers(stack.enter_context(_obtain(broker)), stack.enter_context(_obtain(database)))
+        first = stack.enter_context(_obtain(broker))
+        yield Servers(first, first if may_share and broker == database else stack.enter_context(_obtain(database)))
+
+
+async def restart(server, *, after):
+    """Kill the server, and start it after so many seconds."""
+    await asyncio.to_thread(server.kill)
+    await asyncio.sleep(after)
+    for _ in range(MAX_SERVER_STARTS - 1):
+        try:
+            return await asyncio.to_thread(server.start)
+        except RuntimeError:  # PostgreSQL refuses to start while a child of the killed server is left.
+            await asyncio.sleep(1)
+    return await asyncio.to_thread(server.start)
 
 
 def title_of(server):
@@ -73,15 +93,18 @@ def title_of(server):
         return "RabbitMQ " + server.ctl("eval", "rabbit_misc:version().").strip('"\n')
     if isinstance(server, PostgreSQL):
         return "PostgreSQL " + server.execute("SHOW server_version").split()[0]
+    if isinstance(server, MariaDB):
+        return f"{server.title} " + server.execute("SELECT version()").strip().partition("-")[0]
     info = server.info("server")
     return f"Valkey {info['valkey_version']}" if "valkey_version" in info else f"Redis {info['redis_version']}"
 
 
 def _obtain(name):
     if name == "mariadb":
-        return MariaDB.obtain()
+        return MariaDB.obtain(max_connections="400")
     if name == "postgresql":
-        return PostgreSQL.obtain(max_wal_size="256MB", autovacuum_naptime="10s")
+        # Eight processes with full pools need more than the default of 100 connections.
+        return PostgreSQL.obtain(max_connections="400", max_wal_size="256MB", autovacuum_naptime="10s")
     if name in ("rabbitmq", CLUSTER):
         if not os.environ.get(BIN_VARIABLE):
             (program,) = (each for each in NEWEST.servers if each.variable == BIN_VARIABLE)
