@@ -195,6 +195,8 @@ class ServerDatabase(Database):
 
         The one that has been idle longest is used next, so that the loss of any is noticed.
         """
+        self._checkouts: set[asyncio.Timeout] = set()
+        """The limits of work that waits for a connection. A frozen server accepts a login, and never answers it."""
         self._login = Login(address, options.tls, options.credentials)
 
     async def connect(self) -> None:
@@ -213,6 +215,7 @@ class ServerDatabase(Database):
             if isinstance(translated, ReadOnlyServer) and self._engine is not None:
                 await drop_idle(self._engine)  # the idle connections lead to the same server
             raise translated from error
+        self._end_checkouts()  # Logins that began during the outage may have gone to the former server.
 
     async def run(self, work: Work[T], *, autocommit: bool = False, read_only: bool = False) -> T:
         if self._engine is None:  # the pool would open a connection that nothing closes
@@ -220,10 +223,10 @@ class ServerDatabase(Database):
         if autocommit and self.dialect.array_statements:
             if self.options.engine is None:
                 return await self._run_autocommit(work)
-            return await run_transaction(self._autocommit, nullcontext, work)  # its pool may have no room to spare
+            return await self._run_pooled(self._autocommit, nullcontext, work)  # Its pool may have no room to spare.
         if self._idle:
             await self._idle.popleft().close()  # makes room in the pool for the next connection
-        return await run_transaction(self._transactional, self._begin, work)
+        return await self._run_pooled(self._transactional, self._begin, work)
 
     async def run_apart(self, work: Work[T]) -> T:
         try:
@@ -239,6 +242,19 @@ class ServerDatabase(Database):
 
     def _read_committed(self, connection: sa.Connection) -> AbstractContextManager[None]:
         return isolation_level(connection, None if self.options.engine is None else "READ COMMITTED")
+
+    async def _run_pooled(
+        self, engine: AsyncEngine, begin: Callable[[sa.Connection], AbstractContextManager[object]], work: Work[T]
+    ) -> T:
+        def transaction(connection: sa.Connection) -> T:
+            with begin(connection):
+                return work(connection)
+
+        connection = await self._check_out(engine)
+        try:
+            return await connection.run_sync(transaction)
+        finally:
+            await shielded(connection.close(), expected=Exception)
 
     async def _run_autocommit(self, work: Work[T]) -> T:
         connection = await self._next_idle()
@@ -257,8 +273,25 @@ class ServerDatabase(Database):
                 return kept
             await kept.invalidate()
             await kept.close()
-        with connecting():
-            return await self._autocommit.connect()
+        return await self._check_out(self._autocommit)
+
+    async def _check_out(self, engine: AsyncEngine) -> AsyncConnection:
+        limit = asyncio.timeout(None)
+        try:
+            async with limit:
+                self._checkouts.add(limit)
+                with connecting():
+                    return await engine.connect()
+        except TimeoutError:
+            if limit.expired():
+                raise ConnectionError("the connection was lost during a login") from None
+            raise
+        finally:
+            self._checkouts.discard(limit)
+
+    def _end_checkouts(self) -> None:
+        while self._checkouts:
+            self._checkouts.pop().reschedule(0)
 
     async def _close_idle(self) -> None:
         while self._idle:
@@ -283,6 +316,7 @@ class ServerDatabase(Database):
             with suppress(Exception):
                 terminate(raw)
         self._driver_connections.clear()
+        self._end_checkouts()
 
     async def close(self) -> None:
         engine, self._engine = self._engine, None

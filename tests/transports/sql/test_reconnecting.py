@@ -3,6 +3,7 @@
 import asyncio
 from contextlib import AsyncExitStack, suppress
 from datetime import timedelta
+from urllib.parse import urlsplit
 
 import pytest
 
@@ -10,6 +11,8 @@ import acemq
 from acemq.core.transport import NotConnected, Phase, TransportError
 from acemq.transports.sql import transport
 from acemq.transports.sql.database import ServerDatabase
+from tests.proxy import Proxy
+from tests.services.server import LOOPBACK
 from tests.transports.sql.test_living import parts_of
 from tests.waiting import until
 
@@ -71,3 +74,27 @@ async def test_a_late_failure_of_a_former_connection_does_not_end_the_new_one(po
         with pytest.raises(TransportError):
             await late
         assert reconnector.phase is Phase.CONNECTED
+
+
+@pytest.mark.parametrize("autocommit", [True, False])
+@pytest.mark.parametrize("news", ["loss", "new connection"])
+async def test_work_does_not_wait_for_its_login_to_a_frozen_server(postgres_url, news, autocommit):
+    port = urlsplit(postgres_url).port
+    async with Proxy(LOOPBACK, port) as proxy, Proxy(LOOPBACK, port) as frozen, AsyncExitStack() as stack:
+        async with acemq.connect(postgres_url.replace(f":{port}/", f":{proxy.port}/") + "?create_schema=true") as mq:
+            like = parts_of(mq).database
+        database = ServerDatabase(like.address, like.options)
+        stack.push_async_callback(database.close)
+        await database.connect()
+        database.abort()
+        frozen.swallow("to_server")
+        proxy.lead_to(frozen.port)
+        work = asyncio.create_task(database.run(ask, autocommit=autocommit))
+        await until(lambda: frozen.accepted)
+        proxy.lead_to(port)
+        if news == "loss":
+            database.abort()
+        else:
+            await database.connect()
+        await until(work.done)
+        assert isinstance(database.translate(work.exception()), NotConnected)
