@@ -26,7 +26,8 @@ STARTS_WITHIN = LIMIT_SECONDS
 class Worker:
     """One process of `module`, which is given its plan."""
 
-    def __init__(self, module: str, plan: Any, output: Path, **environment: str) -> None:
+    def __init__(self, module: str, plan: Any, output: Path, *, own_session: bool = False, **environment: str) -> None:
+        """`own_session` gives it a fair share beside servers, because Linux divides the processors among sessions."""
         self._recorder, self._output = Recorder(plan.record), output
         with output.open("ab") as written:
             self._process = subprocess.Popen(
@@ -36,6 +37,7 @@ class Worker:
                 stdin=subprocess.PIPE,
                 stdout=written,
                 stderr=written,
+                start_new_session=own_session,
             )
         self.pid = self._process.pid
 

@@ -16,6 +16,7 @@ from tests.rollback import NAME as ROLLBACK
 from tests.rollback import play_rollback
 from tests.services import RedisServer
 from tests.soak.day_results import DayResult
+from tests.soak.plan import GATEWAY_AWAY
 from tests.soak.servers import restart, title_of
 from tests.soak.stage import DeployStage, Stage
 
@@ -101,7 +102,7 @@ class WholeDay(BadDay):
         print(f"  load of the machine: {os.getloadavg()[0]:.1f}", flush=True)
 
     async def long_outage(self):
-        reports = self._read_reports("the handler's system is away", "GatewayAwayError")
+        reports = self._read_reports("the handler's system is away", GATEWAY_AWAY)
         await self.gateway_away(self._outage_seconds, reports)
 
     async def long_freeze(self):

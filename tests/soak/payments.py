@@ -20,7 +20,7 @@ from examples.payments.app import Base, Booking, Payment, Session, app, engine, 
 from tests.builds import Build
 from tests.crash.recording import Recorder
 from tests.crash.worker import end_with_stdin
-from tests.soak.plan import GatewayAwayError, Plan, freeze_file, outage_file
+from tests.soak.plan import GATEWAY_AWAY, Plan, freeze_file, outage_file
 
 plan = msgspec.json.decode(sys.argv[1], type=Plan)
 history = Recorder(plan.record)
@@ -40,7 +40,7 @@ class Effect(Base):
 def call_gateway(booking, *_):
     """This runs in the handler `book`, within the transaction of `once`."""
     if outage_file(plan.record).exists():
-        raise GatewayAwayError("the gateway is away")
+        raise ConnectionError(GATEWAY_AWAY)
     if (request := freeze_file(plan.record, os.getpid())).exists():
         request.unlink()
         os.kill(os.getpid(), signal.SIGSTOP)
@@ -131,7 +131,6 @@ async def serve():
 
 
 if __name__ == "__main__":
-    os.setsid()  # Linux divides the processors among sessions, and each connection of PostgreSQL is one.
     logging.basicConfig(format="%(asctime)s %(process)d %(name)s: %(message)s", level=logging.INFO)
     threading.Thread(target=end_with_stdin, daemon=True).start()
     try:

@@ -4,6 +4,8 @@ from pathlib import Path
 
 import msgspec
 
+GATEWAY_AWAY = "the gateway is away"
+
 
 class BuildPlan(msgspec.Struct, frozen=True):
     """A build of `tests/builds.py`, which a process also runs during a deploy."""
@@ -18,9 +20,6 @@ class Plan(msgspec.Struct, frozen=True):
     port: int
     partitions: int
     build: BuildPlan | None
-
-
-class GatewayAwayError(ConnectionError): ...
 
 
 def outage_file(record):

@@ -56,8 +56,9 @@ class Stage:
         broker = url if self.servers.broker is database else self.servers.broker.url
         (port,) = free_ports(1)
         plan = Plan(self._record, port, partitions, build)
+        environment = {"ACEMQ_URL": broker, "DATABASE_URL": _with_driver(url)}
         known = len(self.history.lines())  # The system reuses the ids of processes.
-        process = Worker("tests.soak.payments", plan, self._log, ACEMQ_URL=broker, DATABASE_URL=_with_driver(url))
+        process = Worker("tests.soak.payments", plan, self._log, own_session=True, **environment)
         self._stack.callback(process.bury)
 
         def has_noted(what):
