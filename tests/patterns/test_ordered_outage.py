@@ -56,9 +56,9 @@ async def test_a_halted_partition_tries_again_with_growing_pauses_and_alerts_onc
     since = ledger.halted_partitions[0].since
     assert service.tries == [0, 1, 2]
     await h.advance(200)
-    assert service.tries[3:] == [7, 17, 37, 77, 137, 197]
+    assert service.tries[3:] == [7, 17, 37, 77, 117, 157, 197]
     halt = ledger.halted_partitions[0]
-    assert (halt.since, halt.attempts, halt.is_retried, ledger.counters.halted) == (since, 9, True, 1)
+    assert (halt.since, halt.attempts, halt.is_retried, ledger.counters.halted) == (since, 10, True, 1)
     service.error = None
     await h.advance(60)
     assert (service.done, ledger.halted_partitions) == ([1, 2], {})

@@ -175,3 +175,7 @@ def test_a_database_that_goes_silent_is_left_in_time(options):
 @pytest.mark.parametrize("broker", ["leased", "rabbitmq3", "rabbitmq4"])
 def test_a_frozen_broker_costs_no_attempt_and_each_key_moves_soon_after_it(broker):
     assert broken_bounds(lambda day: day.broker_frozen(600), broker, rate=1, stage=OutboxStage) == []
+
+
+def test_each_key_moves_in_time_if_the_outage_ends_just_after_a_try():
+    assert broken_bounds(lambda day: day.gateway_away(80), "leased", rate=1) == []

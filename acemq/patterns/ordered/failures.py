@@ -27,8 +27,11 @@ from acemq.patterns.ordered.partition import Halt, PartitionContext, halt_text
 
 log = logging.getLogger("acemq")
 
-HALT_PAUSE_SECONDS = (5.0, 60.0)
-"""Shortest and longest pause before a halted message is tried again by itself."""
+HALT_PAUSE_SECONDS = (5.0, 40.0)
+"""Shortest and longest pause before a halted message is tried again by itself.
+
+The longest leaves time for the keys behind that message, so that each moves within a minute after an outage.
+"""
 
 KEEPS_PLACE: dict[Case, Literal["again", "halt"]] = {
     Case.RETRY: "again",

@@ -89,8 +89,8 @@ def is_tried_again(flow, verdict):
 def wait_after(flow, run):
     """Return the shortest and the longest time from the end of a run to the next one of its message."""
     if retries_halts(flow) and run.attempt >= flow.attempts and _VERDICTS.get(run.result) == "retry":
-        # messages.md: "with pauses that grow from 5 s to a minute"
-        seconds = min(5 * 2 ** (run.attempt - flow.attempts), 60)
+        # messages.md: "with pauses that grow from 5 to 40 s"
+        seconds = min(5 * 2 ** (run.attempt - flow.attempts), 40)
     elif run.result in ("retry_later", "in_progress"):
         seconds = ASKED_SECONDS
     elif run.result == "release":
