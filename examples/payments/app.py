@@ -85,7 +85,7 @@ async def remind(payment: Payment, session: Session) -> None:
         await notify.enqueue_in(session, payment.id, "overdue")
 
 
-@jobs.task("notify")
+@jobs.task("notify", retry_after_crash=True)
 async def notify(payment_id: str, notice: str, session: AsyncSession = Depends(get_session)) -> None:
     await session.execute(update(Booking).filter_by(id=payment_id).values(notice=notice))  # stands for an e-mail
 
