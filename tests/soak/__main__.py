@@ -35,7 +35,7 @@ def parse_options():
     add("--bad-day", action="store_true", help="take the payments service through all events, with kills between them")
     add("--minutes", type=positive, help="time on each broker (default: 10; a bad day: 15, and 45 on the cluster)")
     add("--seed", type=int, default=secrets.randbelow(10**9), help="draws the kills and events (default: at random)")
-    add("--rate", type=positive, help="messages a second that the senders offer (default: 100; a bad day: 3 payments)")
+    add("--rate", type=positive, help="messages a second that the senders offer (default: 100; a bad day: 2 payments)")
     add("--kills", type=positive, help="kills a minute, without --bad-day (default: 10)")
     add("--events", nargs="+", choices=EVENTS, help="play only these events of the bad day, by default once")
     add("--database", choices=("postgresql", "mariadb"), help="the database of the bad day (default: postgresql)")
@@ -73,7 +73,7 @@ def run_kills(broker, folder, options):
 
 def run_day(broker, folder, options):
     minutes = options.minutes or (0 if options.events else DAY_MINUTES.get(broker, 15))
-    pace = {"seconds": minutes * 60, "rate": options.rate or 3}
+    pace = {"seconds": minutes * 60, "rate": options.rate or 2}
     with start_servers(broker, options.database or "postgresql", may_share=True) as servers:
         return asyncio.run(play_day(servers, folder, options.events or list(EVENTS), seed=options.seed, **pace))
 

@@ -136,17 +136,17 @@ class WholeDay(BadDay):
         self._note(f"{ROLLBACK}: standstill, s", await self._longest_standstill(began), 60)
 
     async def _kill(self, victim):
+        began = time.time()
         if victim == "process":
             name = "one process is killed inside once(): standstill, s"
             process = self._processes.pop(self._draw.randrange(len(self._processes)))
             await self._stage.freeze(process)
             self._stage.kill(process)
         else:
-            name = f"a server of the {victim} is killed: standstill afterwards, s"
+            name = f"a server of the {victim} is killed: standstill, s"
             await restart(self._draw.choice(self._stage.servers.nodes(victim)), after=self._draw.uniform(0, 2))
-        since = time.time()
         await asyncio.gather(self._scale_to(2), asyncio.sleep(CALM_SECONDS))
-        self._note(name, await self._longest_standstill(since), KILL_BOUND_SECONDS)
+        self._note(name, await self._longest_standstill(began), KILL_BOUND_SECONDS)
 
     async def _check_results(self):
         await super()._check_results()

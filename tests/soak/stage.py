@@ -25,6 +25,7 @@ from tests.waiting import LIMIT_SECONDS
 
 FAILOVER_SECONDS = 5
 REQUEST_SECONDS = 3
+REQUESTS_AT_ONCE = 10
 PAYMENTS_PER_TRANSFER = 10
 RIGHT_TRANSFERS = (["withdraw", "refused", "refund", "close"], ["withdraw", "refused", "deposit", "close"])
 """A deposit is tried again if its worker was lost before it had recorded the failure."""
@@ -44,7 +45,7 @@ class Stage:
         stack.push_async_callback(self._client.aclose)
         self._payments = itertools.count()
         self._statements = itertools.count()
-        self._retrying = asyncio.Lock()
+        self._requests = asyncio.Semaphore(REQUESTS_AT_ONCE)
         self.transfers = []
 
     # Processes
@@ -94,11 +95,9 @@ class Stage:
         if next(self._payments) % PAYMENTS_PER_TRANSFER == 0:
             path = "/transfers"
             self.transfers.append(payment["id"])
-        is_stored = await self._post(path, payment)
-        while not is_stored:
-            await asyncio.sleep(LOOK_SECONDS)
-            async with self._retrying:  # A storm of repeated requests would measure the machine.
-                is_stored = await self._post(path, payment)
+        async with self._requests:
+            while not await self._post(path, payment):
+                await asyncio.sleep(LOOK_SECONDS)
 
     async def _post(self, path, payment):
         process, address = next(iter(self._addresses.items()))

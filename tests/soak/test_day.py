@@ -1,0 +1,25 @@
+"""The report of the bad day hides no broken bound."""
+
+import pytest
+
+from tests.bad_day import Figure
+from tests.soak.day_results import DayResult, stored_days_table
+
+
+def day_on(broker, *figures):
+    origin = {"database": "PostgreSQL 15", "seed": 1, "date": "2026-01-01", "commit": "", "cpus": 2}
+    size = {"seconds": 900, "outage_seconds": 70, "rate": 3, "events": ["scaling"], "payments": 10, "workflows": 1}
+    return DayResult(broker=broker, figures=list(figures), **origin, **size)
+
+
+def test_the_table_has_the_longest_standstill_of_each_event_and_each_broken_bound(tmp_path):
+    with pytest.raises(ValueError, match="no bad day is stored"):
+        stored_days_table(tmp_path)
+    standstills = [Figure("scaling: standstill, s", seconds, 5) for seconds in (1, 4, 2)]
+    day_on("PostgreSQL 15", *standstills, Figure("scaling: moves", 0, 0)).store(tmp_path)
+    assert "moves" not in stored_days_table(tmp_path)
+    day_on("Redis 8", Figure("scaling: moves", 3, 0)).store(tmp_path)
+    assert stored_days_table(tmp_path).splitlines()[-2:] == [
+        "| scaling: standstill, s | 5 | 4 | – |",
+        "| scaling: moves | 0 | 0 | 3 |",
+    ]
