@@ -72,6 +72,7 @@ def rate(payment: Payment) -> tuple[str, str]:
     return payment.id, "high" if abs(payment.cents) > 1_000_000 else "low"
 
 
+@app.once()  # While the database is away, a message then waits and uses no attempt.
 async def record(rating: tuple[str, str], session: Session) -> None:
     await session.execute(update(Booking).filter_by(id=rating[0]).values(risk=rating[1]))
 
@@ -80,6 +81,7 @@ review = app.pipeline("review", Payment).step("rate", rate).step("record", recor
 
 
 @app.consume("reminders", Payment)
+@app.once()
 async def remind(payment: Payment, session: Session) -> None:
     if (await session.get_one(Booking, payment.id)).balance is None:
         await notify.enqueue_in(session, payment.id, "overdue")
