@@ -116,6 +116,31 @@ async def test_the_partitions_of_a_process_that_stops_are_taken_side_by_side(con
     assert shares(first) == [4]
 
 
+async def test_partitions_that_become_free_during_a_check_are_taken_side_by_side(connect, monkeypatch):
+    async def subscribe_slowly(*arguments, **options):
+        await asyncio.sleep(3)
+        return await subscribe(*arguments, **options)
+
+    async def stop_the_other(queue):
+        await second[1].close()
+        await asyncio.sleep(0.1)
+        return await is_claimed(queue)
+
+    async def start(mq):
+        ledger = await described(mq, 8).sharing().declare()
+        return ledger, await ledger.consume(ignore)
+
+    first, second = await start(mq := await connect()), await start(await connect())
+    await asyncio.sleep(30)
+    transport = runtime_of(mq).transport
+    subscribe, is_claimed = transport.subscribe, transport.is_claimed
+    monkeypatch.setattr(transport, "subscribe", subscribe_slowly)
+    monkeypatch.setattr(transport, "is_claimed", stop_the_other)
+    await until(lambda: shares(second) == [0])
+    await asyncio.sleep(7)
+    assert shares(first) == [8]
+
+
 async def test_a_process_with_at_most_keeps_its_share_beside_one_that_counts(connect):
     fixed = await described(await connect()).sharing(at_most=1).declare()
     processes = (fixed, await fixed.consume(ignore)), await sharing(await connect())

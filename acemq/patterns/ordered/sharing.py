@@ -189,10 +189,13 @@ class Balancer:
 
     async def _take_free(self) -> None:
         """Take partitions side by side. Each needs many calls, during which it stands still."""
-        partitions = iter(self._foreign())
-        at_once = MAX_TAKEN_AT_ONCE if self._has_room or self._free_since else 1
+        unchecked = self._foreign()
+        # A process that expects no partition spares the broker. Another one can stop at any point of this round.
+        while unchecked and not (self._has_room or self._free_since):
+            await self._served.each([unchecked.pop(0)], self._take_if_free)
+        partitions = iter(unchecked)
         async with asyncio.TaskGroup() as tasks:
-            for _ in range(min(at_once, len(self._served.missing))):
+            for _ in range(min(MAX_TAKEN_AT_ONCE, len(unchecked))):
                 tasks.create_task(self._served.each(partitions, self._take_if_free))
 
     async def _should_take(self, partition: int) -> bool:
