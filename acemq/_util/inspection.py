@@ -118,14 +118,6 @@ def implements(value: object, protocol: Callable[..., T]) -> TypeIs[T]:
     return True
 
 
-def are_of_one_class(value: object, *names: str) -> bool:
-    """Whether one class defines all these methods, so that no subclass or wrapper has replaced only some of them."""
-    methods = [getattr(value, name) for name in names]
-    if not all(inspect.ismethod(each) and inspect.isfunction(each.__func__) for each in methods):
-        return False
-    return len({(each.__module__, each.__code__.co_qualname.rpartition(".")[0]) for each in methods}) == 1
-
-
 _MISSING = object()
 
 

@@ -34,7 +34,7 @@ from opentelemetry.trace import Span
 
 from acemq._util.aio import Pauses, TaskSet, mark_as_read
 from acemq._util.dicts import drop_oldest
-from acemq._util.inspection import are_of_one_class, implements
+from acemq._util.inspection import implements
 from acemq.core import headers as h
 from acemq.core.clock import sleep
 from acemq.core.connection import Runtime
@@ -187,10 +187,12 @@ class OutboxPublisher:
 
     @property
     def advancing(self) -> OutboxAdvancing | None:
+        """The store, if it has `advance` and that would bypass no method of a subclass or a wrapper."""
         store = self._store
-        if implements(store, OutboxAdvancing) and are_of_one_class(store, "advance", "claim", "published"):
-            return store
-        return None
+        if not implements(store, OutboxAdvancing):
+            return None
+        in_use = tuple(getattr(method, "__func__", None) for method in (store.claim, store.published, store.advance))
+        return store if in_use == store.original_methods else None
 
     async def fetch(self, most: int) -> tuple[OutboxBatch, float]:
         """Fetch a batch with one record of each key. Return it with the end of its lease."""
@@ -264,10 +266,9 @@ class OutboxPublisher:
             if self._postponing is not None:
                 lease = timedelta(seconds=limit) + marking.lease / 3
                 lease_until = self._clock.monotonic() + lease.total_seconds()
-                extend = partial(self._postponing.postpone, [record.id for record in records], by=lease)
-                if lease_until > marking.lease_until and await self._write(extend, len(records), marking) == len(
-                    records
-                ):
+                ids = [record.id for record in records]
+                extend = partial(self._postponing.postpone, ids, by=lease)
+                if lease_until > marking.lease_until and await self._write(extend, len(ids), marking) == len(ids):
                     marking = replace(marking, lease_until=lease_until)
             if (await self._try(OutboxBatch(records), marking)).published:
                 self._wake()

@@ -199,10 +199,12 @@ class OutboxStore(Protocol):
 
 
 class OutboxAdvancing(Protocol):
-    """A store that marks one batch as it leases the next, and that leases several records of a key.
+    """A store that marks one batch as it leases the next, and that leases several records of a key."""
 
-    A relay does not use it if a subclass or a wrapper has replaced `claim` or `published`.
-    """
+    @property
+    def original_methods(self) -> tuple[object, ...]:
+        """The functions `claim`, `published` and `advance`. If one is replaced, a relay does not call `advance`."""
+        ...
 
     async def advance(self, most: int, published: Sequence[str], token: int, /) -> OutboxBatch:
         """Do what `published` and then `claim` would do, and fill the rest of the batch with `following` records.

@@ -162,3 +162,56 @@ async def test_the_records_of_a_fetch_whose_reply_is_lost_do_not_wait_for_their_
     event.remove(place.engine.sync_engine, "commit", lose_reply)
     assert await place.execute("SELECT count(leased_until) FROM acemq_outbox") == [(2,)]
     assert ids_of(await store.claim(10)) == ["lost"]
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("place", ["mariadb"], indirect=True)
+async def test_a_commit_during_a_fetch_keeps_its_order_around_a_record_for_another_queue(place):
+    store = await place.outbox()
+    async with place.session() as session:
+        await store.add(record("takes another gate", key="x"), session)
+        await store.add(record("early", key="k"), session)
+        await place.add(store, record("between", key="k", queue="other"))
+        await store.add(record("late", key="k"), session)
+
+        @event.listens_for(place.engine.sync_engine, "before_cursor_execute")
+        def commit(connection, cursor, statement, *_):
+            if "AS turn" in statement:
+                session.sync_session.commit()
+
+        assert await fetched(store) == ["early", "between", "late"]
+
+
+async def test_a_store_with_an_advance_of_its_own_is_relayed(mq, log):
+    class WithClock(MemoryOutboxStore):
+        def advance(self, seconds):
+            raise AssertionError
+
+        async def claim(self, most):
+            return await super().claim(most)
+
+        async def published(self, ids, token):
+            return await super().published(ids, token)
+
+    await Place().add(store := WithClock(), *of_key("k", 2))
+    async with mq.outbox(store).relay() as relay:
+        await until(lambda: relay.last_error or len(log.ids) == 2)
+    assert log.ids == ["k0", "k1"]
+
+
+async def test_a_forwarding_wrapper_sees_each_record(mq, log):
+    store, seen = MemoryOutboxStore(), []
+
+    class Wrapper:
+        def __getattr__(self, name):
+            return getattr(store, name)
+
+        async def claim(self, most):
+            batch = await store.claim(most)
+            seen.extend(each.id for each in batch.records)
+            return batch
+
+    await Place().add(store, *of_key("k", 2))
+    async with mq.outbox(Wrapper()).relay():
+        await drained(store)
+    assert seen == ["k0", "k1"]

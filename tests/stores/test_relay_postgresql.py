@@ -32,6 +32,14 @@ def floors(monkeypatch):
     return lambda seconds: monkeypatch.setattr(outbox_floors, "FLOOR_SECONDS", seconds)
 
 
+async def reported(place, engine, query):
+    async with engine.connect() as connection:
+        await connection.exec_driver_sql("SELECT 1")
+        await asyncio.sleep(1.1)  # A session reports its counts once in a second at most.
+    await asyncio.sleep(0.6)
+    return (await place.execute(query))[0][0]
+
+
 async def pass_one(place, store, id):
     await place.add(store, record(id))
     batch = await store.advance(1, [], 0)
@@ -45,11 +53,7 @@ async def test_a_fetch_skips_the_index_entries_that_an_old_snapshot_keeps(place,
     store = DbOutboxStore(engine)
 
     async def entries_read():
-        async with engine.connect() as connection:
-            await connection.exec_driver_sql("SELECT 1")
-            await asyncio.sleep(1.1)  # A session reports its counts once in a second at most.
-        await asyncio.sleep(0.6)
-        return (await place.execute("SELECT sum(idx_tup_read) FROM pg_stat_user_indexes"))[0][0]
+        return await reported(place, engine, "SELECT sum(idx_tup_read) FROM pg_stat_user_indexes")
 
     async with place.engine.execution_options(isolation_level="REPEATABLE READ").begin() as backup:
         await backup.exec_driver_sql("SELECT 1")
@@ -66,6 +70,32 @@ async def test_a_fetch_skips_the_index_entries_that_an_old_snapshot_keeps(place,
         read = await entries_read() - before
     await engine.dispose()
     assert read < 200
+
+
+@POSTGRES
+async def test_the_keys_beside_a_hot_one_are_found_without_reading_its_published_records(place, floors):
+    await place.outbox()
+    await place.execute("ALTER TABLE acemq_outbox SET (autovacuum_enabled = false)")
+    engine = engine_for(place.engine.url, pool_size=1)
+    store = DbOutboxStore(engine)
+    pages = "SELECT idx_blks_hit + idx_blks_read FROM pg_statio_user_indexes WHERE indexrelname = 'acemq_outbox_order'"
+    async with place.engine.execution_options(isolation_level="REPEATABLE READ").begin() as backup:
+        await backup.exec_driver_sql("SELECT 1")
+        await fill(engine, "hot", 8_030, "NULL", key="repeat('h', 200)")
+        await place.execute("DELETE FROM acemq_outbox WHERE seq <= 8000")
+        floors(3_600)
+        first = await store.advance(1, [], 0)
+        second = await store.advance(1, ids_of(first), first.token)
+        for key in "az":
+            await fill(engine, key, 1, "NULL", key=f"'{key}'")
+        async with engine.begin() as connection:
+            await connection.exec_driver_sql("UPDATE acemq_outbox SET created_at = 9000 WHERE seq > 8030")
+        before = await reported(place, engine, pages)
+        third = await store.advance(4, ids_of(second), second.token)
+        read = await reported(place, engine, pages) - before
+    await engine.dispose()
+    assert ids_of(third) == ["hot8003", "a1", "z1", "hot8004"]
+    assert read < 150
 
 
 @POSTGRES
@@ -92,6 +122,30 @@ async def test_a_record_below_the_floor_by_age_does_not_wait_for_the_interval(pl
     async with mq.outbox(store).relay(interval=NEVER):
         await drained(store)
     assert log.ids == ["old", "new"]
+
+
+@POSTGRES
+async def test_a_floor_does_not_hide_the_records_ahead_of_a_retired_one(place, floors):
+    store = await place.outbox()
+    await pass_one(place, store, "first")
+    await place.add(store, *of_key("k", 4))
+    await place.execute("UPDATE acemq_outbox SET attempts = 10 WHERE id = 'k2'")
+    assert await fetched(store) == ["k0", "k1"]
+
+
+@POSTGRES
+async def test_an_old_retired_record_does_not_hide_that_the_index_is_slow(place, monkeypatch):
+    monkeypatch.setattr(outbox_floors, "ROWS_BETWEEN_PROBES", 1)
+    monkeypatch.setattr(outbox_floors, "FLOOR_SECONDS", 3_600)
+    store = await place.outbox()
+    async with place.engine.execution_options(isolation_level="REPEATABLE READ").begin() as backup:
+        await backup.exec_driver_sql("SELECT 1")
+        await fill(place.engine, "sent", 60_000, "NULL")
+        await place.execute("DELETE FROM acemq_outbox WHERE seq > 1")
+        await place.execute("UPDATE acemq_outbox SET attempts = 10")
+        for id in "ab":
+            await pass_one(place, store, id)
+        assert (await store.advance(1, [], 0)).is_partial
 
 
 def place_on(server):

@@ -176,8 +176,6 @@ class DjangoOutbox(DjangoStore[DbOutboxStore]):
     def __init__(self, alias: str) -> None:
         super().__init__(alias, DbOutboxStore)
 
-    # A relay uses `advance` only if the same class defines `claim` and `published`.
-
     async def claim(self, most: int, /) -> Any:
         return await self._call("claim", most)
 
@@ -186,6 +184,9 @@ class DjangoOutbox(DjangoStore[DbOutboxStore]):
 
     async def advance(self, most: int, published: Sequence[str], token: int, /) -> Any:
         return await self._call("advance", most, published, token)
+
+    original_methods: tuple[object, ...] = (claim, published, advance)
+    """If a subclass or a wrapper replaces one of these, a relay fetches one record of each key at a time."""
 
     def add_sync(self, record: OutboxRecord, within: Any, /) -> bool:
         return self.add_many_sync([record], within) == 1

@@ -129,6 +129,9 @@ class MemoryOutboxStore:
             row.leased_until = None
         return len(held)
 
+    original_methods: tuple[object, ...] = (claim, published, advance)
+    """If a subclass or a wrapper replaces one of these, a relay fetches one record of each key at a time."""
+
     async def failed(self, id: str, error: str, token: int, /) -> bool:
         return self._record_error(id, error, token)
 

@@ -319,6 +319,9 @@ class DbOutboxStore:
         statement = self._statements.published if self._keep else self._statements.delete_leased
         return await self._execute(statement, ids=[self._text_parameter(id) for id in ids], token=token)
 
+    original_methods: tuple[object, ...] = (claim, published, advance)
+    """If a subclass or a wrapper replaces one of these, a relay fetches one record of each key at a time."""
+
     async def failed(self, id: str, error: str, token: int, /) -> bool:
         return await self._count_failures({id: error}, token) == 1
 

@@ -44,6 +44,7 @@ class DueRecords:
         self._table = table
         self._kind = kind
         self._by_key = by_key
+        self._has_floor = has_floor
         now = NOW_MILLISECONDS[kind]
         # The condition is written exactly as in the index `{table}_order`, so that the planner can use that index.
         self._is_pending = "{0}.published_at IS NULL" if kind == "mysql" else "COALESCE({0}.published_at, 0) = 0"
@@ -83,7 +84,6 @@ class DueRecords:
     def with_clauses(self, lock: str = "") -> str:
         """Return the parts of a `WITH RECURSIVE` for PostgreSQL and SQLite. The last one is `due`."""
         t = self._table
-        is_pending = self._is_pending.format("f")
         measured = f"{_DUE_COLUMNS}, {self.bytes}"
         columns = measured if self._kind == "sqlite" else f"{_DUE_COLUMNS}, r.bytes"
         first_of_oldest = self._join("o.seq", f"{self.is_available} AND {self.is_first_of_key}", lock)
@@ -105,10 +105,9 @@ class DueRecords:
                 WHERE (SELECT count(*) FROM oldest) < :most AND (SELECT count(*) FROM looked_at) = :looked_at
             ),
             keys (order_key) AS (
-                SELECT (SELECT min(f.order_key) FROM {t} f WHERE {is_pending}) FROM others
+                SELECT {self._lowest_key("IS NOT NULL")} FROM others
                 UNION ALL
-                SELECT (SELECT min(f.order_key) FROM {t} f WHERE {is_pending} AND f.order_key > keys.order_key)
-                FROM keys WHERE keys.order_key IS NOT NULL
+                SELECT {self._lowest_key("> keys.order_key")} FROM keys WHERE keys.order_key IS NOT NULL
             ),
             keyed AS MATERIALIZED (
                 SELECT {columns} FROM keys {first_of_each_key}
@@ -154,10 +153,13 @@ class DueRecords:
 
     def behind(self, key: str, seq: str) -> str:
         """Return a query for the next pending records of a key. `turn` counts them."""
+        # MySQL found the first record with an earlier statement. A transaction may since have committed records on both
+        # sides of it, for another destination, and the later one must not go without the earlier one.
+        is_other = f"f.seq + 0 <> {seq}" if self._kind == "mysql" else f"f.seq > {seq}"
         return (
             f"SELECT seq, {seq} AS first_seq, row_number() OVER (ORDER BY seq) AS turn FROM ("
             f"SELECT f.seq FROM {self._table} f{self._by_key} "
-            f"WHERE {self.unlikely(f'f.order_key = {key}')} AND {self._is_pending.format('f')} AND f.seq > {seq} "
+            f"WHERE {self.unlikely(f'f.order_key = {key}')} AND {self._is_pending.format('f')} AND {is_other} "
             "ORDER BY f.seq LIMIT :most) of_key"
         )
 
@@ -179,6 +181,16 @@ class DueRecords:
     def unlikely(self, condition: str) -> str:
         """Tell SQLite that the condition is rare. Without that, it reads the whole table once it has statistics."""
         return f"likelihood({condition}, 0.00001)" if self._kind == "sqlite" else condition
+
+    def _lowest_key(self, condition: str) -> str:
+        """Return a query for the lowest key that has a pending record and meets the condition."""
+        is_pending = self._is_pending.format("f")
+        search = f"SELECT min(f.order_key) FROM {self._table} f WHERE {is_pending} AND f.order_key {condition}"
+        if not self._has_floor:
+            return f"({search})"
+        # A search that enters a key reads all its entries below the floor. So it stops before a key that is known.
+        known = f"(SELECT min(o.order_key) FROM oldest o WHERE o.order_key {condition})"
+        return f"COALESCE(({search} AND f.order_key < {known}), {known}, ({search}))"
 
     def _first_of_key(self, key: str) -> str:
         # Asked for an order, MySQL and MariaDB may read and sort all records of the key. The forced index has them in

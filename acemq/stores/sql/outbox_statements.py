@@ -183,9 +183,11 @@ class OutboxStatements:
             case "postgresql":
                 self.fetch = sql(fetch_on_postgresql(due.with_clauses(_LOCK), "due"))
                 undelayed = f"FROM {t} WHERE published_at IS NULL AND created_at < {DELAYED}"
+                # It reads many records, because retired ones may lie ahead of the slow part of the index.
+                oldest = f"SELECT 1 {undelayed} ORDER BY created_at LIMIT (SELECT {_TIMED_RECORDS})"
                 self.time_oldest = sql(
                     f"SELECT extract(epoch FROM clock_timestamp() - statement_timestamp()) "
-                    f"FROM (SELECT count(*) FROM (SELECT 1 {undelayed} ORDER BY created_at LIMIT 1) o) counted"
+                    f"FROM (SELECT count(*) FROM ({oldest}) o) counted"
                 )
                 self.find_writers = sql(
                     f"SELECT virtualtransaction, pid FROM pg_locks WHERE relation = CAST('{t}' AS regclass) "
@@ -196,7 +198,8 @@ class OutboxStatements:
                     f"WITH pending AS MATERIALIZED (SELECT seq, order_key, created_at, "
                     f"attempts >= :ceiling OR COALESCE(not_before, 0) > {now} AS is_held {undelayed}), "
                     f"held AS MATERIALIZED (SELECT CAST(order_key AS text) FROM pending WHERE order_key IS NOT NULL "
-                    f"AND is_held ORDER BY seq LIMIT {MAX_HELD_KEYS}) "
+                    f"GROUP BY order_key HAVING min(seq) = min(seq) FILTER (WHERE is_held) "
+                    f"ORDER BY min(seq) LIMIT {MAX_HELD_KEYS}) "
                     f"SELECT LEAST(min(seq), :seq) AS seq, LEAST(min(created_at), {now} - 1000) AS created_at, "
                     f"ARRAY(SELECT * FROM held) AS held_keys FROM pending "
                     f"WHERE CASE WHEN order_key IS NULL THEN NOT is_held ELSE order_key NOT IN (SELECT * FROM held) END"
@@ -370,6 +373,7 @@ def _with_numbers(statement: str, numbers: dict[str, int]) -> str:
     return _PARAMETER.sub(lambda found: f"{numbers[found[1]]:d}" if found[1] in numbers else found[0], statement)
 
 
+_TIMED_RECORDS = 400
 _LOCK = "FOR UPDATE OF r SKIP LOCKED"
 _PARAMETER = re.compile(r":(\w+)")
 _DEFAULT_TYPE = BigInteger()
