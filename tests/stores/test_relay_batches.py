@@ -7,6 +7,8 @@ import pytest
 from sqlalchemy import event
 
 from acemq import DbOutboxStore, MemoryOutboxStore
+from acemq.core.connection import runtime_of
+from acemq.core.transport import Published, PublishResult, TimedOut
 from acemq.transports.memory import MemoryBroker, delay
 from tests.stores.places import Place
 from tests.stores.test_relay import EACH, POSTGRES, SERVERS, drained, log, record
@@ -215,3 +217,20 @@ async def test_a_forwarding_wrapper_sees_each_record(mq, log):
     async with mq.outbox(Wrapper()).relay():
         await drained(store)
     assert seen == ["k0", "k1"]
+
+
+@pytest.mark.full
+async def test_no_record_passes_one_whose_confirm_is_missing(place, mq, log, monkeypatch):
+    producer = runtime_of(mq).producer
+    publish_copies = producer.publish_copies
+
+    async def lose_second_confirm(batch, within):
+        results = await publish_copies(batch, within)
+        return [PublishResult(Published.FAILED, TimedOut("no confirm"))] if len(log.ids) == 2 else results
+
+    monkeypatch.setattr(producer, "publish_copies", lose_second_confirm)
+    store = await place.outbox(max_attempts=1, lease=3_600)
+    await place.add(store, *of_key("k", 4))
+    async with mq.outbox(store).relay(interval=0.05), mq.outbox(store).relay(interval=0.05):
+        await drained(store)
+    assert log.ids == ["k0", "k1", "k1", "k2", "k3"]
