@@ -126,6 +126,14 @@ def test_a_claim_and_a_handler_give_up_a_silent_connection(bank):
     assert "rows: 3" in bank.manage("shell", "-c", "from branch.silence import main; main()", BROKER_URL="memory://")
 
 
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux counts traffic")
+@pytest.mark.parametrize("database", SERVERS)
+def test_a_stuck_query_and_a_stuck_commit_are_ended_but_no_pause(bank):
+    bank.manage("migrate", "--run-syncdb")
+    assert "rows: 1" in bank.manage("shell", "-c", "from branch.stalls import main; main()", BROKER_URL="memory://")
+
+
 @pytest.mark.parametrize("database", DATABASES)
 async def test_an_outbox_of_the_released_guide_keeps_its_records(bank, releases):
     released = os.pathsep.join((str(releases["97a44fb"]), bank.environment["PYTHONPATH"]))

@@ -71,11 +71,11 @@ def url(request):
 
 
 @asynccontextmanager
-async def proxied(url):
+async def proxied(url, **of_engine):
     async with Proxy(url.host, url.port) as proxy:
         make = create_async_engine if url.get_dialect().is_async else sa.create_engine
         options = {"prepare_threshold": None} if "psycopg" in url.drivername else {}
-        engine = make(url.set(port=proxy.port), connect_args=options)
+        engine = make(url.set(port=proxy.port), connect_args=options, **of_engine)
         await DbIdempotencyStore(engine).create()
         yield engine, proxy
         await drop_idle(engine)

@@ -3,7 +3,7 @@
 import asyncio
 import sys
 import time
-from contextlib import AsyncExitStack, asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager, nullcontext
 
 import pytest
 import sqlalchemy as sa
@@ -11,12 +11,13 @@ from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 
 import acemq
 from acemq import DbIdempotencyStore, RetryPolicy, Topology
-from acemq._drivers.sql.database import drop_idle
-from acemq._drivers.sql.watch import inspector, thread
+from acemq._drivers import sockets
+from acemq._drivers.sql.database import drop_idle, run_transaction
+from acemq._drivers.sql.watch import connections, inspector, thread
 from acemq._drivers.sql.watch.engines import note_worker, watch_of
 from acemq.jobs import Jobs
 from tests.drivers import test_watch
-from tests.drivers.test_watch import DRIVERS, become_worker, is_lost, on, pooler_before, proxied, rounds, run
+from tests.drivers.test_watch import DRIVERS, become_worker, is_lost, on, pooler_before, proxied, rounds, run, sync
 from tests.proxy import Proxy
 from tests.waiting import LIMIT_SECONDS, until
 
@@ -26,22 +27,128 @@ url, second_port, short_ticks = test_watch.url, test_watch.second_port, test_wat
 
 
 @asynccontextmanager
-async def with_own_line(url, *, is_worker=True):
+async def with_own_line(url, *, is_worker=True, **options):
     """The only connection in the pool leads through a proxy that no probe uses."""
-    async with proxied(url) as (engine, proxy), Proxy(url.host, url.port) as line:
+    async with proxied(url, **options) as (engine, proxy), Proxy(url.host, url.port) as line:
         if is_worker:
             await become_worker(engine)
         await drop_idle(engine)
         proxy.lead_to(line.port)
         await run(engine)
         proxy.lead_to(url.port)
-        await kernel_tick()
         yield engine, line
 
 
 async def kernel_tick():
     """Let the clock of the kernel advance, so that it knows which side has sent last."""
     await asyncio.sleep(0.02)
+
+
+def block(engine):
+    ticks = watch_of(sync(engine)).inspector
+    end = ticks.now + 6 * inspector.ROUND_TICKS
+    while ticks.now < end:
+        time.sleep(0.01)
+
+
+@pytest.fixture
+def unknown_order(monkeypatch):
+    """The kernel shows no wait, as after half an answer, or often right after a slow statement."""
+
+    def traffic_of(number):
+        traffic = sockets.traffic_of(number)
+        return traffic and traffic._replace(has_sent_last=False)
+
+    monkeypatch.setattr(connections, "traffic_of", traffic_of)
+
+
+CALLS = {
+    "statement": lambda connection: connection.exec_driver_sql("SELECT 1"),
+    "many": lambda connection: connection.execute(sa.text("SELECT :word"), [{"word": "a"}, {"word": "b"}]),
+    "bare": lambda connection: connection.exec_driver_sql("SELECT 1", execution_options={"no_parameters": True}),
+    "commit": sa.Connection.commit,
+    "rollback": sa.Connection.rollback,
+}
+
+
+@on("asyncpg", "pymysql")
+@pytest.mark.parametrize("call", CALLS)
+async def test_a_stuck_call_is_ended_although_the_kernel_shows_no_wait(url, call, unknown_order):
+    def work(connection):
+        connection.exec_driver_sql("SELECT 1")
+        line.strand()
+        CALLS[call](connection)
+
+    async with with_own_line(url) as (engine, line), asyncio.timeout(LIMIT_SECONDS):
+        with pytest.raises(sa.exc.DBAPIError):
+            await run_transaction(engine, nullcontext, work)
+
+
+@on("asyncmy")
+async def test_a_stuck_reset_of_the_pool_is_ended(url, unknown_order, caplog):
+    async with with_own_line(url) as (engine, line), asyncio.timeout(LIMIT_SECONDS), engine.connect():
+        line.strand()
+    assert "they get no answer" in caplog.text
+
+
+@on("psycopg", "asyncmy")
+async def test_a_stuck_ping_of_the_pool_is_ended(url):
+    async with with_own_line(url, pool_pre_ping=True) as (engine, line):
+        await kernel_tick()
+        line.strand()
+        await run(engine)
+
+
+@on("asyncmy")
+async def test_a_pause_after_a_command_without_an_answer_is_not_ended(url):
+    async with with_own_line(url) as (engine, _), engine.begin() as connection:
+        raw = (await connection.get_raw_connection()).driver_connection
+        if not hasattr(raw, "prepare"):
+            pytest.skip("this version prepares no statements")
+        statement = await raw.prepare("SELECT 1")
+        await kernel_tick()
+        await statement.close()
+        await rounds(engine, 6)
+
+
+@on("asyncpg")
+async def test_a_pause_is_not_ended_after_a_stuck_probe(url):
+    async with proxied(url) as (engine, proxy), Proxy(url.host, url.port) as line, engine.begin() as connection:
+        await connection.exec_driver_sql("SELECT 1")
+        proxy.lead_to(line.port)
+        watch_of(engine.sync_engine).inspector.rest()
+        await become_worker(engine)
+        proxy.lead_to(url.port)
+        line.strand()
+        await rounds(engine, 8)
+
+
+@on("psycopg")
+@pytest.mark.parametrize("event", ["do_execute", "commit"])
+async def test_a_later_listener_of_the_program_runs_once_and_may_pause(url, event):
+    calls = []
+    async with with_own_line(url) as (engine, _):
+        sa.event.listen(engine, event, lambda *_: calls.append(block(engine)))
+        await run(engine)
+    assert len(calls) == 1
+
+
+@on("asyncpg")
+async def test_a_stuck_commit_is_ended_after_a_listener_of_the_program(url, unknown_order):
+    async with with_own_line(url) as (engine, line):
+        sa.event.listen(engine.sync_engine, "commit", lambda _: line.strand())
+        assert await is_lost(engine)
+
+
+@on("asyncpg")
+async def test_an_answer_that_the_driver_has_read_outlasts_a_blocked_event_loop(url):
+    engine = create_async_engine(url)
+    await become_worker(engine)
+    async with engine.begin() as connection:
+        raw = (await connection.get_raw_connection()).driver_connection
+        raw.add_log_listener(lambda *_: block(engine))
+        await connection.exec_driver_sql("DO 'BEGIN PERFORM pg_sleep(1); RAISE NOTICE ''done''; END'")
+    await engine.dispose()
 
 
 @on(*DRIVERS)
@@ -96,10 +203,9 @@ async def test_a_login_that_is_stuck_beside_an_older_probe_is_given_up(url):
 
 @on("asyncpg", "asyncmy")
 @pytest.mark.slow
-async def test_once_goes_on_after_its_commit_was_stuck_in_a_proxy(url, name):
+async def test_once_goes_on_after_its_commit_was_stuck_in_a_proxy(url, name, unknown_order):
     async def book(message, unit):
         await unit.session.execute(sa.text("UPDATE account SET cents = cents + 1"))
-        await kernel_tick()
         line.strand()
 
     async with with_own_line(url) as (engine, line), acemq.connect(f"memory://{name}") as mq:
@@ -172,18 +278,11 @@ async def test_pauses_in_a_copy_a_pipeline_a_large_result_and_a_listener_are_not
 async def test_a_large_statement_outlasts_an_event_loop_that_is_blocked_half_way(url):
     engine = create_async_engine(url)
     await become_worker(engine)
-    ticks = watch_of(engine.sync_engine).inspector
-
-    def block():
-        end = ticks.now + 6 * inspector.ROUND_TICKS
-        while ticks.now < end:
-            time.sleep(0.01)
-
     async with engine.connect() as connection:
         raw = (await connection.get_raw_connection()).driver_connection
         length = await raw.prepare("SELECT length($1::text)")
         await kernel_tick()
-        asyncio.get_running_loop().call_soon(block)
+        asyncio.get_running_loop().call_soon(block, engine)
         assert await length.fetchval("x" * 30_000_000) == 30_000_000
     await engine.dispose()
 

@@ -78,6 +78,11 @@ def has_pipelines(raw: Any) -> bool:
     return hasattr(raw, "pipeline")
 
 
+def has_unanswered_commands(raw: Any) -> bool:
+    """Whether the driver prepares statements on MySQL, which does not answer when one is closed."""
+    return hasattr(raw, "thread_id") and hasattr(raw, "prepare")
+
+
 def lift_read_timeout(raw: Any) -> None:
     """Let the queries of PyMySQL take any time, unless the program has limited them."""
     if getattr(raw, "_read_timeout", None) is LOGIN_READ_TIMEOUT:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator
+from collections.abc import Callable, Generator, Sized
 from contextlib import closing, contextmanager, suppress
 from typing import Any
 from weakref import WeakKeyDictionary
@@ -26,6 +26,20 @@ def watch_alias(alias: str) -> None:
         if alias not in watches:
             watches[alias] = DjangoWatch(alias)
         watches[alias].is_worker = True
+
+
+def _run_query(execute: Callable[..., object], sql: object, values: object, is_many: bool, context: Any) -> object:
+    database = context["connection"]
+    watch = watches.get(database.alias)
+    # A generator of values may pause, and so may a wrapper of the program.
+    may_pause = (is_many and not isinstance(values, Sized)) or not all(map(_is_ours, database.execute_wrappers))
+    if watch is None or may_pause:
+        return execute(sql, values, is_many, context)
+    return watch.call(database, execute, sql, values, is_many, context)
+
+
+def _is_ours(wrapper: object) -> bool:
+    return str(getattr(wrapper, "__module__", "")).startswith("acemq.")
 
 
 def _lift_read_timeout(connection: Any, **_: object) -> None:
@@ -52,9 +66,20 @@ class DjangoWatch(Watch):
                 self.introduce(connection, raw)
         return connection
 
+    def call(self, database: Any, of_driver: Callable[..., object], *arguments: object) -> object:
+        """Make a call that only waits for the database, at least until `end_call`."""
+        if database.connection is None or (connection := self._states.get(database.connection)) is None:
+            return of_driver(*arguments)
+        return connection.call(of_driver, *arguments)
+
+    def end_call(self, database: Any) -> None:
+        self.state_of(database.connection).is_in_driver = False
+
     def _on_connect(self, connection: Any, **_: object) -> None:
         if self.is_worker and connection.alias == self._alias and connection.autocommit:
             self.state_of(connection.connection)
+            if _run_query not in connection.execute_wrappers:
+                connection.execute_wrappers.insert(0, _run_query)  # An open `execute_wrapper()` removes the last.
 
     def between_runs(self, database: Any) -> None:
         """Let Django replace a connection that the watch has ended, so that it costs the next run no attempt."""

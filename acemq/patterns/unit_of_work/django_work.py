@@ -101,6 +101,14 @@ class DjangoWork:
 
     def _note_commit(self) -> None:
         self._is_committed = True
+        if (watch := watches.get(self._alias)) is not None:
+            watch.end_call(self._database)  # The `on_commit` functions of the handler follow, and may take any time.
+
+    def _end_block(self) -> None:
+        if (watch := watches.get(self._alias)) is None:
+            self._block.close()
+        else:
+            watch.call(self._database, self._block.close)
 
     def check_open(self) -> None:
         """Django itself refuses a commit or a rollback within `atomic()`."""
@@ -120,7 +128,7 @@ class DjangoWork:
         self.others.end()
         self._is_open = False
         try:
-            self._block.close()
+            self._end_block()
         except Exception:
             if not self._is_committed:
                 raise
@@ -132,7 +140,7 @@ class DjangoWork:
             self._is_open = False
             transaction.set_rollback(True, self._alias)
             with suppress(Error):  # Django closes a connection that cannot roll back, and connects again at once
-                self._block.close()
+                self._end_block()
 
     def _rolled_back_error(self) -> AcemqError:
         return AcemqError(

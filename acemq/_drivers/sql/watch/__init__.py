@@ -1,5 +1,5 @@
 """One watch for each engine ends the connections of a server that is gone, and the transactions of frozen processes.
 
 `inspector.py` has the rules, `probes.py` gets their evidence, and `thread.py` runs them. `engines.py` shows the watch
-its connections, and `acemq/contrib/django/watch.py` does so for Django.
+its connections, and `calls.py` their waits. `acemq/contrib/django/watch.py` does both for Django.
 """

@@ -11,25 +11,45 @@ import weakref
 from collections.abc import Callable
 from contextlib import suppress
 from math import inf
-from typing import Any
+from typing import Any, TypeVar
+
+from sqlalchemy import Transaction
 
 from acemq._drivers.sockets import Traffic, borrow_socket, is_unacknowledged, keep_alive, shut_down, traffic_of
-from acemq._drivers.sql.driver_connection import has_pipelines, session_id, socket_number, user_name
+from acemq._drivers.sql.driver_connection import (
+    has_pipelines,
+    has_unanswered_commands,
+    session_id,
+    socket_number,
+    user_name,
+)
+
+R = TypeVar("R")
+
+_TURNS_OF_WAIT = 5
+"""An event loop needs several turns to pass an answer on, and the program may block it in each."""
 
 
 class QuietPeriod:
     """The time in which no byte has passed through a connection."""
 
-    def __init__(self, since: int, traffic: Traffic | None = None) -> None:
-        self.since, self.traffic = since, traffic
-        self.is_waiting = False
-        """Whether the client is known to wait for an answer."""
+    def __init__(self, since: int, *, is_in_call: bool = False) -> None:
+        self.since, self.is_in_call = since, is_in_call
+        self.traffic: Traffic | None = None
+        self.is_answer_due = is_in_call
+        self.turns = 0
+        """How often the client could have gone on since an answer is due."""
         self.explained_at = since
         """When the server has last shown that it runs the statement."""
         self.stuck_since: int | None = None
 
-    def note_waiting(self) -> None:
-        self.is_waiting = True
+    @property
+    def is_waiting(self) -> bool:
+        """Whether the client is known to wait for an answer."""
+        return self.turns >= _TURNS_OF_WAIT
+
+    def note_turns(self, turns: int) -> None:
+        self.turns = turns
 
 
 class WatchedConnection:
@@ -54,6 +74,11 @@ class WatchedConnection:
         self.is_of_worker: bool | None = None
         """Whether it was introduced as a connection of a worker. It is `None` before the introduction."""
         self.end_reason: str | None = None
+        self.is_in_driver = False
+        """A hook sets this during a call of the driver that runs no code of the program."""
+        self._ending: weakref.ref[Transaction] | None = None
+        self._before_ending: Traffic | None = None
+        self._has_unanswered_commands = has_unanswered_commands(raw)
         self._loop = None if loop is None else weakref.ref(loop)
         self._number = socket_number(raw)
         self.identity = _identity_of(self._number)
@@ -67,6 +92,21 @@ class WatchedConnection:
     def is_unreachable(self) -> bool:
         return is_unacknowledged(self._number)
 
+    def call(self, of_driver: Callable[..., R], *arguments: object) -> R:
+        try:
+            self.is_in_driver = True
+            return of_driver(*arguments)
+        finally:
+            self.is_in_driver = False
+
+    def note_ending(self, transaction: Transaction, *, may_pause: bool) -> None:
+        """Note a commit or rollback, which lasts while its transaction is active.
+
+        If the program `may_pause` first, it counts only when bytes have been sent and none have been received.
+        """
+        self._before_ending = traffic_of(self._number) if may_pause else None
+        self._ending = weakref.ref(transaction)
+
     def observe(self, now: int) -> None:
         """Update `quiet` from the counters of the kernel, which cost a statement nothing."""
         before = self.quiet.traffic
@@ -78,19 +118,33 @@ class WatchedConnection:
         has_received = before is not None and traffic.received_bytes != before.received_bytes
         if has_received:
             self.is_doubted = False
-        if before is None or has_received or traffic.sent_bytes != before.sent_bytes:
-            self.quiet = QuietPeriod(now)
+        is_in_call = not traffic.has_unread and (self.is_in_driver or self._is_ending(traffic))
+        has_sent = before is None or traffic.sent_bytes != before.sent_bytes
+        if has_received or has_sent or is_in_call != self.quiet.is_in_call:
+            self.quiet = QuietPeriod(now, is_in_call=is_in_call)
         self.quiet.traffic = traffic
-        if traffic.has_sent_last and not self.quiet.is_waiting:
-            self._note_waiting()
+        # No hook shows a ping, the fetch of a cursor, a commit of Django, or a call on the driver's own connection.
+        if traffic.has_sent_last and (not self._has_unanswered_commands or self.is_doubted or self.used_since is None):
+            self.quiet.is_answer_due = True
+        if self.quiet.is_answer_due and not self.quiet.is_waiting:
+            self._count_turn()
 
-    def _note_waiting(self) -> None:
-        """A blocked event loop may still have the rest of a large statement, so the wait counts once that has run."""
+    def _is_ending(self, traffic: Traffic) -> bool:
+        transaction = None if self._ending is None else self._ending()
+        if transaction is None or not transaction.is_active:
+            return False
+        if (before := self._before_ending) is None:
+            return True
+        return traffic.sent_bytes != before.sent_bytes and traffic.received_bytes == before.received_bytes
+
+    def _count_turn(self) -> None:
+        """All calls that gather in a blocked event loop count as one turn."""
+        turns = self.quiet.turns + 1
         if self._loop is not None and (loop := self._loop()) is not None:
             with suppress(RuntimeError):  # The loop is closed.
-                loop.call_soon_threadsafe(self.quiet.note_waiting)
+                loop.call_soon_threadsafe(self.quiet.note_turns, turns)
                 return
-        self.quiet.note_waiting()
+        self.quiet.note_turns(turns)
 
     def end(self, reason: str) -> None:
         self.end_reason = reason

@@ -18,12 +18,11 @@ from sqlalchemy.util import await_only
 from acemq._drivers.sql.address import endpoint_of
 from acemq._drivers.sql.borrowed_connection import is_borrowed
 
+from .calls import INFO_KEY, listen_to_statements, listen_to_transaction_ends
 from .connections import WatchedConnection
 from .logins import log_in_from_thread, log_in_on_loop
 from .probe import Probe
 from .thread import Watch
-
-_INFO_KEY = "acemq.watched"
 
 _watches: WeakValueDictionary[int, EngineWatch] = WeakValueDictionary()
 """The key is the id of the dialect, which an engine shares with its copies."""
@@ -59,6 +58,14 @@ class EngineWatch(Watch):
         event.listen(engine, "do_connect", self._log_in)
         event.listen(engine, "checkout", self._on_checkout, insert=True)
         event.listen(engine, "checkin", self._on_checkin)
+        if dialect.name != "postgresql":  # Its drivers send no rollback outside of a transaction.
+            event.listen(engine, "reset", self._on_reset)
+        listen_to_statements(dialect)
+
+    def introduce(self, connection: WatchedConnection, of_pep_249: object) -> None:
+        if self.is_worker:  # These listeners slow the statements of all engines, so other processes do without.
+            listen_to_transaction_ends()
+        super().introduce(connection, of_pep_249)
 
     def ensure_marked(self, pooled: PoolProxiedConnection) -> WatchedConnection:
         """Return the state of a connection, which may have left its pool before this process was a worker."""
@@ -76,9 +83,9 @@ class EngineWatch(Watch):
 
     def _state_of(self, pooled: PoolProxiedConnection) -> WatchedConnection:
         info = pooled.info
-        if _INFO_KEY not in info:
-            info[_INFO_KEY] = self.add(pooled.driver_connection)
-        connection: WatchedConnection = info[_INFO_KEY]
+        if INFO_KEY not in info:
+            info[INFO_KEY] = self.add(pooled.driver_connection)
+        connection: WatchedConnection = info[INFO_KEY]
         return connection
 
     def _log_in(self, dialect: Any, entry: ConnectionPoolEntry | None, arguments: Any, options: Any) -> Any:
@@ -96,7 +103,7 @@ class EngineWatch(Watch):
         else:
             made = log_in_from_thread(connect, pending, self.inspector.now)
         if probe is None and entry is not None:
-            entry.info[_INFO_KEY] = self.add(dialect.get_driver_connection(made))
+            entry.info[INFO_KEY] = self.add(dialect.get_driver_connection(made))
         return made
 
     def _on_checkout(self, of_pep_249: Any, entry: object, pooled: PoolProxiedConnection) -> None:
@@ -112,16 +119,22 @@ class EngineWatch(Watch):
                 try:
                     self.introduce(connection, of_pep_249)
                 finally:
-                    of_pep_249.commit()  # A rollback would undo the settings that the program has made on connecting.
+                    # A rollback would undo the settings that the program has made on connecting.
+                    connection.call(of_pep_249.commit)
             except Exception as error:  # A cluster may refuse the lock, and the connection then works without it.
                 if not connection.is_open or self._dialect.is_disconnect(error, of_pep_249, None):  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
                     raise exc.DisconnectionError("the server has ended this connection") from error
 
+    def _on_reset(self, of_pep_249: object, entry: ConnectionPoolEntry | None, state: object) -> None:
+        if entry is not None and (connection := entry.info.get(INFO_KEY)) is not None:
+            connection.is_in_driver = True
+
     def _on_checkin(self, of_pep_249: object, entry: ConnectionPoolEntry) -> None:
         # Without a connection, the entry has lost it, or has given it away for LISTEN.
-        if of_pep_249 is not None and (connection := entry.info.get(_INFO_KEY)) is not None:
+        if of_pep_249 is not None and (connection := entry.info.get(INFO_KEY)) is not None:
             connection.used_since = None
             connection.is_doubted = False
+            connection.is_in_driver = False
 
     def _on_dispose(self, engine: sa.Engine) -> None:
         if engine in self.engines:  # Spare copies come and go. A test may drop the database next.

@@ -72,7 +72,7 @@ class Inspector:
         with self._lock:
             self.now += 1
             self.connections -= {each for each in self.connections.copy() if not each.is_open}
-            for each in self._in_use():
+            for each in self.connections.copy():  # A pool pings a connection before it counts as used.
                 each.observe(self.now)
             if late := [each for each in self.connections.copy() if each.deadline < self.now]:
                 self._end(late, "it has not answered a claim in time")
@@ -186,14 +186,12 @@ class Inspector:
     def _end_stuck(self, inquiry: Inquiry, survey: Survey) -> None:
         """Two surveys must agree, because an answer may be on its way during the first."""
         stuck: list[WatchedConnection] = []
-        for each in self._in_use():
+        for each in self.connections.copy():
             quiet = each.quiet
             if each.server not in (None, survey.server) or quiet.since >= inquiry.asked_at:
                 continue
             if each.server is not None and survey.state_of(each) == "running":
                 quiet.explained_at = self.now
-                if quiet.traffic is not None and each.session in survey.slow_sessions:
-                    quiet.note_waiting()  # The kernel does not always know that an answer is due.
             if not _looks_stuck(each, survey):
                 quiet.stuck_since = None
             elif quiet.stuck_since is None:
@@ -226,17 +224,17 @@ class Inspector:
 
 def _looks_stuck(connection: WatchedConnection, survey: Survey) -> bool:
     quiet = connection.quiet
+    is_cut_off = connection.is_doubted and (quiet.is_waiting or quiet.traffic is None)
     if connection.is_pooled or (connection.server is None and not survey.is_direct):
-        may_wait = quiet.is_waiting or quiet.traffic is None
-        return connection.is_doubted and may_wait and not survey.slow_sessions
+        return is_cut_off and not survey.slow_sessions
     match survey.state_of(connection):
         case "running" | None:
             return False
         case "writing" if quiet.traffic is not None:
             return not quiet.traffic.has_unread
         case "idle":
-            return quiet.is_waiting or connection.is_doubted
+            return quiet.is_waiting or is_cut_off
         case "reading" if not connection.has_pipelines:
-            return quiet.is_waiting or connection.is_doubted
+            return quiet.is_waiting or is_cut_off
         case _:  # The program may pause after data that needs no answer.
-            return connection.is_doubted
+            return (quiet.is_waiting and quiet.is_in_call) or is_cut_off

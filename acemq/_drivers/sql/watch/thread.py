@@ -76,14 +76,14 @@ class Watch:
             self._wait_for_first_heartbeat()
         if connection.server is None and not connection.is_pooled:
             try:
-                rows = execute(of_pep_249, self._statements.locate(connection.session))
+                rows = connection.call(execute, of_pep_249, self._statements.locate(connection.session))
             except Exception:
                 connection.server = "a server that no probe finds"
                 raise
             connection.server = rows[0][0] if rows else None
             connection.is_pooled = not rows
         if self.is_worker and not connection.is_pooled:
-            execute(of_pep_249, self._statements.mark(self.id, connection.session))
+            connection.call(execute, of_pep_249, self._statements.mark(self.id, connection.session))
 
     def _wait_for_first_heartbeat(self) -> None:
         """Without a heartbeat, other workers could not tell a frozen process from one whose probe is refused."""
