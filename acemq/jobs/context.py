@@ -6,7 +6,7 @@ import inspect
 from collections.abc import Awaitable, Callable, Generator, Iterable, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
-from datetime import datetime
+from datetime import datetime, timedelta
 from enum import StrEnum
 from functools import partial
 from itertools import islice
@@ -88,6 +88,8 @@ class RunControl(Protocol):
     arguments: Mapping[str, object]
     cancelled: CancelReason | None
     has_new_attempts: bool
+    extra_seconds: float
+    """The time that a replay has spent on recorded timers, which does not count toward the timeout."""
     results: Mapping[str, Any]
     step_results: Mapping[str, Any]
 
@@ -118,7 +120,7 @@ class JobContext:
     @property
     def deadline(self) -> datetime:
         """When the job is cancelled for its timeout, by the worker's clock."""
-        return self._started_at + self._run.task.defaults.timeout
+        return self._started_at + self._run.task.defaults.timeout + timedelta(seconds=self._run.extra_seconds)
 
     @property
     def id(self) -> str:
@@ -497,6 +499,7 @@ class DirectCall:
     worker = ""
     results: Mapping[str, Any] = MappingProxyType({})
     step_results: Mapping[str, Any] = results
+    extra_seconds = 0.0
     steps: StepControl
 
     def __init__(self, task: Task[..., Any], arguments: Mapping[str, object]) -> None:

@@ -64,6 +64,8 @@ class FiredTimers(msgspec.Struct, omit_defaults=True):
     """The longest time that a replay must expect to wait for one of them."""
     goes_on: bool = False
     """The branch has set the next one, as a polling loop does."""
+    is_background: bool = False
+    """They belong to a loop that goes on beside the steps of other branches, as a heartbeat does."""
 
 
 class StepRetry(msgspec.Struct, frozen=True):

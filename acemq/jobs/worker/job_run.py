@@ -113,6 +113,7 @@ class JobRun:
     """Why the suspended job cannot continue until a person acts."""
     has_new_attempts = False
     """The run has recorded progress, after which the store counts it as the first attempt."""
+    extra_seconds = 0.0
     given_up: tuple[GivenUp, ...] = ()
     failed_steps: Sequence[str] = ()
     """The steps whose failures are final, if the handler has raised an error."""
@@ -154,7 +155,12 @@ class JobRun:
 
     @property
     def _time_left(self) -> float:
-        return self.began_at + self.task.defaults.timeout.total_seconds() - self._worker.clock.monotonic()
+        limit = self.task.defaults.timeout.total_seconds() + self.extra_seconds
+        return self.began_at + limit - self._worker.clock.monotonic()
+
+    def extend_time_limit(self, seconds: float) -> None:
+        self.extra_seconds += seconds
+        self._set_time_limit()
 
     def cancel(self, reason: CancelReason) -> None:
         """Ask the handler to stop, and abandon it if it has not after its time to end."""

@@ -3,6 +3,10 @@
 import asyncio
 
 
+def slow_step(job, seconds, name="check"):
+    return asyncio.create_task(job.step(name, asyncio.sleep, seconds))
+
+
 async def by_wait(task, seconds):
     done, _ = await asyncio.wait([task], timeout=seconds)
     return bool(done)

@@ -9,30 +9,9 @@ import pytest
 
 from acemq import JobContext, RetryPolicy
 from acemq.jobs.notes import notes_of
-from tests.jobs.workflows.races import RACES, by_wait
+from tests.jobs.workflows.races import RACES, by_wait, slow_step
 
 pytestmark = pytest.mark.virtual_time
-
-
-@pytest.fixture
-def replayed(world, start):
-    """Runs code three times in one job, and returns its results."""
-
-    async def replayed(code):
-        async def handler(job: JobContext):
-            results.append(await code(job))
-            for name in "ab":
-                await job.sleep(name, 60)
-
-        results = []
-        await world.result(await start(handler, retry=RetryPolicy.none()))
-        return results
-
-    return replayed
-
-
-def slow_step(job, seconds, name="check"):
-    return asyncio.create_task(job.step(name, asyncio.sleep, seconds))
 
 
 async def by_anyio(task, seconds):
@@ -117,9 +96,10 @@ async def test_a_timeout_is_found_again_after_a_change(replayed, change):
 
 
 @pytest.mark.parametrize("runs", [[1], [2, 3]])
-async def test_a_task_that_only_some_runs_have_holds_up_one_and_causes_no_timeout(replayed, runs):
+@pytest.mark.parametrize("ticks", [1, 99])
+async def test_a_task_that_only_some_runs_have_holds_up_at_most_one_and_causes_no_timeout(replayed, runs, ticks):
     async def keep_alive():
-        for _ in range(99):
+        for _ in range(ticks):
             await asyncio.sleep(0.4)
 
     async def code(job):
@@ -130,7 +110,7 @@ async def test_a_task_that_only_some_runs_have_holds_up_one_and_causes_no_timeou
         task.cancel()
         return round(time.monotonic() - began_at)
 
-    assert await replayed(code) == [5, 5 if runs == [1] else 0, 0]
+    assert await replayed(code) == [5, 5 if (runs, ticks) == ([1], 1) else 0, 0]
 
 
 async def test_branches_may_sleep_for_other_times_in_each_run(replayed, caplog):

@@ -36,6 +36,7 @@ class ChildRun:
     """The worker kills the process instead."""
     has_new_attempts = False
     step_results: Mapping[str, Any] = MappingProxyType({})
+    extra_seconds = 0.0
 
     def __init__(self, call: RunTask, arguments: Mapping[str, object], channel: Channel) -> None:
         self.call, self.arguments, self._channel = call, arguments, channel

@@ -13,7 +13,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from hashlib import blake2b
 from itertools import pairwise
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 
 from acemq._util.aio.loop_methods import wrap_method
 from acemq.core.reasons import flatten_errors
@@ -68,6 +68,8 @@ class Branch:
     """Unlike the number, it does not depend on what other branches have started."""
     timers: Sequence[BranchTimer] = ()
     has_unrecorded_timeout: bool = False
+    open_calls: int = 0
+    """The number of steps and waits that it or its descendants are in."""
     _counts: dict[str, int] = field(default_factory=dict[str, int])
 
     def count(self, function: str) -> int:
@@ -109,6 +111,16 @@ class Branches:
         self.timer_order: TimerOrder | None = None
         self.named = {self.root.name: self.root}
         self._alive = {task: self.root}
+        self._number_at_last_call = 0
+
+    def count_call(self, branch: Branch, change: Literal[1, -1]) -> None:
+        """A step or wait of this branch begins or ends."""
+        self._number_at_last_call = self.last_number
+        for each in branch.lineage():
+            each.open_calls += change
+
+    def has_run_beside_call(self, branch: Branch) -> bool:
+        return self.root.open_calls > 0 or branch.number <= self._number_at_last_call
 
     def current(self) -> Branch | None:
         """Return the branch that is running. The caller must be outside of steps and waits."""

@@ -67,7 +67,7 @@ class HandlerReplay:
         if not is_saga:  # A result does not say to which step of its saga it belongs.
             recorded.update(name for name in journal.entries if not name.startswith(PREFIX))
         self._unreached = recorded - excused.keys()
-        self._may_have_raced = False
+        self._may_have_raced = bool(timers.background)
         self.is_lenient = False
         """The run goes on although its code does not come to all records."""
 

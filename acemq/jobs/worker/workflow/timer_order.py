@@ -3,8 +3,8 @@
 A recorded step returns at once, so it would win each race against a timeout. Therefore a timer that fires beside other
 branches gets a note, and a replay fires it at the place of that note. The ticks of a polling loop share one note.
 
-A replay cuts ticks short while a recorded outcome waits for them. The last timeout of a branch takes its real time,
-because it may limit a call outside of steps, which needs its chance in a retry.
+A replay cuts ticks short only in a branch whose steps wait for them. Other timers, and the last timeout of a branch,
+take their real time, because they may pace or limit calls outside of steps. A loop in the background keeps no order.
 """
 
 from __future__ import annotations
@@ -54,7 +54,8 @@ class RecordedTimers:
 
     def may_cut_short(self, timer: BranchTimer) -> bool:
         is_tick = self.left > 1 or self.fired.goes_on or not self.is_last
-        return is_tick and timer.can_fire_early and self.has_number_of(timer) and self.has_delay_of(timer)
+        is_same = self.has_number_of(timer) and self.has_delay_of(timer)
+        return is_tick and is_same and timer.can_fire_early and timer.branch.open_calls > 0
 
 
 class TimerOrder:
@@ -66,12 +67,16 @@ class TimerOrder:
         journal: Journal,
         is_replaying: Callable[[], bool],
         wake: Callable[[], None],
+        extend_time_limit: Callable[[float], None],
     ) -> None:
         self._loop, self._journal, self._is_replaying, self._wake = loop, journal, is_replaying, wake
+        self._extend_time_limit = extend_time_limit
         self.recorded: dict[int, RecordedTimers] = {}
         """The notes to which the replay has yet to come, by their numbers."""
         self._branches: Branches | None = None
         self._held: list[BranchTimer] = []
+        self.background: set[tuple[str, str]] = set()
+        """The branch and the kind of timer of each loop in the background."""
         self._reached: dict[str, float] = {}
         """For each branch, the number of the latest note that it or its children have come to."""
         self._has_waited_in_vain = False
@@ -100,12 +105,20 @@ class TimerOrder:
             self._deferred.append(timer)
         elif not timer.can_race:
             timer.fire()
-        elif self._is_replaying():
-            self._held.append(timer)
-            self._wake()
-        else:
+        elif timer.is_between_calls and not self.is_recorded(timer):
+            timer.fire_unrecorded()
+        elif not self._is_replaying():
             self._count(timer)
             self._fire(timer)
+        elif self._is_in_background(timer):
+            timer.fire()
+        else:
+            self._held.append(timer)
+            self._wake()
+
+    def _is_in_background(self, timer: BranchTimer) -> bool:
+        is_known = (timer.branch.name, timer.kind) in self.background
+        return is_known and not timer.branch.open_calls and not self.is_recorded(timer)
 
     def _fire(self, timer: BranchTimer) -> None:
         self._woken[timer.branch] = None
@@ -128,6 +141,12 @@ class TimerOrder:
             fired.goes_on = any(
                 each.is_pending and (each.kind, each.number) == (kind, number) for each in branch.timers
             )
+            if not branch.open_calls and (not branch.task.done() or branch.task.cancelled()):
+                if (branch.name, kind) in self.background:
+                    continue
+                if fired.goes_on or fired.count > 1:
+                    fired.is_background = True
+                    self.background.add((branch.name, kind))
             self._journal.note("timers", branch.name, as_entry(fired))
         self._unnoted.clear()
         self._last_event_at = self._loop.time()
@@ -158,12 +177,15 @@ class TimerOrder:
     def expect(self, notes: Iterable[Note]) -> None:
         for note in notes:
             fired = msgspec.json.decode(note.data.payload, type=FiredTimers)
-            self.recorded[note.number] = RecordedTimers(note, fired, fired.count)
+            if fired.is_background:
+                self.background.add((note.name, fired.kind))
+            else:
+                self.recorded[note.number] = RecordedTimers(note, fired, fired.count)
         for last in {(each.note.name, each.fired.kind): each for each in self.recorded.values()}.values():
             last.is_last = True
 
     def note_new(self, timer: BranchTimer) -> None:
-        if any(each.has_number_of(timer) or each.has_delay_of(timer) for each in self.recorded.values()):
+        if any(each.note.name == timer.branch.name for each in self.recorded.values()):
             self._wake()
 
     def note_reached(self, branches: Iterable[Branch], note: Note | None) -> None:
@@ -196,7 +218,7 @@ class TimerOrder:
             found = list(filter(record.has_delay_of, timers)) or by_number
         return found[0] if found else None
 
-    def fire_next(self, before: Note | None, *, hurries: bool) -> bool:
+    def fire_next(self, before: Note | None) -> bool:
         """Fire a timer whose turn it is, if there is one.
 
         A note stands at the place of its last tick. Its earlier ticks may have alternated with those of other notes.
@@ -205,12 +227,14 @@ class TimerOrder:
             if before is not None and record.note.number > before.number:
                 break
             timer = self.timer_for(record) if place == 0 or record.left > 1 else None
-            if timer is not None and (timer in self._held or (hurries and record.may_cut_short(timer))):
+            if timer is not None and (timer in self._held or record.may_cut_short(timer)):
                 self._replay(record, timer)
                 return True
         return False
 
     def _replay(self, record: RecordedTimers, timer: BranchTimer) -> None:
+        # The timers of all earlier runs add up, and would leave a long workflow no time for its next step.
+        self._extend_time_limit(self._loop.time() - self._last_event_at)
         record.left -= 1
         if not record.left:
             del self.recorded[record.note.number]
@@ -229,9 +253,11 @@ class TimerOrder:
         return patience + record.fired.seconds
 
     def stop_waiting_for(self, record: RecordedTimers) -> bool:
-        """Fire the timer although its delay has grown, or go on without it. Returns whether it has fired."""
-        if (timer := self.timer_for(record)) is not None:
-            self._replay(record, timer)
+        """Go on without a timer, unless it is still to come. Returns whether the replay has kept its note."""
+        timer = self.timer_for(record)
+        if timer is not None and timer.number < record.fired.first + record.fired.count:
+            if timer.branch.open_calls:  # Its delay has grown.
+                self._replay(record, timer)
             return True
         if not (self.is_passed(record) or self._has_waited_in_vain):
             self._has_waited_in_vain = True
@@ -247,6 +273,6 @@ class TimerOrder:
     def restart_held(self) -> None:
         """Set those timers anew that need no more holding. A replay must not use up the time limit of a new step."""
         for timer in self.held():
-            if not (timer.can_race and self._is_replaying()):
+            if not (timer.can_race and self._is_replaying()) or self._is_in_background(timer):
                 self._held.remove(timer)
                 self._loop.call_later(timer.delay, timer.elapse)

@@ -52,6 +52,10 @@ class BranchTimer:
     def can_race(self) -> bool:
         return not self.branch.task.done() and any(self._branches.others())
 
+    @property
+    def is_between_calls(self) -> bool:
+        return not self._branches.has_run_beside_call(self.branch)
+
     def elapse(self) -> None:
         if not self.is_pending:
             return

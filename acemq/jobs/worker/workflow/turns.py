@@ -91,7 +91,9 @@ class BranchTurns:
         self.is_retrying = False
         """The fault is the error of a step, which is to run again before the handler acts on it."""
         self.failures = OpenFailures(self._journal)
-        self.timers = TimerOrder(self._worker.loop, self._journal, self._holds_timers, self._start_driver)
+        self.timers = TimerOrder(
+            self._worker.loop, self._journal, self._holds_timers, self._start_driver, self._run.extend_time_limit
+        )
         self._replay: HandlerReplay | None = None
         self._suspension: Suspension | None = None
         self._has_branched = False
@@ -302,16 +304,15 @@ class BranchTurns:
 
     async def _replay_timer(self, record: RecordedTimers) -> None:
         timers = self.timers
-        has_fired = timers.fire_next(self.replay.next_note, hurries=bool(self._blocked() or self.running))
-        if not has_fired:
+        if not timers.fire_next(self.replay.next_note):
             seconds = timers.seconds_for(record, self._patience) if self._has_free_branches() else 0
             limits_call = any(record.is_around(each.call.branch) for each in self._blocked())
             if self._still_seconds < seconds and not limits_call:
                 timers.end_new_sleeps(record)
-            has_fired = await self._stays_still(seconds) and timers.stop_waiting_for(record)
-        if has_fired:
-            self._wake()
-            await timers.until_seen()
+            if not (await self._stays_still(seconds) and timers.stop_waiting_for(record)):
+                return
+        self._wake()
+        await timers.until_seen()
 
     async def _release_timers(self) -> None:
         """A call is missing, and may come after a sleep that the earlier runs did not have."""

@@ -61,6 +61,8 @@ class Workflow:
     async def _guarded(self, call: WorkflowCall, work: Callable[[], Awaitable[T]]) -> T:
         """Keep an error of acemq's own from the handler, which would take it for the failure of its step."""
         token = IS_IN_CALL.set(True)
+        if (branches := self._run.branches) and call.branch:
+            branches.count_call(call.branch, 1)
         try:
             return await work()
         except LeaseLostError:
@@ -71,6 +73,8 @@ class Workflow:
             self.turns.fail(error)
         finally:
             IS_IN_CALL.reset(token)
+            if branches and call.branch:
+                branches.count_call(call.branch, -1)
         if RUNNING_STEP.get() is not None:
             raise Suspended(str(self.turns.fault))
         return await self.turns.until_left(call)
