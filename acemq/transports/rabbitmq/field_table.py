@@ -203,20 +203,17 @@ def _header_error(name: object, value: object, error: Exception) -> BadHeader:
 
 
 class _Layout:
-    """Reads tables that have the names and the lengths of a given one, and only texts and integers, in one step."""
+    """Reads in one step the tables with the names and lengths of a given one, and only texts, integers and booleans."""
 
     __slots__ = ("_heads", "_names", "_struct", "_texts")
 
     def __init__(self, like: Mapping[str, HeaderValue]) -> None:
-        sizes = {name: len(value.encode()) for name, value in like.items() if type(value) is str}
+        fields = [_head_and_format(name, value) for name, value in like.items()]
         self._names = tuple(like)
-        self._texts = tuple(sizes)
-        self._heads = tuple(
-            _encode_text_head(name, sizes[name]) if name in sizes else _encode_name(name) + b"l" for name in like
-        )
+        self._texts = tuple(name for name, value in like.items() if type(value) is str)
+        self._heads = tuple(head for head, _ in fields)
         """All bytes that are not values. A table that has them in the same places has this layout."""
-        values = (f"{sizes[name]}s" if name in sizes else "q" for name in like)
-        self._struct = Struct(">" + "".join(map("{}s{}".format, map(len, self._heads), values)))
+        self._struct = Struct(">" + "".join(f"{len(head)}s{of_value}" for head, of_value in fields))
 
     def read(self, raw: bytes) -> dict[str, HeaderValue] | None:
         """Return `None` for a table with another layout."""
@@ -230,6 +227,16 @@ class _Layout:
         except (StructError, UnicodeDecodeError):
             return None
         return entries
+
+
+def _head_and_format(name: str, value: HeaderValue) -> tuple[bytes, str]:
+    """Return the bytes before a value, and the format in which `Struct` reads it."""
+    if type(value) is str:
+        size = len(value.encode())
+        return _encode_text_head(name, size), f"{size}s"
+    if type(value) is bool:
+        return _encode_name(name) + b"t", "?"
+    return _encode_name(name) + b"l", "q"
 
 
 _MAX_LAYOUT_BYTES = 1_024

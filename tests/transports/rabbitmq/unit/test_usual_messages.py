@@ -65,9 +65,9 @@ def test_a_table_is_read_by_a_known_layout_like_without(message_id, layouts):
 
 
 def test_tables_that_differ_in_their_values_only_are_not_decoded_entry_by_entry(layouts, monkeypatch):
-    field_table.read_headers(field_table.encode({"attempt": 1, ID: "m-1", "città": "Zürich"})[4:])
+    field_table.read_headers(field_table.encode({"attempt": 1, ID: "m-1", "città": "Zürich", "own": True})[4:])
     monkeypatch.delattr(field_table, "decode")
-    other = {"attempt": -2, ID: "m-2", "città": "Münche"}
+    other = {"attempt": -2, ID: "m-2", "città": "Münche", "own": False}
     assert field_table.read_headers(field_table.encode(other)[4:]) == other
 
 
