@@ -189,6 +189,9 @@ async def connection_of(engine: AsyncEngine) -> AsyncGenerator[AsyncConnection]:
         with connecting():
             connection = await stack.enter_async_context(engine.connect())
         yield connection
+        if engine.dialect.name == "postgresql" and not connection.in_transaction():
+            stack.pop_all()
+            await connection.close()  # It waits for no server, so it needs no task that a cancellation cannot end.
 
 
 @contextmanager

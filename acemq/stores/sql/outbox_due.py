@@ -90,12 +90,14 @@ class DueRecords:
         first_of_each_key = self._join(self._first_of_key("keys.order_key"), self.is_available, lock)
         # SQLite would check `EXISTS` for each record of the backlog. At a limit of 0 it reads none.
         most = ":most * (SELECT count(*) FROM others)" if self._kind == "sqlite" else ":most"
+        # While the estimated cost is above its past average, PostgreSQL plans each call. A hidden limit keeps it low.
+        all_candidates = ":looked_at" if self._kind == "sqlite" else hidden("looked_at")
         return f"""
             looked_at AS MATERIALIZED (SELECT * FROM {self.oldest()}),
             candidates AS (
                 SELECT seq, created_at, id FROM (
                     SELECT *, min(seq) OVER (PARTITION BY order_key) AS first_seq FROM looked_at
-                ) o WHERE order_key IS NULL OR seq = first_seq ORDER BY created_at, id LIMIT :looked_at
+                ) o WHERE order_key IS NULL OR seq = first_seq ORDER BY created_at, id LIMIT {all_candidates}
             ),
             oldest AS MATERIALIZED (
                 SELECT {columns} FROM candidates o {first_of_oldest} ORDER BY o.created_at, o.id LIMIT :most
