@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import logging
 import re
+import threading
 from collections.abc import Callable, Iterable
 from functools import cache
 from typing import Any, Self
 
-from sqlalchemy import Connection, Engine, RootTransaction, event
+from sqlalchemy import Connection, Engine, Pool, RootTransaction, event
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
 from sqlalchemy.orm import Session
 
@@ -28,6 +29,7 @@ _WRITE = re.compile(
       | WITH \b .* [()] \s* (?: INSERT | UPDATE | DELETE | MERGE ) \b )""",
     re.IGNORECASE | re.DOTALL | re.VERBOSE,
 )
+_adding_listener = threading.Lock()
 
 
 class OtherSessions:
@@ -72,10 +74,10 @@ class OtherSessions:
                 case _:
                     pass
 
-    def add_connection(self, connection: Connection) -> None:
-        """Watch a connection that the handler has taken by itself."""
-        if self._is_handler_running and not self._is_lenient:
-            self.watch(connection, connection)
+    @property
+    def watches_new_connections(self) -> bool:
+        """Whether a connection that is taken now is the handler's own, and must not write."""
+        return self._is_handler_running and not self._is_lenient
 
     def watch(self, connection: Connection, owner: Session | Connection) -> None:
         if self._is_over:
@@ -175,9 +177,17 @@ def _note_session(session: Session, _: object, connection: Connection) -> None:
         others.watch(connection, session)
 
 
+def _note_checkout(*_: object) -> None:
+    """Listen to engines only when a handler takes a connection, because that slows each statement of the process."""
+    if isinstance(others := DIRECT_CALL_WATCHER.get(), OtherSessions) and others.watches_new_connections:
+        with _adding_listener:
+            if not event.contains(Engine, "engine_connect", _note_connection):
+                event.listen(Engine, "engine_connect", _note_connection)
+
+
 def _note_connection(connection: Connection) -> None:
-    if isinstance(others := DIRECT_CALL_WATCHER.get(), OtherSessions):
-        others.add_connection(connection)
+    if isinstance(others := DIRECT_CALL_WATCHER.get(), OtherSessions) and others.watches_new_connections:
+        others.watch(connection, connection)
 
 
 def _check_django_query(execute: Callable[..., object], statement: object, *rest: Any) -> object:
@@ -194,4 +204,4 @@ def _warn_once(text: str) -> None:
 
 DJANGO_QUERIES = django.QueryWrapper(_check_django_query)
 event.listen(Session, "after_begin", _note_session)
-event.listen(Engine, "engine_connect", _note_connection)
+event.listen(Pool, "checkout", _note_checkout)

@@ -209,8 +209,11 @@ class OnceRun:
 
     async def _purge(self, inbox: DbIdempotencyStore) -> None:
         """Delete expired claims from time to time."""
+        claims = len(self._by_key)
+        if hasattr(inbox, "count_unless_purge_is_due") and inbox.count_unless_purge_is_due(claims):
+            return  # This spares a timer, and a thread its wait for the event loop.
         if hasattr(inbox, "purge_periodically"):  # a program may have an inbox of its own
-            await self._place.await_on_loop(_purge_in_time(inbox, claims=len(self._by_key)))
+            await self._place.await_on_loop(_purge_in_time(inbox, claims))
 
 
 async def _purge_in_time(inbox: DbIdempotencyStore, claims: int) -> None:

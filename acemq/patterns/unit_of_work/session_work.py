@@ -126,8 +126,9 @@ class SessionWork:
 
     async def prepare_commit(self) -> None:
         assert self._transaction is not None
-        # The dependency may reset the tenant, or expunge the rows, before the commit would write them.
-        await self._in_session(lambda session: session.flush())
+        if self._stages.before.calls:
+            # The dependency may reset the tenant, or expunge the rows, before the commit would write them.
+            await self._in_session(lambda session: session.flush())
         self._transaction.allow_commit()
         if not self._transaction.outlives_dependency:
             await self.commit()

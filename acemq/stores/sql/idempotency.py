@@ -119,6 +119,13 @@ class DbIdempotencyStore(TableStore):
     async def release(self, key: str, token: int, /) -> bool:
         return await self._update_held(self._statements.release, key, token, timedelta())
 
+    def count_unless_purge_is_due(self, claims: int, /) -> bool:
+        """Called by `once`. It counts these claims, or returns False if they need `purge_periodically`."""
+        if self._claims_until_purge <= claims:
+            return False
+        self._claims_until_purge -= claims
+        return True
+
     async def purge_periodically(self) -> None:
         """Purge at the first call and at every 500th. Call it for each claim, outside of the caller's transaction."""
         self._claims_until_purge -= 1
