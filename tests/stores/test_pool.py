@@ -8,6 +8,7 @@ from sqlalchemy.ext.asyncio import create_async_engine
 
 import acemq
 from acemq import DbJobStore, DbOutboxStore
+from acemq._drivers.sql.engines import connection_of
 from tests.jobs.databases import async_engine, changed
 from tests.proxy import Proxy
 
@@ -59,3 +60,17 @@ async def test_a_call_that_waits_for_the_pool_of_a_file_can_be_cancelled(tmp_pat
         with pytest.raises(TimeoutError):
             await asyncio.wait_for(store.pending_count(), 0.05)
     await engine.dispose()
+
+
+@pytest.mark.parametrize("driver", ["asyncpg", "psycopg"])
+async def test_no_cancellation_can_come_between_a_commit_on_postgresql_and_the_return_to_the_pool(driver, postgres_url):
+    engine = create_async_engine(postgres_url.replace("postgresql:", f"postgresql+{driver}:"))
+    has_waited = asyncio.Event()
+    async with connection_of(engine) as connection:
+        await connection.execution_options(isolation_level="AUTOCOMMIT")
+        await connection.exec_driver_sql("SELECT 1")
+        await connection.commit()
+        asyncio.get_running_loop().call_soon(has_waited.set)
+    found = has_waited.is_set(), engine.pool.checkedout()
+    await engine.dispose()
+    assert found == (False, 0)
