@@ -363,7 +363,7 @@ async def test_5_000_requests_without_an_answer_leave_nothing_behind(mq: AceMQ, 
         await mq.purge(queue)
     assert mq.requests.waiting == 0
     assert mq.requests.timed_out == 5_001
-    assert len(asyncio.all_tasks()) <= tasks
+    await until(lambda: len(asyncio.all_tasks()) <= tasks)  # The channel of the last purge may still be closing.
     assert sum((objects() - before).values()) < 50
 
 
