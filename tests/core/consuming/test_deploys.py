@@ -9,6 +9,7 @@ import acemq
 from acemq import PartitionFailure, Topology
 from acemq.core.connection import runtime_of
 from acemq.core.transport import Settlement, Verb
+from acemq.patterns.ordered.head_queue import PartitionSubscription
 from acemq.transports.memory import MemoryBroker, Profile
 from tests.core.consuming.crashing import crash
 from tests.waiting import until
@@ -204,15 +205,21 @@ async def test_the_returns_during_a_long_halt_do_not_count_as_crashes(url, mq, n
             raise OSError("away")
         handled.append(message.payload)
 
+    async def mark_return(subscription, hold, mark=PartitionSubscription.mark_return):
+        await mark(subscription, hold)
+        is_returned.set()
+
     monkeypatch.setattr("acemq.patterns.ordered.failures.HALT_PAUSE_SECONDS", (0.6, 0.6))
-    is_away, deliveries, handled = True, set(), []
+    monkeypatch.setattr(PartitionSubscription, "mark_return", mark_return)
+    is_away, deliveries, handled, is_returned = True, set(), [], asyncio.Event()
     async with acemq.connect(url) as first:
         old, new = [await each.ordered(name, int).partitions(1).keyed_by(str).declare() for each in (first, mq)]
         await old.send_many([1, 2])
         consumer = await old.consume(apply, hold=0.4)
         await until(lambda: len(deliveries) > 16)
         if end == "crash while returned":
-            await asyncio.sleep(0.5)
+            is_returned.clear()
+            await is_returned.wait()
         is_away = False
         if end != "recovery":
             await crash(first)
