@@ -190,7 +190,8 @@ async def test_no_word_is_broken_at_a_narrow_terminal(terminal: Open, dead: str,
         ("topology", "plan", "--topology", "tests.cli.shop:topology"),
     ):
         known, shown = (_shown(terminal(*words, *more, columns=columns)) for more in (("--wide",), ()))
-        assert max(map(len, shown.splitlines())) <= columns, shown
+        # A command to copy stays one line.
+        assert all(len(line) <= columns or line.startswith("  acemq ") for line in shown.splitlines()), shown
         assert set(shown.split()) <= set(known.split()), shown
 
 
