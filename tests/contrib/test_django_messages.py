@@ -150,9 +150,10 @@ async def test_the_commands_and_the_deck_see_messages_and_jobs(bank):
     assert "Alembic" not in overview
     assert overview.count("run `manage.py migrate`") >= 2
     bank.manage("migrate", "--run-syncdb")
-    program = "from acemq.contrib.django import *; from bank.tasks import *; enqueue(confirm, 1)\n"
+    program = "from acemq.contrib.django import *; from bank.tasks import *\n"
+    program += "enqueue(confirm.options(expires_in=0.01), 1)\n"
     bank.manage("shell", "-c", program + CLIENT + "client.post('/deposits/ada/1')")
-    execute(bank.url, "UPDATE acemq_outbox SET attempts = 10", "UPDATE acemq_jobs SET payload = '[[['")
+    execute(bank.url, "UPDATE acemq_outbox SET attempts = 10")
     with bank.worker():
         await until(lambda: bank.count("acemq_jobs") == 0)
 
