@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import random
 from collections import defaultdict
 from collections.abc import AsyncIterator
@@ -168,17 +167,17 @@ async def test_ten_kills_at_random_moments_lose_nothing_and_keep_the_order_of_fi
     running = [workers.start(rabbit_url, ledger=plan) for _ in range(2)]
     for worker in running:
         await worker.ready()
-    sending = asyncio.create_task(ledger.send_many(entries(200, *keys, seconds=0.02)))
+    all_entries = list(entries(200, *keys, seconds=0.02))
     dice = random.Random(5)
-    for _ in range(10):
+    for first in range(0, len(all_entries), 1_000):  # Each kill has entries left, however slowly a worker starts.
         seen = len(recorder.lines("began"))
+        await ledger.send_many(all_entries[first : first + 1_000])
         more = dice.randrange(50, 400)
         await until(lambda seen=seen, more=more: len(recorder.lines("began")) >= seen + more, within=60)
         which = dice.randrange(2)
         kill(running[which], recorder)
         running[which] = workers.start(rabbit_url, ledger=plan)
         await running[which].ready()
-    await sending
     await until(lambda: len(set(recorder.ids("ended"))) == 50 * 200, within=200)
     expect_order(recorder, 200, *keys)
 
