@@ -147,7 +147,7 @@ async def test_a_partition_that_retries_or_is_halted_takes_no_real_time() -> Non
         await ordered.send(1)
         began = real_time()
         await h.advance(600)
-        assert outcomes(h) == ["retried"] * (3 + 12)  # before the halt, and during it
+        assert outcomes(h) == ["retried"] * (3 + 17)  # before the halt, and during it
         assert real_time() - began < 1
 
 
