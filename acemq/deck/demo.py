@@ -123,7 +123,7 @@ class Airline:
         await self._sleep(SECOND * (2 + minutes_late % 5) / 10)
 
     async def _render(self, job: JobContext, airport: str, pages: int = 6) -> None:
-        self._fail_if(TemplateMissing, airport, f"there is no template for {airport}")
+        self._fail_if(TemplateMissing, airport, "the template of the airport report is missing")
         for page in range(pages):
             job.progress(100 * page // pages, f"page {page + 1} of {pages}")
             await self._sleep(3 * SECOND)
