@@ -69,6 +69,8 @@ class RedisConnection:
         driver.redirect_data(self._read_replies)
         self.reader = self._loop.create_task(self._wait_for_end(), name=f"acemq redis {node}", context=Context())
         """Ends when the connection has ended."""
+        # An event loop that ends can cancel the task before its first line, so a `finally` in it would not run.
+        self.reader.add_done_callback(lambda _: self.abort())
 
     @classmethod
     async def open(
@@ -144,6 +146,7 @@ class RedisConnection:
         if self._replies:
             discard_unsent(self._stream)
         self._stream.abort()
+        self._driver.forget_stream()
         if self._timer is not None:
             self._timer.cancel()
         while self._replies:
@@ -156,9 +159,6 @@ class RedisConnection:
             await driver.read_response(disconnect_on_error=False)
         except exceptions.RedisError as error:
             self.abort(str(error))
-        finally:
-            self.abort()
-            await driver.disconnect(nowait=True)
 
     def _read_replies(self, data: bytes) -> None:
         self._waited = 0.0

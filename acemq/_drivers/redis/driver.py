@@ -91,6 +91,10 @@ class RedisPyConnection(Connection):
     def is_at_end(self) -> bool:
         return self._reader is None or self._reader.at_eof()
 
+    def forget_stream(self) -> None:
+        """Call this after closing the stream. `disconnect` would need a task, which an ending event loop cancels."""
+        self._writer = None
+
     def redirect_data(self, on_data: Callable[[bytes], None]) -> None:
         """Pass all further bytes to `on_data`. The driver would need a turn of the event loop to return a reply."""
         reader: Any = self._reader

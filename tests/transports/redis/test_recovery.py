@@ -395,3 +395,12 @@ async def test_closing_at_the_end_of_the_event_loop_returns_deliveries(client, r
     await asyncio.to_thread(asyncio.run, leave_it_running())
     assert (await client.transport.depth("q")).ready == 5
     assert not await client.transport.is_claimed("q")
+
+
+async def test_connection_that_opens_as_the_event_loop_ends_is_closed(redis_server):
+    (node,) = parse(redis_server.url)[0].nodes
+    opened = await connection.RedisConnection.open(node, database=0, credentials=None, context=None)
+    opened.reader.cancel()
+    await asyncio.wait([opened.reader])
+    assert opened.lost == "it was closed"
+    assert not opened._driver.is_connected
