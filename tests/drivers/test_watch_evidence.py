@@ -100,6 +100,32 @@ async def test_a_stuck_ping_of_the_pool_is_ended(url):
 
 
 @on("asyncmy")
+async def test_a_stuck_call_on_the_connection_of_the_driver_is_ended(url):
+    async with with_own_line(url) as (engine, line), engine.connect() as connection:
+        raw = (await connection.get_raw_connection()).driver_connection
+        await kernel_tick()
+        line.strand()
+        with pytest.raises(engine.dialect.dbapi.OperationalError):
+            await asyncio.wait_for(raw.cursor().execute("SELECT 1"), LIMIT_SECONDS)
+        await connection.invalidate()
+
+
+@on("asyncmy")
+async def test_a_cursor_whose_last_rows_are_stuck_is_ended(url):
+    rows = "SELECT repeat('x', 100000) UNION ALL SELECT repeat('x', 100000) UNION ALL SELECT get_lock(database(), 600)"
+    async with with_own_line(url) as (engine, line), engine.connect() as connection, engine.connect() as holder:
+        await holder.exec_driver_sql("SELECT get_lock(database(), 0)")
+        result = await connection.stream(sa.text(rows))
+        fetching = asyncio.create_task(result.all())
+        await rounds(engine, 6)
+        assert not fetching.done()
+        line.strand()
+        await holder.exec_driver_sql("SELECT release_lock(database())")
+        with pytest.raises(sa.exc.DBAPIError):
+            await asyncio.wait_for(fetching, LIMIT_SECONDS)
+
+
+@on("asyncmy")
 async def test_a_pause_after_a_command_without_an_answer_is_not_ended(url):
     async with with_own_line(url) as (engine, _), engine.begin() as connection:
         raw = (await connection.get_raw_connection()).driver_connection

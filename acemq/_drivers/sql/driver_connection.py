@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import selectors
+import weakref
+from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 LOGIN_READ_TIMEOUT = 10.0
@@ -78,9 +81,17 @@ def has_pipelines(raw: Any) -> bool:
     return hasattr(raw, "pipeline")
 
 
-def has_unanswered_commands(raw: Any) -> bool:
-    """Whether the driver prepares statements on MySQL, which does not answer when one is closed."""
-    return hasattr(raw, "thread_id") and hasattr(raw, "prepare")
+def make_read_check(raw: Any) -> Callable[[], bool] | None:
+    """Return a function that tells any thread whether asyncmy waits for bytes, or `None` for another driver."""
+    # asyncmy has one or the other, depending on its version.
+    for source, waiter in (("_proto", "_read_waiter"), ("_reader", "_waiter")):
+        if hasattr(reader := getattr(raw, source, None), waiter):
+            return partial(_is_set, weakref.ref(reader), waiter)
+    return None
+
+
+def _is_set(owner: Callable[[], object], name: str) -> bool:
+    return getattr(owner(), name, None) is not None
 
 
 def lift_read_timeout(raw: Any) -> None:

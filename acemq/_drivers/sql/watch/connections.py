@@ -18,7 +18,7 @@ from sqlalchemy import Transaction
 from acemq._drivers.sockets import Traffic, borrow_socket, is_unacknowledged, keep_alive, shut_down, traffic_of
 from acemq._drivers.sql.driver_connection import (
     has_pipelines,
-    has_unanswered_commands,
+    make_read_check,
     session_id,
     socket_number,
     user_name,
@@ -78,7 +78,7 @@ class WatchedConnection:
         """A hook sets this during a call of the driver that runs no code of the program."""
         self._ending: weakref.ref[Transaction] | None = None
         self._before_ending: Traffic | None = None
-        self._has_unanswered_commands = has_unanswered_commands(raw)
+        self._is_reading = make_read_check(raw)
         self._loop = None if loop is None else weakref.ref(loop)
         self._number = socket_number(raw)
         self.identity = _identity_of(self._number)
@@ -118,13 +118,15 @@ class WatchedConnection:
         has_received = before is not None and traffic.received_bytes != before.received_bytes
         if has_received:
             self.is_doubted = False
-        is_in_call = not traffic.has_unread and (self.is_in_driver or self._is_ending(traffic))
+        is_reading = self._is_reading is not None and self._is_reading()
+        is_in_call = not traffic.has_unread and (is_reading or self.is_in_driver or self._is_ending(traffic))
         has_sent = before is None or traffic.sent_bytes != before.sent_bytes
         if has_received or has_sent or is_in_call != self.quiet.is_in_call:
             self.quiet = QuietPeriod(now, is_in_call=is_in_call)
         self.quiet.traffic = traffic
         # No hook shows a ping, the fetch of a cursor, a commit of Django, or a call on the driver's own connection.
-        if traffic.has_sent_last and (not self._has_unanswered_commands or self.is_doubted or self.used_since is None):
+        # With asyncmy, sending last shows no wait: MySQL does not answer when a prepared statement is closed.
+        if traffic.has_sent_last and (self._is_reading is None or self.is_doubted):
             self.quiet.is_answer_due = True
         if self.quiet.is_answer_due and not self.quiet.is_waiting:
             self._count_turn()
