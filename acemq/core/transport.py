@@ -403,7 +403,7 @@ class TransportState(msgspec.Struct, frozen=True, kw_only=True):
     partly_blocked: str | None = None
     """The broker's reason while it refuses publishes to some queues, such as those on one node of a cluster."""
     publishes_apart: bool = False
-    """Publishes have a connection of their own that works, whatever the phase is."""
+    """Publishes have a connection of their own that works in each phase."""
 
 
 class SubscriptionPhase(StrEnum):
