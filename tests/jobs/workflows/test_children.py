@@ -230,6 +230,26 @@ async def test_calls_that_differ_only_in_an_option_are_different_jobs(world, job
     assert world.calls == ["remind"] * 3
 
 
+@pytest.mark.parametrize(
+    ("first", "second", "warnings"),
+    [
+        ({}, {}, 1),
+        ({}, {"delay": HOUR}, 0),
+        ({"dedupe": Dedupe("a", Until.DONE)}, {"dedupe": Dedupe("b", Until.DONE)}, 0),
+    ],
+)
+async def test_equal_calls_get_a_warning_in_the_first_run(world, jobs, start, caplog, first, second, warnings):
+    child = jobs.task("child")(world.do)
+
+    async def handler(job: JobContext):
+        await job.step("start", jobs.enqueue_many, [child.options(**each).call("a") for each in (first, second)])
+
+    await start(handler)
+    await world.advance(DAY)
+    assert world.calls == ["a", "a"]
+    assert caplog.text.count("enqueues equal calls") == warnings
+
+
 async def test_a_due_time_from_the_clock_makes_no_other_job(world, jobs, start):
     child, tomorrow = jobs.task("child")(world.do), world.clock.now() + DAY
 

@@ -75,8 +75,10 @@ class ChildIds:
         self._step, self._worker, self._journal = step, worker, journal
         self._earlier: dict[str, list[_EnqueuedCall]] | None = None
         """The calls that earlier runs have recorded, and that this one has not repeated yet."""
+        self._latest: dict[str, _EnqueuedCall] = {}
         self._is_over = False
         self._has_new_calls = False
+        self._has_equal_calls = False
 
     @contextmanager
     def in_force(self) -> Generator[None]:
@@ -86,12 +88,22 @@ class ChildIds:
         finally:
             self._is_over = True  # A task that the step has started keeps the context.
             IDS_OF_STEP.reset(token)
-            if self._earlier and any(self._earlier.values()) and self._has_new_calls:
-                log.warning(
-                    "step %r of job %s has run again, and has enqueued calls with other arguments or options as "
-                    "further jobs; if they stand for its earlier calls, compute those values in a step before it",
-                    self._step, self._journal.job.id,
-                )  # fmt: skip
+            self._warn_of_unclear_calls()
+
+    def _warn_of_unclear_calls(self) -> None:
+        """Only the program knows whether these calls repeat earlier ones."""
+        if self._earlier and any(self._earlier.values()) and self._has_new_calls:
+            log.warning(
+                "step %r of job %s has run again, and has enqueued calls with other arguments or options as "
+                "further jobs; if they stand for its earlier calls, compute those values in a step before it",
+                self._step, self._journal.job.id,
+            )  # fmt: skip
+        if self._has_equal_calls:
+            log.warning(
+                "step %r of job %s enqueues equal calls, so a later run that skips finished work would enqueue too "
+                "few; give each call its own argument or dedupe key",
+                self._step, self._journal.job.id,
+            )  # fmt: skip
 
     async def _with_ids(self, jobs: Sequence[NewJob]) -> Sequence[NewJob]:
         loop = self._worker.loop
@@ -111,6 +123,9 @@ class ChildIds:
         for job in jobs:
             after = tuple(changed[each].id if each in changed else each for each in job.after)
             call = self._call_of(job, after)
+            if not job.dedupe and call.key in self._latest and self._latest[call.key].is_due_like(call):
+                self._has_equal_calls = True
+            self._latest[call.key] = call
             equals = self._earlier.get(call.key, [])
             if earlier := next((each for each in equals if job.dedupe or each.is_due_like(call)), None):
                 equals.remove(earlier)
