@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from benches.page import table
-from tests.versions.sets import NEWEST, OLDEST, lower_bounds
+from tests.versions.sets import NEWEST, OLDEST, lower_bounds, minor_caps
 
 
 def versions_table() -> str:
@@ -12,5 +12,8 @@ def versions_table() -> str:
     servers = sorted({each.name for each in (*OLDEST.servers, *NEWEST.servers)})
     rows = [(name, *(column.get(name, "–") for column in columns)) for name in ("Python", *servers)]
     bounds = lower_bounds()
-    rows += [(f"`{name}`", bounds[name], "latest", "latest") for name in sorted(bounds, key=str.lower)]
+    caps = minor_caps()
+    for name in sorted(bounds, key=str.lower):
+        newest = f"below {caps[name]}" if name in caps else "latest"
+        rows.append((f"`{name}`", bounds[name], newest, newest))
     return table(("", "oldest", "`make test`", "newest"), rows)

@@ -116,6 +116,15 @@ SETS = {each.name: each for each in (NEWEST, OLDEST)}
 
 def lower_bounds() -> dict[str, str]:
     """The lower bound of each library that acemq or one of its extras for users needs, and of aio-pika."""
+    return _bounds(r">=([\w.]+)")
+
+
+def minor_caps() -> dict[str, str]:
+    """The upper bound of each such library that is held back within its major version."""
+    return _bounds(r">=[\w.]+,<(\d+\.[\d.]+)")
+
+
+def _bounds(pattern: str) -> dict[str, str]:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
     extras = project["optional-dependencies"]
     requirements = [
@@ -123,5 +132,5 @@ def lower_bounds() -> dict[str, str]:
         *(each for extra in re.findall(r"[\w-]+(?=[,\]])", extras["all"][0]) for each in extras[extra]),
         *(each for each in extras["dev-tests"] if each.startswith("aio-pika")),
     ]
-    found = (re.match(r"([\w-]+)(?:\[.*\])?>=([\w.]+)", each) for each in requirements)
+    found = (re.match(r"([\w-]+)(?:\[.*\])?" + pattern, each) for each in requirements)
     return {each[1]: each[2] for each in found if each}
