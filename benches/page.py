@@ -145,7 +145,7 @@ _MAIN = {
     },
     "ordered": {
         "consume, 8 partitions, 1,000 keys, a handler of 20 ms, concurrency=128, of the default": (
-            "RabbitMQ: ordered queue with `concurrency=128`, handlers of 20 ms"
+            "RabbitMQ: 128 keys at once instead of 8, handlers of 20 ms"
         )
     },
     "rabbitmq": {
@@ -190,6 +190,7 @@ _HEADLINE = {
     ("A whole service: rate", "SQLAlchemy and aio-pika"),
     ("A whole service: median latency", "SQLAlchemy and aio-pika"),
     ("Its worker on a backlog, with a batch handler", "SQLAlchemy and aio-pika"),
+    ("RabbitMQ: 128 keys at once instead of 8, handlers of 20 ms", "ordered queue"),
     ("RabbitMQ: publish, 256 awaiting a confirm", "aio-pika"),
     ("RabbitMQ: consume", "aio-pika"),
     ("RabbitMQ: median latency at 200 messages/s", "aio-pika"),

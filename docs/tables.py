@@ -38,7 +38,7 @@ from docs.explained import DIAGNOSTICS, ERRORS
 from docs.job_tables import job_numbers, job_reasons
 from docs.metric_tables import job_metrics, metrics
 from docs.versions import versions_table
-from tests.soak.day_results import stored_days_table
+from tests.soak.day_results import stored_days_headline, stored_days_table
 from tests.soak.results import stored_headline, stored_table
 
 ROOT = Path(__file__).parent.parent
@@ -337,6 +337,7 @@ TABLES: dict[str, Callable[[], str]] = {
     "tested-versions": versions_table,
     "soak": stored_table,
     "soak-bad-day": stored_days_table,
+    "soak-bad-day-headline": stored_days_headline,
     "soak-headline": stored_headline,
     "packages": packages,
     **{f"api-{subject}": partial(api, subject) for subject in SUBJECTS},

@@ -1,4 +1,6 @@
-"""The figures of a bad day, and the manual's table of the stored days."""
+"""The figures of a bad day, and what the README and the manual show of the stored days."""
+
+from math import ceil
 
 import msgspec
 
@@ -42,11 +44,33 @@ class DayResult(msgspec.Struct, frozen=True, kw_only=True):
         return "\n".join([_table([self]), *([f"FAILED: {each}" for each in self.failures] or ["passed"])])
 
 
+def stored_days_headline(folder=STORED_DAYS):
+    """Return the paragraph of the README."""
+    days = _stored(folder)
+    figures = [figure for day in days for figure in day.figures]
+    longest = max(figure.value for figure in figures if "standstill" in figure.name)
+    missed = [figure for figure in figures if not figure.holds]
+    outcome = "Each was booked once and in order."
+    if any(map(_is_final_check, missed)):
+        outcome = "The final check of the results failed."
+    bounds = f"Of {len(figures):,} measurements, {len(missed) or 'none'} exceeded the bound."
+    return (
+        f"On the [bad day](docs/reference/soak.md#the-bad-day), a service took {sum(day.payments for day in days):,} "
+        "payments through failovers, frozen\n"
+        f"processes and rollbacks, without an operator. {outcome}\n"
+        f"Apart from the outages themselves, no account stood still for more than {ceil(longest)} s. {bounds}"
+    )
+
+
 def stored_days_table(folder=STORED_DAYS):
+    return _table(_stored(folder))
+
+
+def _stored(folder):
     days = [msgspec.json.decode(path.read_bytes(), type=DayResult) for path in sorted(folder.glob("*.json"))]
     if not days:
         raise ValueError('no bad day is stored; run make soak ARGS="--bad-day --store"')
-    return _table(days)
+    return days
 
 
 def _table(days):
@@ -65,7 +89,10 @@ def _table(days):
     return table(("", "bound", *(day.broker for day in days)), rows)
 
 
+def _is_final_check(figure):
+    return figure.bound == 0 and ":" not in figure.name
+
+
 def _is_shown(figure):
-    is_final_check = figure.bound == 0 and ":" not in figure.name
     is_wait = any(words in figure.name for words in ("standstill", "wait of", "after the next one"))
-    return is_wait or is_final_check or not figure.holds
+    return is_wait or _is_final_check(figure) or not figure.holds

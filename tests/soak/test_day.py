@@ -3,7 +3,7 @@
 import pytest
 
 from tests.bad_day import Figure
-from tests.soak.day_results import DayResult, stored_days_table
+from tests.soak.day_results import DayResult, stored_days_headline, stored_days_table
 
 
 def day_on(broker, *figures):
@@ -23,3 +23,12 @@ def test_the_table_has_the_longest_standstill_of_each_event_and_each_broken_boun
         "| scaling: standstill, s | 5 | 4 | – |",
         "| scaling: moves | 0 | 0 | 3 |",
     ]
+
+
+def test_the_readme_has_the_longest_standstill_and_admits_each_failure(tmp_path):
+    day_on("Redis 8", Figure("scaling: standstill, s", 7.4, 5), Figure("lost effects", 0, 0)).store(tmp_path)
+    headline = stored_days_headline(tmp_path)
+    assert "once and in order" in headline
+    assert "more than 8 s. Of 2 measurements, 1 exceeded" in headline
+    day_on("PostgreSQL 15", Figure("lost effects", 1, 0)).store(tmp_path)
+    assert "once and in order" not in stored_days_headline(tmp_path)
