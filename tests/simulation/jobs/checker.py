@@ -214,7 +214,7 @@ def attempts_are_counted_and_on_time(scenario, history):
 
 
 def _wrong_due_time(scenario, history, run, change, wait):
-    # jobs.md: "limits retries and waits by `Ack` or `JobSnooze`, from the first due time"
+    # jobs.md: "counts from the time when the job was first due. It limits retries, and the waits"
     if run.cancelled:
         return
     if abs(change.due - change.store_time - wait) > SLACK_SECONDS:
@@ -264,7 +264,7 @@ def locks_keep_jobs_in_order(scenario, history):
     jobs.md: "A requeued job takes its old place, behind the job that has the lock by then."
     jobs.md: "A worker that is frozen or cut off from the store can still write after the next job has begun."
     jobs.md: "So can a handler that ignores its cancellation."
-    jobs.md: "After the store's clock has stepped back, a newer job can get the lock first."
+    jobs.md: "get the lock first if its transaction commits first, or if the store's clock has jumped back."
     """
     for lock in sorted({scenario.source_of(label).lock for label in history.labels()} - {None}):
         labels = [label for label in history.labels() if scenario.source_of(label).lock == lock]

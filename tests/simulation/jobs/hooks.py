@@ -16,7 +16,7 @@ def each_death_gets_one_hook(scenario, history):
 
     jobs.md: "Workers enqueue the `on_death` task once for each dead job"
     jobs.md: "no matter which process has recorded the death"
-    jobs.md: "A job that an operator requeues or deletes before a worker has read its death can miss its hook."
+    jobs.md: "may not run if an operator requeues or deletes the dead job before a worker has noticed it."
     """
     for label in dict.fromkeys([*history.labels(), *(hook.label for hook in history.hooks)]):
         deaths = _deaths(scenario, history, label)

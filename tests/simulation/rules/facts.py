@@ -62,7 +62,7 @@ def verdict_of(scenario, history, run):
     if isinstance(flow, Stream) and run.result in ("retry_later", "release", "in_progress"):
         return "fatal"
     if is_once(flow) and _has_lost_transaction(run):
-        # messages.md: "fails only if that claim succeeds and the connection is lost again."
+        # messages.md: "only a second lost connection counts as a failed attempt."
         runs = [each for each in history.runs_in(history.delivery_of(run)) if each.began <= run.began]
         verdict = "retry" if sum(map(_has_lost_transaction, runs)) > 1 else None
     if verdict != "retry" or (isinstance(flow, Ordered) and flow.on_failure == "RETRY_IN_PLACE"):
