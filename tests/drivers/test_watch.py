@@ -281,10 +281,10 @@ async def test_a_worker_whose_pooler_is_full_is_not_taken_for_frozen(url, postgr
         async with proxied(url) as (engine, _), proxied(second) as (other, _), AsyncExitStack() as stack:
             await become_worker(engine)
             await become_worker(other)
-            mark = sa.text(f"SELECT {statements.MARK_TRANSACTION}").bindparams(watch=watch_of(engine.sync_engine).id)
+            mark = sa.text(f"SELECT {statements.MARK_TRANSACTION}")
             for _ in range(4):
                 holder = await stack.enter_async_context(engine.begin())
-                await holder.execute(mark)
+                await holder.execute(mark, watch_of(engine.sync_engine).mark_of_claim()._asdict())
             await rounds(other, 2 * probes.FROZEN_ROUNDS + 3)
 
 

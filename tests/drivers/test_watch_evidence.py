@@ -227,7 +227,7 @@ async def test_a_login_that_is_stuck_beside_an_older_probe_is_given_up(url):
             await waiting
 
 
-@on("asyncpg", "asyncmy")
+@on("asyncpg", "asyncmy", "pgbouncer")
 @pytest.mark.slow
 async def test_once_goes_on_after_its_commit_was_stuck_in_a_proxy(url, name, unknown_order):
     async def book(message, unit):
@@ -372,3 +372,56 @@ async def test_transactions_that_fill_a_pooler_are_not_ended(url, postgres_url, 
             await rounds(engine, 8)
             await holder.commit()
             await waiting
+
+
+@pytest.fixture
+def short_pool_wait(monkeypatch):
+    monkeypatch.setattr(inspector, "POOL_WAIT_TICKS", 20)
+
+
+@on("pgbouncer")
+@pytest.mark.parametrize("way", ["to_server", "to_client"])
+async def test_a_query_that_is_stuck_before_a_pooler_is_ended(url, way, short_pool_wait):
+    async with with_own_line(url, is_worker=way == "to_server") as (engine, line):
+        line.swallow(way)
+        assert await is_lost(engine)
+        await run(engine)
+
+
+@on("pgbouncer")
+async def test_a_large_result_that_is_stuck_before_a_pooler_is_ended(url, short_pool_wait):
+    await test_a_large_result_that_is_stuck_half_way_is_ended(url)
+
+
+@on("pgbouncer")
+async def test_slow_work_and_pauses_outlast_the_longest_wait_for_a_pooler(url, short_pool_wait):
+    async def many_short_statements():
+        async with engine.begin() as connection:
+            await connection.execute(sa.text("SELECT pg_sleep(:seconds)"), [{"seconds": 0.25}] * 20)
+
+    async def pause_in_a_copy():
+        async with engine.begin() as connection:
+            raw = (await connection.get_raw_connection()).driver_connection
+            await raw.execute("CREATE TABLE lines (line text)")
+            async with raw.cursor().copy("COPY lines FROM STDIN") as copying:
+                await kernel_tick()
+                await copying.write("x\n" * 50_000)
+                await rounds(engine, 9)
+
+    async with proxied(url) as (engine, _):
+        await become_worker(engine)
+        async with engine.begin() as pausing:
+            await pausing.exec_driver_sql("SELECT 1")
+            await run(engine, "SELECT pg_sleep(5)")
+            await many_short_statements()
+            await pause_in_a_copy()
+
+
+@on("pgbouncer")
+@pytest.mark.slow
+async def test_a_slow_query_behind_a_pooler_is_not_judged_by_another_server(url, second_port, short_pool_wait):
+    async with proxied(url) as (engine, proxy), engine.begin() as connection:
+        with pooler_before(f"postgresql://test@{url.host}:{second_port}/{url.database}") as second:
+            proxy.lead_to(second.port)
+            watch_of(engine.sync_engine).inspector.rest()
+            await connection.exec_driver_sql("SELECT pg_sleep(5)")

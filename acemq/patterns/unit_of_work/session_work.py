@@ -15,7 +15,7 @@ from sqlalchemy.orm import Session
 
 from acemq._drivers.sql.joining import writing_connection, writing_engine
 from acemq._drivers.sql.watch.engines import EngineWatch, watch_of
-from acemq._drivers.sql.watch.statements import CLAIMING_WATCH
+from acemq._drivers.sql.watch.statements import CLAIM_MARK, NO_MARK
 from acemq.core.consuming import MAX_STORE_CALL_SECONDS
 from acemq.core.reasons import no_answer
 from acemq.patterns.unit_of_work.function import Stages
@@ -83,11 +83,18 @@ class SessionWork:
         return claim
 
     async def _claim_on_loop(self, session: AsyncSession, key: str, retention: timedelta) -> IdempotencyClaim:
-        token = CLAIMING_WATCH.set(0 if self._engine_watch is None else self._engine_watch.mark_of_claims)
+        if (watch := self._engine_watch) is None:
+            mark = NO_MARK
+        elif watch.is_direct:
+            mark = watch.mark_of_claim()
+        else:
+            connecting = session.run_sync(lambda plain: watch.ensure_marked(writing_connection(plain).connection))
+            mark = watch.mark_of_claim(await _within_limit(connecting))
+        token = CLAIM_MARK.set(mark)
         try:
             return await _within_limit(self.inbox.claim_within(key, session, retention=retention))
         finally:
-            CLAIMING_WATCH.reset(token)
+            CLAIM_MARK.reset(token)
 
     async def claim_new(self, keys: Sequence[str], retention: timedelta) -> dict[str, IdempotencyClaim]:
         def claim(session: Session) -> dict[str, IdempotencyClaim]:

@@ -18,7 +18,7 @@ from acemq._drivers.sql.errors import is_duplicate_key, is_lock_timeout, is_roll
 from acemq._drivers.sql.home_schema import HomeSchema, visible_schema
 from acemq._drivers.sql.install_lock import stable_hash
 from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
-from acemq._drivers.sql.watch.statements import CLAIMING_WATCH
+from acemq._drivers.sql.watch.statements import CLAIM_MARK
 from acemq._util.checks import check_range
 from acemq.core.clock import Duration, check_duration
 from acemq.core.security import CredentialsSource, Tls
@@ -283,7 +283,7 @@ class DbIdempotencyStore(TableStore):
         legacy = claims.legacy_key(connection, key)
         if sql.try_lock is not None:
             given["lock"] = stable_hash(self._table.fullname, key)
-            given["watch"] = CLAIMING_WATCH.get()
+            given["watch"], given["client"] = CLAIM_MARK.get()
             both_keys = () if legacy is None else (key, legacy)
             for each in both_keys:
                 lock = {"lock": stable_hash(self._table.fullname, each)}

@@ -8,7 +8,7 @@ import os
 import socket
 import sys
 import weakref
-from collections.abc import Callable
+from collections.abc import Callable, Set
 from contextlib import suppress
 from math import inf
 from typing import Any, TypeVar
@@ -42,6 +42,9 @@ class QuietPeriod:
         self.explained_at = since
         """When the server has last shown that it runs the statement."""
         self.stuck_since: int | None = None
+        self.possible_sessions: Set[int] | None = None
+        """Behind a pooler, the sessions that may have the statement. It is `None` while that may wait for one."""
+        self.may_be_on_other_server = False
 
     @property
     def is_waiting(self) -> bool:
@@ -71,6 +74,8 @@ class WatchedConnection:
         """The server of its session. It is `None` before the introduction, and behind a pooler."""
         self.is_pooled = False
         """Whether the introduction has shown that it leads to a pooler."""
+        self.first_server: str | None = None
+        """The server that has answered the introduction, also through a pooler."""
         self.is_of_worker: bool | None = None
         """Whether it was introduced as a connection of a worker. It is `None` before the introduction."""
         self.end_reason: str | None = None

@@ -8,9 +8,14 @@ In each round, the probes ask their servers for the sessions. A connection is en
 - The other machine no longer acknowledges its packets.
 
 A pooler hides the server and the session of a connection, and a full one can be as silent as a frozen one. Behind a
-pooler, a connection is therefore judged only if it is *doubted*: a probe got no answer, a newer probe or another server
-did answer, and the connection has received nothing since. A server that no probe has reached is not judged either, as
-it may be running the statement while its address leads elsewhere. Such waits are reported as `standstill`.
+pooler, a connection is therefore judged only in three cases:
+
+- The mark of its claim shows its session.
+- It is *doubted*: a probe got no answer, a newer probe or another server did answer, and it has received nothing since.
+- It has waited for longer than a pooler lets it wait for a session, and the slow work of that moment has ended.
+
+A server that no probe has reached is not judged, as it may be running the statement while its address leads elsewhere.
+Such waits are reported as `standstill`.
 
 Time is counted in ticks of about a second, so a process that was itself frozen does not blame the server.
 """
@@ -23,7 +28,7 @@ from collections.abc import Callable, Iterable
 
 import msgspec
 
-from .connections import PendingLogin, WatchedConnection
+from .connections import PendingLogin, QuietPeriod, WatchedConnection
 from .probe import Probe, Survey
 from .probes import Inquiry, ServerProbes
 
@@ -33,6 +38,8 @@ ROUND_TICKS = 5
 SILENCE_TICKS = 15
 STUCK_TICKS = 15
 STANDSTILL_TICKS = 40
+POOL_WAIT_TICKS = 130
+"""By default, PgBouncer ends a wait for a session after 120 s (`query_wait_timeout`)."""
 _SEARCH_TICKS = 60
 """New probes look for the server of a connection for this time after its login, and while it is in use."""
 
@@ -190,8 +197,10 @@ class Inspector:
             quiet = each.quiet
             if each.server not in (None, survey.server) or quiet.since >= inquiry.asked_at:
                 continue
-            if each.server is not None and survey.state_of(each) == "running":
+            if (each.server is not None or each.is_pooled) and survey.state_of(each) == "running":
                 quiet.explained_at = self.now
+            if each.is_pooled:
+                _narrow_possible_sessions(each, survey, inquiry.asked_at)
             if not _looks_stuck(each, survey):
                 quiet.stuck_since = None
             elif quiet.stuck_since is None:
@@ -222,12 +231,32 @@ class Inspector:
             each.end(reason)
 
 
+def _narrow_possible_sessions(connection: WatchedConnection, survey: Survey, asked_at: int) -> None:
+    quiet = connection.quiet
+    if survey.server != connection.first_server:
+        quiet.may_be_on_other_server = True
+    if quiet.possible_sessions is not None:
+        quiet.possible_sessions &= survey.slow_sessions
+    elif asked_at - quiet.since >= POOL_WAIT_TICKS:
+        quiet.possible_sessions = frozenset(survey.slow_sessions)
+
+
+def _is_run_by_no_session(quiet: QuietPeriod, survey: Survey) -> bool:
+    if quiet.possible_sessions is None or quiet.may_be_on_other_server or not quiet.is_waiting:
+        return False
+    states = {survey.sessions[each] for each in quiet.possible_sessions}
+    # Outside of a call, the program may pause within a statement.
+    return "running" not in states if quiet.is_in_call else not states
+
+
 def _looks_stuck(connection: WatchedConnection, survey: Survey) -> bool:
     quiet = connection.quiet
     is_cut_off = connection.is_doubted and (quiet.is_waiting or quiet.traffic is None)
-    if connection.is_pooled or (connection.server is None and not survey.is_direct):
-        return is_cut_off and not survey.slow_sessions
-    match survey.state_of(connection):
+    state = survey.state_of(connection)
+    is_hidden = state is None if connection.is_pooled else connection.server is None and not survey.is_direct
+    if is_hidden:
+        return (is_cut_off and not survey.slow_sessions) or _is_run_by_no_session(quiet, survey)
+    match state:
         case "running" | None:
             return False
         case "writing" if quiet.traffic is not None:

@@ -45,10 +45,13 @@ class Survey(msgspec.Struct, frozen=True):
     user: object = None
     """MySQL shows only the sessions of this user."""
     slow_sessions: Set[int] = frozenset()
-    """Their statements have taken over a second. Behind a pooler, each may belong to any connection."""
+    """They are busy with work that began over a second ago. Behind a pooler, each may belong to any connection."""
+    clients: Mapping[int, SessionState] = {}
+    """The states of this watch's claims behind a pooler, by the number that the pooler has given their connection."""
 
     def state_of(self, connection: WatchedConnection) -> SessionState | None:
-        return None if connection.session is None else self.sessions.get(connection.session)
+        states = self.clients if connection.is_pooled else self.sessions
+        return None if connection.session is None else states.get(connection.session)
 
 
 class Probe:
@@ -120,6 +123,7 @@ class Probe:
             orphans={(session, began) for _, _, session, _, began, *_ in rows if began is not None},
             user=self._connection.user,
             slow_sessions={session for _, _, session, _, _, is_slow, *_ in rows if is_slow},
+            clients={client: state for _, _, _, state, _, _, client, *_ in rows if client is not None},
         )
 
     def _end(self, connection: object, session: int, transaction: int) -> None:

@@ -11,20 +11,34 @@ from __future__ import annotations
 from collections.abc import Set
 from contextlib import closing
 from contextvars import ContextVar
-from typing import Any, TypeAlias
+from typing import Any, NamedTuple, TypeAlias
 
 HEARTBEAT_SECONDS = 20
 """A heartbeat is valid for this time."""
 
 _MARK = 0x6163_656D
 _TRANSACTION_MARK = _MARK + 1
+_CLIENT_MARK = _MARK + 2
 _HEARTBEAT = 0x6164_0000
 """These are first keys of locks on PostgreSQL. A heartbeat adds the low 16 bits of the server's time in seconds."""
 
-MARK_TRANSACTION = f"pg_try_advisory_xact_lock_shared({_TRANSACTION_MARK}, CAST(:watch AS integer))"
+MARK_TRANSACTION = (
+    f"pg_try_advisory_xact_lock_shared({_TRANSACTION_MARK}, CAST(:watch AS integer)) "
+    f"AND pg_try_advisory_xact_lock_shared({_CLIENT_MARK}, CAST(:client AS integer))"
+)
 """A claim on PostgreSQL includes this condition, because a connection to a pooler has no session to mark."""
-CLAIMING_WATCH = ContextVar("acemq claiming watch", default=0)
-"""The id of the watch for that condition. With 0, the mark has no effect."""
+
+
+class ClaimMark(NamedTuple):
+    """The parameters of that condition. With 0, a mark has no effect."""
+
+    watch: int = 0
+    client: int = 0
+    """The number that a pooler has given the connection."""
+
+
+NO_MARK = ClaimMark()
+CLAIM_MARK = ContextVar("acemq claim mark", default=NO_MARK)
 
 
 def execute(connection: Any, statement: str) -> list[Any]:
@@ -38,8 +52,8 @@ class PostgresStatements:
     _SERVER = "extract(epoch FROM pg_postmaster_start_time())::text"
 
     def locate(self, session: int) -> str:
-        """Return the server of a session, or no row behind a pooler. It only reads, so it is routed as queries are."""
-        return f"SELECT {self._SERVER} WHERE pg_backend_pid() = {session}"
+        """Return the server, and whether this is that session. It only reads, so it is routed as queries are."""
+        return f"SELECT {self._SERVER}, pg_backend_pid() = {session}"
 
     def mark(self, watch: int, session: int) -> str:
         return f"SELECT pg_try_advisory_lock_shared({_MARK}, {watch}) WHERE pg_backend_pid() = {session}"
@@ -48,20 +62,25 @@ class PostgresStatements:
         """Renew the heartbeat, and return a row for each session.
 
         The columns are the server, the own session unless this is a replica, a session, its state, its transaction if
-        it is an orphan, and whether it has a slow statement. Behind a pooler, heartbeats stay on any session, so each
-        survey releases those on its own that are no longer evidence. A full pooler also stops a heartbeat. It is known
-        to have room if a session with that heartbeat is idle, or has served this watch, too.
+        it is an orphan, whether it is busy with slow work, and its client if a claim of this watch has marked that.
+
+        Behind a pooler, heartbeats stay on any session, so each survey releases those on its own that are no longer
+        evidence. A full pooler also stops a heartbeat. It is known to have room if a session with that heartbeat is
+        idle, or has served this watch, too.
         """
         second = "floor(extract(epoch FROM clock_timestamp()))::bigint"
         return f"""
 WITH locks AS (
-    SELECT pid, classid::bigint AS kind, objid::bigint AS watch FROM pg_locks
+    SELECT pid, classid::bigint AS kind, objid::int AS watch FROM pg_locks
     WHERE locktype = 'advisory' AND objsubid = 2 AND mode = 'ShareLock'
 ), heartbeats AS (
     SELECT *, ({second} - kind) & 65535 AS age FROM locks
     WHERE kind - {_HEARTBEAT} BETWEEN 0 AND 65535
 ), marks AS (
     SELECT * FROM locks WHERE kind IN ({_MARK}, {_TRANSACTION_MARK})
+), clients AS (
+    SELECT DISTINCT pid, locks.watch AS client FROM locks JOIN marks USING (pid)
+    WHERE locks.kind = {_CLIENT_MARK} AND locks.watch <> 0 AND marks.watch = {watch}
 ), stopped AS (
     SELECT * FROM heartbeats WHERE watch <> {watch} AND watch IN (SELECT watch FROM marks)
     AND watch NOT IN (SELECT watch FROM heartbeats WHERE age <= {HEARTBEAT_SECONDS})
@@ -81,14 +100,18 @@ SELECT {self._SERVER},
         SELECT pid FROM marks JOIN frozen USING (watch)
         UNION ALL
         SELECT pid FROM locks WHERE kind = {_MARK} AND watch = {watch} AND pid <> ALL(ARRAY{sorted(own)}::int[])
+        UNION ALL
+        SELECT pid FROM clients WHERE client <> ALL(ARRAY{sorted(own)}::int[])
     ) AND datname = current_database() THEN (extract(epoch FROM xact_start) * 1000)::bigint END,
     datname = current_database() AND usename = session_user AND pid <> pg_backend_pid() AND COALESCE(
-        backend_type = 'client backend' AND state !~ '^idle' AND query_start < now() - interval '1 second', true),
+        backend_type = 'client backend' AND state !~ '^idle'
+        AND LEAST(query_start, xact_start) < now() - interval '1 second', true),
+    client,
     (SELECT pg_try_advisory_lock_shared(({_HEARTBEAT} + ({second} & 65535))::int, {watch})),
-    (SELECT count(pg_advisory_unlock_shared(kind::int, watch::int)) FROM heartbeats
+    (SELECT count(pg_advisory_unlock_shared(kind::int, watch)) FROM heartbeats
         WHERE pid = pg_backend_pid() AND age > {2 * HEARTBEAT_SECONDS}
         AND (watch = {watch} OR pid NOT IN (SELECT pid FROM stopped)))
-FROM pg_stat_activity"""
+FROM pg_stat_activity LEFT JOIN clients USING (pid)"""
 
     def end(self, session: int, transaction: int) -> str:
         return (
@@ -103,7 +126,7 @@ class MySqlStatements:
     _SERVER = "CONCAT_WS(' ', @@hostname, @@port, @@server_id)"
 
     def locate(self, session: int) -> str:
-        return f"SELECT {self._SERVER} FROM DUAL WHERE CONNECTION_ID() = {session}"
+        return f"SELECT {self._SERVER}, CONNECTION_ID() = {session}"
 
     def mark(self, watch: int, session: int) -> str:
         probe = f"COALESCE(IS_USED_LOCK('acemq watch {watch}'), 0)"
@@ -133,6 +156,7 @@ SELECT {self._SERVER},
         WHEN db = DATABASE() AND EXISTS (SELECT 1 FROM probes WHERE is_old AND {is_linked})
         THEN IF(EXISTS (SELECT 1 FROM probes WHERE NOT is_old AND {is_linked}), NULL, 0) END,
     command IN ('Query', 'Execute') AND time >= 1,
+    NULL,
     IF(id = {this}, CONCAT_WS('', {", ".join(locks)}), NULL)
 FROM information_schema.processlist AS sessions"""
 

@@ -20,7 +20,7 @@ from acemq.core.consuming import MAX_STORE_CALL_SECONDS
 from .connections import WatchedConnection
 from .inspector import ROUND_TICKS, Inspector
 from .probe import Connect, Probe
-from .statements import CLAIMING_WATCH, MySqlStatements, PostgresStatements, execute
+from .statements import CLAIM_MARK, NO_MARK, ClaimMark, MySqlStatements, PostgresStatements, execute
 
 TICK_SECONDS = 1.0
 FIRST_HEARTBEAT_SECONDS = 2.0
@@ -41,6 +41,8 @@ class Watch:
         self.inspector = Inspector(self._endpoint, self._open_probe)
         self.is_worker = False
         """Whether this process runs `once`, jobs or a relay on the database. Other processes may then wait for it."""
+        self.is_direct: bool | None = None
+        """Whether no connection has led to a pooler. It is `None` before the first introduction."""
         self.id = 1 + secrets.randbelow(2**31 - 1)
         self._needed_until = 0
         self._is_running = False
@@ -62,10 +64,12 @@ class Watch:
     def standstill(self) -> str | None:
         return self.inspector.standstill
 
-    @property
-    def mark_of_claims(self) -> int:
-        """The value for `CLAIMING_WATCH`. Behind a pooler, the last heartbeat of a refused probe stays and ages."""
-        return 0 if self.inspector.probes.are_refused else self.id
+    def mark_of_claim(self, connection: WatchedConnection | None = None) -> ClaimMark:
+        """Behind a pooler, the last heartbeat of a refused probe stays and ages, so claims then get no mark."""
+        if self.inspector.probes.are_refused or (connection and connection not in self.inspector.connections):
+            return NO_MARK
+        client = connection.session if connection and connection.is_pooled else None
+        return ClaimMark(self.id, client or 0)
 
     def introduce(self, connection: WatchedConnection, of_pep_249: object) -> None:
         """Learn the server of a connection, and mark the session of a worker. Raises the error of the driver."""
@@ -80,8 +84,10 @@ class Watch:
             except Exception:
                 connection.server = "a server that no probe finds"
                 raise
-            connection.server = rows[0][0] if rows else None
-            connection.is_pooled = not rows
+            connection.first_server, is_direct = rows[0]
+            connection.server = connection.first_server if is_direct else None
+            connection.is_pooled = not is_direct
+            self.is_direct = bool(is_direct) and self.is_direct is not False
         if self.is_worker and not connection.is_pooled:
             connection.call(execute, of_pep_249, self._statements.mark(self.id, connection.session))
 
@@ -105,7 +111,7 @@ class Watch:
     def claiming(self, connection: WatchedConnection) -> Generator[None]:
         """Surround a claim in a thread. It marks its transaction, and it has a time limit, as it waits for no lock."""
         connection.deadline = self.inspector.now + MAX_STORE_CALL_SECONDS
-        token = CLAIMING_WATCH.set(self.mark_of_claims if connection in self.inspector.connections else 0)
+        token = CLAIM_MARK.set(self.mark_of_claim(connection))
         try:
             yield
         except Exception as error:
@@ -114,7 +120,7 @@ class Watch:
             raise
         finally:
             connection.deadline = inf
-            CLAIMING_WATCH.reset(token)
+            CLAIM_MARK.reset(token)
 
     def note_held_claim(self) -> None:
         """Keep probing until the message returns, because the process with its claim may be frozen."""
