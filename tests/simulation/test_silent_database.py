@@ -36,6 +36,7 @@ class Connection:
     def __init__(self, server, process, is_direct):
         self.host, self.process, self.session = server, process, next(server.numbers)
         self.server = server.name if is_direct and not server.is_frozen else None
+        self.first_server = server.name
         self.opened_at = self.used_since = process.inspector.now
         self.is_pooled, self.quiet = not is_direct, QuietPeriod(self.opened_at)
         server.sessions[self.session] = self
