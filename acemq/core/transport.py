@@ -167,6 +167,8 @@ class Outgoing(msgspec.Struct, frozen=True, kw_only=True):
     """
     is_first: bool = False
     """The publish that gives a message its id, or a repetition of it. A broker may store equal ones only once."""
+    is_independent: bool = False
+    """It need not keep its place among the other messages of its batch."""
 
 
 class Published(StrEnum):
@@ -532,7 +534,10 @@ class Transport(Protocol):
     async def publish(
         self, batch: Sequence[Outgoing], *, within: timedelta, transaction: object | None = None
     ) -> Sequence[PublishResult]:
-        """Return a result for each message, in order. `within` limits the whole call. One message never raises."""
+        """Return a result for each message, in order. `within` limits the whole call. One message never raises.
+
+        If a message must wait for the confirm of an earlier one to keep its place, its limit begins at that confirm.
+        """
         ...
 
     async def subscribe(

@@ -601,4 +601,5 @@ def _outgoing(record: OutboxRecord) -> Outgoing:
         message_id=record.id,
         content_type=record.content_type,
         mandatory=mandatory,
+        is_independent=True,  # A round has one record of each key.
     )

@@ -18,6 +18,9 @@ from acemq.core.transport import Outgoing
 MAX_WINDOW_MESSAGES = 500
 """Messages of one batch handed to a transport at a time."""
 
+MAX_SERIAL_WINDOW_MESSAGES = 100
+"""The same where each message takes a round trip. Two larger parts would keep all permits beyond a time limit."""
+
 MAX_WINDOW_BYTES = 4_000_000
 """Size of the bodies after which such a part ends, as the event loop is blocked while they are encoded."""
 
@@ -44,8 +47,8 @@ class PendingPublish(msgspec.Struct):
 class Window:
     """The part of a batch that is encoded and written at a time."""
 
-    def __init__(self) -> None:
-        self.most = MAX_WINDOW_MESSAGES
+    def __init__(self, most: int) -> None:
+        self.most = most
         self.size = 0
         """Bytes of its bodies."""
         self.entries: list[PendingPublish | Exception] = []

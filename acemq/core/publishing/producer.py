@@ -36,7 +36,7 @@ from acemq.core.publishing.lane_cache import LaneCache
 from acemq.core.publishing.lookups import Lookups
 from acemq.core.publishing.missing_queues import MissingQueues
 from acemq.core.publishing.options import PublishOptions, without_options
-from acemq.core.publishing.pending import PendingPublish, Window
+from acemq.core.publishing.pending import MAX_SERIAL_WINDOW_MESSAGES, MAX_WINDOW_MESSAGES, PendingPublish, Window
 from acemq.core.publishing.permits import Permits
 from acemq.core.publishing.preparer import Preparer
 from acemq.core.publishing.read_back import DeclaredClasses
@@ -205,7 +205,12 @@ class Producer:
             fill = partial(self._fill_with_drafts, drafts, checked)
         else:
             fill = partial(self._fill_with_payloads, remaining, checked, declared)
-        return await self._publish_windows(fill, exchange or checked.final_key, within, transaction)
+        destination = exchange or checked.final_key
+        can = self._transport.capabilities_of("exchange" if exchange else "queue", destination)
+        # This holds for a FIFO queue or topic of AWS. Before its first use, only the key shows that it is one.
+        is_serial = can.max_batch is not None and (can.ordering == "fifo" or options.get("ordering_key") is not None)
+        most = MAX_SERIAL_WINDOW_MESSAGES if is_serial else MAX_WINDOW_MESSAGES
+        return await self._publish_windows(fill, destination, within, transaction, most)
 
     async def publish_batch(
         self, messages: Iterable[Draft], options: PublishOptions, *, before_write: BeforeWrite | None = None
@@ -294,13 +299,14 @@ class Producer:
         destination: str,
         within: timedelta,
         transaction: object | None,
+        most: int = MAX_WINDOW_MESSAGES,
     ) -> list[Receipt]:
         """Publish one window after another, until `fill` has no more messages. Each window has the whole time limit."""
         results: list[Receipt | Exception] = []
         has_more = True
         while has_more:
             reservation = Reservation(destination, within, transaction)
-            window = Window()
+            window = Window(most)
             try:
                 try:
                     await fill(window, reservation)

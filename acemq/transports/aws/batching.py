@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import count
 from math import inf
@@ -51,10 +51,6 @@ class BatchEntry(msgspec.Struct, eq=False):
     tries: int = 0
     open_tries: int = 0
     """Tries that may have taken effect."""
-    sequence: Hashable | None = None
-    """Entries with an equal value must be stored in their order. `None`: it has no order."""
-    position: int = 0
-    """The sequence number under which a FIFO queue or topic has stored it."""
 
     @property
     def outcome(self) -> PublishResult:
@@ -70,8 +66,8 @@ class BatchEntry(msgspec.Struct, eq=False):
 class Batcher:
     """Sends the entries of one `BatchCall`. No timer delays an entry; those that wait for a free call share it.
 
-    An entry is sent again after a passing failure, even if it may have taken effect, as AWS's own clients do. It
-    fails instead if it would be stored behind a later entry of its sequence.
+    An entry is sent again after a passing failure, even if it may have taken effect, as AWS's own clients do. So
+    the entries of one call can be carried out in any order.
     """
 
     def __init__(self, server: AwsReconnector, call: BatchCall) -> None:
@@ -121,7 +117,6 @@ class Batcher:
                 continue
             batch = list(self._fitting(wanted))
             await self._send(batch)
-            _fail_overtaken(entries)
             if failed := self._still_wanted(batch):
                 # A longer pause would keep this call from the entries that come next.
                 left = max(entry.deadline for entry in failed) - server.time()
@@ -175,7 +170,6 @@ class Batcher:
                     self._server.report_setback(error)
                 self._note_failure(entry, error)
             elif entry.result is None:
-                entry.position = int(found[0].get("SequenceNumber") or 0)
                 broker_id = found[0].get("MessageId")
                 entry.result = ROUTED if broker_id is None else PublishResult(Published.ROUTED, None, broker_id)
         if items:
@@ -189,25 +183,6 @@ class Batcher:
             entry.open_tries -= 1
         if not isinstance(error, TimedOut | Blocked | NotConnected) or entry.tries >= self._call.max_tries:
             entry.give_up(error)
-
-
-def _fail_overtaken(entries: list[BatchEntry]) -> None:
-    """Fail each entry that a later one of its sequence has overtaken.
-
-    If the answer with its failure was lost, the entry has been repeated, and only its position shows what happened.
-    """
-    next_positions: dict[Hashable, int] = {}
-    for entry in reversed(entries):
-        if entry.sequence is None:
-            continue
-        if entry.result is None or entry.result.outcome is not Published.ROUTED:
-            if entry.error is not None and entry.sequence in next_positions:
-                entry.give_up(entry.error)
-        elif entry.tries > 1 and entry.position > next_positions.get(entry.sequence, inf):
-            error = TimedOut("an answer was lost, and the message is now stored behind a later one of its key")
-            entry.result = PublishResult(Published.FAILED, error)
-        else:
-            next_positions[entry.sequence] = entry.position
 
 
 class Batchers:

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import Callable, Container, Sequence
+from collections import deque
+from collections.abc import Callable, Container, Hashable, Sequence
 from contextlib import suppress
 from datetime import timedelta
-from math import ceil
+from math import ceil, inf
 from typing import Any
 
 from acemq.core import headers as h
@@ -54,17 +54,17 @@ class AwsPublisher:
         self.batchers = Batchers(server)
 
     async def publish(self, batch: Sequence[Outgoing], within: float) -> Sequence[PublishResult]:
-        until = self._server.time() + within
         by_target: dict[tuple[Kind, str], list[Outgoing]] = {}
         for message in batch:
             by_target.setdefault(_target_of(message), []).append(message)
-        work = [self._publish_to(*target, messages, until) for target, messages in by_target.items()]
+        work = [self._publish_to(*target, messages, within) for target, messages in by_target.items()]
         if len(work) == 1:
             return await work[0]
         results = dict(zip(by_target, map(iter, await all_of(work)), strict=True))
         return [next(results[_target_of(message)]) for message in batch]
 
-    async def _publish_to(self, kind: Kind, name: str, messages: list[Outgoing], until: float) -> list[PublishResult]:
+    async def _publish_to(self, kind: Kind, name: str, messages: list[Outgoing], within: float) -> list[PublishResult]:
+        until = self._server.time() + within
         try:
             target = await self._directory.find(kind, name, until)
             entries = await self._to_entries(messages, target, until)
@@ -76,14 +76,42 @@ class AwsPublisher:
             max_concurrent=1 if target.is_fifo else 4,
             max_bytes=target.can.max_batch_bytes or 0,
         )
-        sent = [entry for entry in entries if entry.result is None]
-        futures: list[asyncio.Future[Any]] = self.batchers.submit(call, sent, until - self._server.time())
-        for future in futures:
-            await future
+        if target.is_fifo:
+            await self._send_in_order(call, _sequences(messages, entries), until, within)
+        else:
+            await self._send(call, [entry for entry in entries if entry.result is None], until)
         if any(isinstance(entry.outcome.error, CallRefused | MessageTooLarge) for entry in entries):
             with suppress(AcemqError):
                 await self._directory.refresh(kind, name, until)  # its limit may have changed
         return [self._explain(message, entry.outcome) for message, entry in zip(messages, entries, strict=True)]
+
+    async def _send(self, call: BatchCall, entries: list[BatchEntry], until: float) -> None:
+        for future in self.batchers.submit(call, entries, until - self._server.time()):
+            await future
+
+    async def _send_in_order(
+        self, call: BatchCall, sequences: list[deque[BatchEntry]], until: float, within: float
+    ) -> None:
+        """Send the next entry of each sequence, round by round. Those behind an entry without a confirm are refused.
+
+        AWS can fail one entry of a call and store the next (SendMessageBatch and PublishBatch in botocore's models).
+        Each further round has `within` seconds, because a long sequence would outlast any limit on a healthy queue.
+        """
+        while sequences := [each for each in sequences if each]:
+            heads = [each.popleft() for each in sequences]
+            for head in heads:
+                head.deadline = until
+            try:
+                await self._send(call, heads, until)
+            finally:
+                # After a cancellation, another try could be stored behind the caller's next message.
+                for head in heads:
+                    head.deadline = -inf
+            for head, behind in zip(heads, sequences, strict=True):
+                if (error := head.outcome.error) is not None:
+                    while behind:
+                        behind.pop().give_up(error)
+            until = self._server.time() + within
 
     async def _to_entries(self, messages: list[Outgoing], target: AwsTarget, until: float) -> list[BatchEntry]:
         """An entry that must not be sent has its result."""
@@ -98,10 +126,8 @@ class AwsPublisher:
                 entries = [self._to_entry(each, target, until, recent) for each in messages]
         if target.is_fifo:
             unsettled = self._unsettled_ids() if any(each.is_first for each in messages) else ()
-            call = object()  # Concurrent publishes have no common order, nor have the keys of one partition.
             for message, entry in zip(messages, entries, strict=True):
                 if entry.result is None:
-                    entry.sequence = call, message.ordering_key, h.text(message.headers.get(h.KEY_HASH))
                     entry.fields["MessageDeduplicationId"] = deduplication_id(message, unsettled)
         return entries
 
@@ -164,6 +190,18 @@ class AwsPublisher:
 
 def _target_of(message: Outgoing) -> tuple[Kind, str]:
     return ("exchange", message.exchange) if message.exchange else ("queue", message.routing_key)
+
+
+def _sequences(messages: list[Outgoing], entries: list[BatchEntry]) -> list[deque[BatchEntry]]:
+    """Split the entries that are to be sent into the sequences whose order must be kept."""
+    by_key: dict[Hashable, deque[BatchEntry]] = {}
+    for message, entry in zip(messages, entries, strict=True):
+        if entry.result is None:
+            # An ordered queue writes one message of a key at a time, and the keys of a partition have no common order.
+            is_independent = message.is_independent or (h.KEY_IS_OWN in message.headers and not message.is_copy)
+            key = entry if is_independent else entry.fields["MessageGroupId"]
+            by_key.setdefault(key, deque()).append(entry)
+    return list(by_key.values())
 
 
 def _title(target: AwsTarget) -> str:

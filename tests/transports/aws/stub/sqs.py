@@ -5,8 +5,7 @@ import json
 import re
 import time
 from contextlib import suppress
-from dataclasses import dataclass, field
-from itertools import count
+from dataclasses import dataclass
 from uuid import uuid4
 
 from tests.transports.aws.stub.rules import ACCOUNT, REGION, check_group, check_message, require, run_batch, size_of
@@ -42,7 +41,6 @@ class Stored:
     receives: int = 0
     received_at: float = 0
     handle: str = ""
-    number: int = field(default_factory=count(1).__next__)
 
 
 class Queue:
@@ -156,8 +154,7 @@ class Sqs:
             if queue.is_fifo:
                 queue.deduplication[key] = message
             queue.wake()
-        position = {"SequenceNumber": str(message.number)} if queue.is_fifo else {}
-        return {"MessageId": message.id, "MD5OfMessageBody": "", **position}
+        return {"MessageId": message.id, "MD5OfMessageBody": ""}
 
     async def ReceiveMessage(self, QueueUrl, MaxNumberOfMessages=1, WaitTimeSeconds=0, VisibilityTimeout=30, **names):
         """As at AWS, a poll goes on when its client has left."""
