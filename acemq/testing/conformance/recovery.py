@@ -7,6 +7,7 @@ import gc
 import time
 from datetime import timedelta
 
+from acemq.core.retry import Backoff
 from acemq.core.transport import Phase, PublishResult, Settled, SubscriptionPhase
 from acemq.testing.conformance.hooks import Hooks
 from acemq.testing.conformance.publishing import FAILED, REFUSED, ROUTED, outcomes
@@ -74,7 +75,7 @@ class RecoveryScenarios(Hooks):
                 attempts.append(workbench.transport.state.dials)
         assert attempts == sorted(attempts)
         assert 1 <= attempts[-1] <= 40  # 20 for each connection; a transport may have two
-        result = await workbench.publish_one(outgoing(queue), within=2 * workbench.timing.recovery)
+        result = await workbench.publish_one(outgoing(queue), within=Backoff().ceiling + workbench.timing.recovery)
         assert result.outcome is ROUTED
 
     @scenario("C-102", "closing while it reconnects")
