@@ -10,7 +10,7 @@ ARGS ?=
 # Tests and benchmarks start hundreds of programs. Without cached bytecode, each would compile acemq again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo demo-jobs deck test test-quick test-full test-slow test-versions fuzz simulate soak bytecode
+.PHONY: demo demo-jobs deck test test-quick test-full test-slow test-versions fuzz mutate simulate soak bytecode
 .PHONY: check check-style check-pyright check-mypy check-docs bench bench-quick bench-peers docs docs-update screens dist clean
 
 # The extra with the driver that ACEMQ_URL needs, if the demo does not install it anyway.
@@ -59,6 +59,12 @@ test-versions: | $(BIN)/python
 # All targets in turn, ten minutes each. `TARGET=cron` runs one, and `ARGS=-max_total_time=60` sets the seconds.
 fuzz: $(VENV)/fuzz.stamp
 	@$(BIN)/python -m tests.fuzz $(TARGET) $(ARGS)
+
+# All groups of tests/mutation/groups.toml, or `GROUP=once`. `make -j2 mutate` runs two at once.
+mutate: $(addprefix mutate-,$(or $(GROUP),once outbox partition leases replay))
+
+mutate-%: $(VENV)/mutate.stamp
+	@$(BIN)/python -m tests.mutation $* $(ARGS)
 
 simulate: $(VENV)/dev.stamp
 	@$(BIN)/python -m tests.simulation $(ARGS)
@@ -152,6 +158,10 @@ $(VENV)/release.stamp: pyproject.toml | $(BIN)/python
 
 $(VENV)/fuzz.stamp: pyproject.toml | $(BIN)/python
 	$(PIP) --editable '.[fuzz]'
+	@touch $@
+
+$(VENV)/mutate.stamp: pyproject.toml | $(BIN)/python
+	$(PIP) --editable '.[mutate]'
 	@touch $@
 
 $(BIN)/python:
