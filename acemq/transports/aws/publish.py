@@ -92,7 +92,7 @@ class AwsPublisher:
     async def _send_in_order(
         self, call: BatchCall, sequences: list[deque[BatchEntry]], until: float, within: float
     ) -> None:
-        """Send the next entry of each sequence, round by round. Those behind an entry without a confirm are refused.
+        """Send the next entry of each sequence, round by round. A sequence ends at a doubt or an outage.
 
         AWS can fail one entry of a call and store the next (SendMessageBatch and PublishBatch in botocore's models).
         Each further round has `within` seconds, because a long sequence would outlast any limit on a healthy queue.
@@ -108,7 +108,9 @@ class AwsPublisher:
                 for head in heads:
                     head.deadline = -inf
             for head, behind in zip(heads, sequences, strict=True):
-                if (error := head.outcome.error) is not None:
+                error = head.outcome.error
+                fails_alone = isinstance(error, CallRefused) and head.outcome.outcome is Published.REFUSED
+                if error is not None and not fails_alone:
                     while behind:
                         behind.pop().give_up(error)
             until = self._server.time() + within

@@ -73,6 +73,13 @@ async def test_a_message_that_is_too_large_fails_alone(stub, mq):
     assert stored(stub) == [1, 3]
 
 
+async def test_a_message_that_aws_refuses_fails_alone(stub, mq):
+    stub.always[SEND] = fail(2, "InvalidMessageContents", sender_fault=True)
+    with pytest.raises(acemq.BatchPublishError, match="1 of 3"):
+        await mq.send_many("f", [1, 2, 3])
+    assert stored(stub) == [1, 3]
+
+
 async def test_each_message_of_a_batch_to_a_deleted_queue_is_unroutable(stub, mq):
     stub.run(stub.sqs.DeleteQueue, "f.fifo")
     with pytest.raises(acemq.BatchPublishError) as raised:
