@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
 from datetime import timedelta
 from typing import cast
 
@@ -19,7 +20,10 @@ MAX_WINDOW_MESSAGES = 500
 """Messages of one batch handed to a transport at a time."""
 
 MAX_SERIAL_WINDOW_MESSAGES = 100
-"""The same where each message takes a round trip. Two larger parts would keep all permits beyond a time limit."""
+"""The same for one destination, if each of its messages may take a round trip.
+
+Two larger parts would keep all permits beyond the time limit of another sender.
+"""
 
 MAX_WINDOW_BYTES = 4_000_000
 """Size of the bodies after which such a part ends, as the event loop is blocked while they are encoded."""
@@ -47,8 +51,10 @@ class PendingPublish(msgspec.Struct):
 class Window:
     """The part of a batch that is encoded and written at a time."""
 
-    def __init__(self, most: int) -> None:
-        self.most = most
+    def __init__(self, reached: Container[str]) -> None:
+        self.reached = reached
+        """Destinations that have confirmed an earlier message of the batch."""
+        self.most = MAX_WINDOW_MESSAGES
         self.size = 0
         """Bytes of its bodies."""
         self.entries: list[PendingPublish | Exception] = []

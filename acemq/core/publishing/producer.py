@@ -205,12 +205,7 @@ class Producer:
             fill = partial(self._fill_with_drafts, drafts, checked)
         else:
             fill = partial(self._fill_with_payloads, remaining, checked, declared)
-        destination = exchange or checked.final_key
-        can = self._transport.capabilities_of("exchange" if exchange else "queue", destination)
-        # This holds for a FIFO queue or topic of AWS. Before its first use, only the key shows that it is one.
-        is_serial = can.max_batch is not None and (can.ordering == "fifo" or options.get("ordering_key") is not None)
-        most = MAX_SERIAL_WINDOW_MESSAGES if is_serial else MAX_WINDOW_MESSAGES
-        return await self._publish_windows(fill, destination, within, transaction, most)
+        return await self._publish_windows(fill, exchange or checked.final_key, within, transaction)
 
     async def publish_batch(
         self, messages: Iterable[Draft], options: PublishOptions, *, before_write: BeforeWrite | None = None
@@ -299,14 +294,14 @@ class Producer:
         destination: str,
         within: timedelta,
         transaction: object | None,
-        most: int = MAX_WINDOW_MESSAGES,
     ) -> list[Receipt]:
         """Publish one window after another, until `fill` has no more messages. Each window has the whole time limit."""
         results: list[Receipt | Exception] = []
+        reached: set[str] = set()
         has_more = True
         while has_more:
             reservation = Reservation(destination, within, transaction)
-            window = Window(most)
+            window = Window(reached)
             try:
                 try:
                     await fill(window, reservation)
@@ -317,7 +312,9 @@ class Producer:
                 await self._end(window.messages(), interruption)
                 raise
             await self._end(window.messages())
-            results += window.results()
+            of_window = window.results()
+            results += of_window
+            reached |= {each.exchange or each.routing_key for each in of_window if isinstance(each, Receipt)}
             has_more = window.is_full
             # A transport may answer without waiting. Other tasks must run, too, during a long batch.
             await asyncio.sleep(0)
@@ -333,7 +330,7 @@ class Producer:
         reservation: Reservation,
     ) -> None:
         # Permits come first, so that no payload is taken from the caller's iterable before there is room for it.
-        await self._writer.reserve(reservation, window.most)
+        await self._writer.reserve(reservation, self._most_in_window(window, checked.exchange, checked.final_key))
         window.most = reservation.permits or window.most
         for payload in payloads:
             message = self._preparer.encode(checked, payload, declared)
@@ -351,6 +348,7 @@ class Producer:
         """`shared`: the check that all drafts have passed together. `None`: each is checked by itself."""
         # The window holds no permits yet, because a hook may publish and would wait for them.
         window.most = await self._writer.wait_for_room(reservation, window.most) or window.most
+        room: dict[str, int] = {}
         for draft in drafts:
             try:
                 checked = shared or await self._check_draft(draft, reservation.within)
@@ -360,8 +358,13 @@ class Producer:
             else:
                 window.entries.append(message)
                 await self._preparer.encode_draft(message, draft, self.chain, reservation.within)
-                if message.outgoing is not None:
-                    window.size += len(message.outgoing.body)
+                if (outgoing := message.outgoing) is not None:
+                    window.size += len(outgoing.body)
+                    if (destination := outgoing.exchange or outgoing.routing_key) not in room:
+                        room[destination] = self._most_in_window(window, outgoing.exchange, outgoing.routing_key)
+                    room[destination] -= 1
+                    if not room[destination]:
+                        window.most = len(window.entries)
                 elif shared is not None or reservation.transaction is not None:
                     await self._raise_if_call_fails(message, window, reservation)
             if window.is_full:
@@ -370,6 +373,13 @@ class Producer:
         if destination != reservation.destination:
             reservation.refusal = None  # Another destination has lacked permits. This one may have some.
             reservation.destination = destination
+
+    def _most_in_window(self, window: Window, exchange: str, routing_key: str) -> int:
+        """Return how many messages to this destination end the window."""
+        can = self.encoder.capabilities_of(exchange, routing_key)
+        # This holds for a FIFO queue or topic of AWS. Before its first use, any destination there can be one.
+        may_be_fifo = can.ordering == "fifo" or (exchange or routing_key) not in window.reached
+        return MAX_SERIAL_WINDOW_MESSAGES if can.max_batch is not None and may_be_fifo else MAX_WINDOW_MESSAGES
 
     async def _raise_if_call_fails(self, refused: PendingPublish, window: Window, reservation: Reservation) -> None:
         """Raise the error of a message if it ends all of `publish_many`. Other errors fail only their message."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
 
 import pytest
 
@@ -106,6 +107,44 @@ async def test_ten_concurrent_batches_share_calls(stub, mq):
     async with acemq.connect(stub.url) as new:
         await asyncio.gather(*(new.send_many("f", range(3), ordering_key=key) for key in "abcdefghij"))
     assert call_sizes(stub) == [10] * 6
+
+
+@pytest.mark.parametrize(
+    "send",
+    [
+        lambda mq: mq.send_many("f", range(500)),
+        lambda mq: mq.publish_batch(Draft("", "f", number) for number in range(500)),
+    ],
+    ids=["send_many", "publish_batch"],
+)
+async def test_two_long_batches_leave_room_for_another_sender(stub, mq, send):
+    async with acemq.connect(stub.url) as new, asyncio.TaskGroup() as tasks:
+        batches = [tasks.create_task(send(new)) for _ in range(2)]
+        await until(lambda: stored(stub))
+        await new.send("f", -1)
+        for batch in batches:
+            batch.cancel()
+    assert stored(stub).index(-1) < 500
+
+
+async def test_a_long_batch_to_several_queues_fills_its_calls(stub, mq):
+    await mq.declare(Topology().queue("a").queue("b").queue("c"))
+    await mq.publish_batch(Draft("", queue, number) for number in range(40) for queue in "abc")
+    assert call_sizes(stub) == [10] * 12
+
+
+@pytest.mark.parametrize(("queue", "second_part"), [("f", 100), ("standard", 150)])
+async def test_only_a_fifo_queue_keeps_the_small_parts_of_a_batch(stub, mq, queue, second_part):
+    calls_before = Counter()
+
+    def drafts():
+        for number in range(250):
+            calls_before[len(stub.calls_of(SEND))] += 1
+            yield Draft("", queue, number, ordering_key=str(number) if queue == "f" else None)
+
+    await mq.declare(Topology().queue("standard"))
+    await mq.publish_batch(drafts())
+    assert (calls_before[0], calls_before[10]) == (100, second_part)
 
 
 async def test_concurrent_sends_of_one_key_share_a_call(stub, mq):
