@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from datetime import datetime
 from typing import cast
 
@@ -12,11 +12,21 @@ from acemq.core.codec import Codecs
 from acemq.errors import CapabilityError, EncodeError, FatalError, JobRefusedError
 from acemq.jobs.context import check_wait_name
 from acemq.jobs.limits import KEY_LIMIT, actor_of, check_id, check_text
-from acemq.jobs.notes import name_of_wait
+from acemq.jobs.notes import end_of_wait, name_of_wait
 from acemq.jobs.results import with_class, write_fields
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.stores import JobStore, TransactionalSignals
-from acemq.jobs.stores.signals import Entries, begun_waits, is_open
+from acemq.jobs.stores.signals import (
+    ENDED,
+    PREFIX,
+    SIGNAL,
+    TIMED_OUT,
+    Entries,
+    begun_waits,
+    is_open,
+    name_and_number,
+    receipt_of,
+)
 from acemq.jobs.values import Actor, AttemptRecord, Signal
 
 STALLED = "has recorded the wait"
@@ -52,6 +62,41 @@ def open_waits(steps: Entries) -> list[JobWait]:
         if is_open(key, steps)
     )
     return sorted(waits, key=lambda each: (each.since, each.name))
+
+
+def taken_signals(entries: Entries) -> set[str]:
+    """Return the entries of the signals that are recorded as the end of a wait."""
+    waits = (name.removeprefix(ENDED) for name in entries if name.startswith(ENDED))
+    return {signal for wait in waits if (signal := end_of_wait(wait, entries).signal)}
+
+
+def unread_signals(entries: Entries, taken: Container[str] = ()) -> list[str]:
+    """Return the entries of the program's signals that are not among these, the oldest first."""
+    sent = (name for name in entries if name.startswith(SIGNAL) and not name.startswith(SIGNAL + PREFIX))
+    unread = [name for name in sent if name not in taken and entries[name] != TIMED_OUT]
+    return sorted(unread, key=lambda name: (receipt_of(name, entries).position, name))
+
+
+def unread_after_success(entries: Entries) -> list[str]:
+    """A job that succeeds does not record how its last waits have ended. Each has taken its oldest punctual signal."""
+    times = {entry: receipt_of(entry, entries).at for entry in unread_signals(entries, taken_signals(entries))}
+    unread = sorted(times, key=times.__getitem__)
+    for wait in open_waits(entries):
+        for entry in unread:
+            is_late = wait.signals and wait.until is not None and times[entry] > wait.until
+            if name_and_number(entry)[0] in wait.signal_names and not is_late:
+                unread.remove(entry)
+                break
+    return unread
+
+
+def names_of_signals(entries: Sequence[str]) -> list[str]:
+    return sorted({name_and_number(entry)[0] for entry in entries})
+
+
+def describe_unread(entries: Sequence[str]) -> str:
+    shown = ", ".join(map(repr, names_of_signals(entries)[:10]))
+    return f"the job has ended without reading {len(entries)} of its signals: {shown}"
 
 
 def is_stalled(runs: Sequence[AttemptRecord]) -> bool:

@@ -74,7 +74,7 @@ def format_body(body: bytes) -> str:
 
 
 def job_facts(details: JobDetails) -> Facts:
-    job, history, steps, next_step, saga, waits = details
+    job, history, steps, next_step, saga, waits, unread_signals = details
     is_put_off = job.view in (JobView.SUSPENDED, JobView.BUSY)
     note = next((each.detail for each in reversed(history) if is_put_off and each.kind == "snoozed"), None)
     headers = {name: value for name, value in job.headers.items() if not is_reserved(name)}
@@ -101,6 +101,7 @@ def job_facts(details: JobDetails) -> Facts:
         ("worker", job.worker),
         ("progress", job.progress_note if job.progress is None else f"{job.progress} % {job.progress_note or ''}"),
         ("recorded steps", ", ".join(steps) or None),
+        ("unread signals", ", ".join(unread_signals) or None),
         ("saga", saga and str(saga)),
         ("cancelled by", job.cancel_requested_by),
         ("error", error_line(job.error_type, job.last_error) or None),

@@ -34,6 +34,7 @@ from acemq.jobs.headers import is_reserved, start_within_of, timeout_of
 from acemq.jobs.jobs import tasks_of
 from acemq.jobs.lag import Lag, lag_of
 from acemq.jobs.limits import check_span
+from acemq.jobs.signals import names_of_signals, unread_after_success
 from acemq.jobs.stores import AddressedJobStore, JobStore
 from acemq.jobs.task import ConfiguredTask
 from acemq.ops.audit import audit_act
@@ -66,6 +67,8 @@ class JobDetails(NamedTuple):
     """Advice for a dead job."""
     saga: SagaProgress | None = None
     waits: Sequence[JobWait] = ()
+    unread_signals: Sequence[str] = ()
+    """Names of the signals that the job has succeeded without reading."""
 
 
 class _KeptValue(msgspec.Struct):
@@ -107,7 +110,13 @@ async def details(jobs: Jobs, job_id: str, *, revealed_by: Actor | None = None) 
         job = msgspec.structs.replace(job, progress=progress.percent, progress_note=progress.note)
     history = await jobs.read.explain(job_id)
     waits = await jobs.read.waits(job_id)
-    return JobDetails(job, history, steps, _next_step(job, saga), saga, waits)
+    return JobDetails(job, history, steps, _next_step(job, saga), saga, waits, await _unread_signals(jobs, job))
+
+
+async def _unread_signals(jobs: Jobs, job: JobRecord) -> list[str]:
+    if job.outcome != "succeeded":  # A duplicate passes its signals on.
+        return []
+    return names_of_signals(unread_after_success(await jobs.store.steps(job.id)))
 
 
 def _next_step(job: JobRecord, saga: SagaProgress | None) -> str | None:

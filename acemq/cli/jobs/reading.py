@@ -149,10 +149,12 @@ def show_job(
     """Show the state, arguments and history of a job. A dead one also has a next step."""
     output = store.output
     revealed_by = operator(by) if reveal else None
-    job, history, steps, next_step, saga, waits = found = store.run(
+    job, history, steps, next_step, saga, waits, unread = found = store.run(
         lambda jobs: ops.details(jobs, id, revealed_by=revealed_by)
     )
-    output.json_items("job", [job], history=history, next_step=next_step, steps=steps, saga=saga, waits=waits)
+    output.json_items(
+        "job", [job], history=history, next_step=next_step, steps=steps, saga=saga, waits=waits, unread_signals=unread
+    )
     output.table(("JOB", job.id), job_facts(found))
     output.line()
     output.table(("TIME", "EVENT", "BY", "DETAIL"), [(e.at, e.kind, e.by, e.detail) for e in history])

@@ -14,6 +14,7 @@ from acemq.jobs.stores.port import (
     StartingFetches,
     TransactionalJobWriter,
     TransactionalSignals,
+    UncommittedSignals,
     WorkflowStore,
 )
 
@@ -31,5 +32,6 @@ __all__ = [
     "StartingFetches",
     "TransactionalJobWriter",
     "TransactionalSignals",
+    "UncommittedSignals",
     "WorkflowStore",
 ]

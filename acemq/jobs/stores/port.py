@@ -419,6 +419,14 @@ class WorkflowStore(Protocol):
         ...
 
 
+class UncommittedSignals(Protocol):
+    """The method of stores in which a signal is accepted some time before a worker can read it."""
+
+    async def wait_for_sender(self, job_id: str, entry: str) -> bool:
+        """Wait for the end of any transaction that has written this entry. Returns whether the entry is stored."""
+        ...
+
+
 class TransactionalSignals(Protocol):
     """Methods of stores with the capabilities `signals` and `transactional`."""
 

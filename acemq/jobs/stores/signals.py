@@ -105,6 +105,9 @@ class AcceptedSignal(NamedTuple):
     counts: bool
     """The result of `signal`."""
 
+    def receipt_at(self, time: datetime) -> EncodedResult:
+        return as_entry(msgspec.structs.replace(msgspec.json.decode(self.receipt.payload, type=SignalReceipt), at=time))
+
 
 def is_progress(name: str) -> bool:
     """Whether an entry gives its job new attempts. Those that each failing run may write must not."""

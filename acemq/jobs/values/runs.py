@@ -103,6 +103,8 @@ class Fetched(msgspec.Struct, frozen=True, kw_only=True):
     """Number of the last notification before the fetch. With it, `wait` misses none that came after."""
     is_partial: bool = False
     """The store has not looked at all jobs, and will at `next_due`. Some may be due although it returns none."""
+    signalled_late: frozenset[str] = frozenset()
+    """The ids of jobs, of any queue, that may have ended before one of their signals was committed."""
 
 
 class Start(msgspec.Struct, frozen=True, kw_only=True, gc=False):

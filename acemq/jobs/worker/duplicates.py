@@ -8,12 +8,11 @@ from typing import cast
 import msgspec
 
 from acemq.errors import JobRefusedError, NotWaitingError
-from acemq.jobs.signals import open_waits
+from acemq.jobs.signals import open_waits, unread_signals
 from acemq.jobs.stores import JobStore, SignalReceiver
 from acemq.jobs.stores.signals import name_and_number, receipt_of, signal_entry, signals_for
 from acemq.jobs.values import FetchedJob, JobView, Signal, Snooze
 from acemq.jobs.worker.failures import BUSY_DELAY
-from acemq.jobs.worker.workflow.inbox import unread_signals
 
 LONGEST_PAUSE = timedelta(minutes=10)
 """How late the duplicate of a suspended job notices its end, at most. The pause grows with the duplicate's age."""

@@ -144,6 +144,8 @@ class JobFetcher:
         if not found.jobs:
             self._open_fetch = None
         self._rotation += 1
+        if found.signalled_late:
+            self._runs.report_late_signals(found.signalled_late)
         return found
 
     async def _read_back(self, request: JobFetchRequest) -> list[FetchedJob]:

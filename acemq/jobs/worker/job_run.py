@@ -28,11 +28,11 @@ from acemq.errors import CapabilityError, FatalError, LeaseLostError, StoreError
 from acemq.jobs.context import CURRENT_JOB, CancelReason, JobContext
 from acemq.jobs.limits import KEY_LIMIT
 from acemq.jobs.saga_log import has_begun
+from acemq.jobs.signals import describe_unread
 from acemq.jobs.store_calls import try_again
 from acemq.jobs.stores import TransactionalJobWriter
 from acemq.jobs.stores.port import AliasClaims
 from acemq.jobs.stores.rules import storable
-from acemq.jobs.stores.signals import name_and_number
 from acemq.jobs.task import JobIdempotency, Task
 from acemq.jobs.values import (
     Bury,
@@ -530,9 +530,8 @@ class JobRun:
         self._warn(JOB_RETRYING, text, self._worker.runtime.report.shown(error))
 
     def report_unread(self, signals: Sequence[str]) -> None:
-        if names := sorted({name_and_number(entry)[0] for entry in signals}):
-            shown = ", ".join(map(repr, names[:10]))
-            self._warn(JOB_SIGNAL_UNREAD, f"the job has ended without reading {len(signals)} of its signals: {shown}")
+        if signals:
+            self._warn(JOB_SIGNAL_UNREAD, describe_unread(signals))
 
     def _warn(self, name: str, text: str, error: BaseException | None = None) -> None:
         job = self.job

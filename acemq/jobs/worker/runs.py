@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import sys
-from collections.abc import Coroutine, Sequence
+from collections.abc import Coroutine, Iterable, Sequence
 from contextlib import suppress
 from contextvars import copy_context
 from datetime import datetime, timedelta
@@ -14,11 +14,13 @@ from typing import Any
 from msgspec.structs import replace
 
 from acemq.core.clock import sleep
+from acemq.core.telemetry import JOB_SIGNAL_UNREAD, Diagnostic
 from acemq.errors import SoftTimeoutError, StoreError
 from acemq.jobs.builds import version_of
 from acemq.jobs.context import CancelReason
 from acemq.jobs.headers import VERSION_HEADER, expiry_of, timeout_of
 from acemq.jobs.limits import LONGEST_DELAY
+from acemq.jobs.signals import describe_unread, unread_after_success, unread_signals
 from acemq.jobs.stores.deaths import deaths_of
 from acemq.jobs.stores.signals import WAKE_TASK
 from acemq.jobs.values import (
@@ -41,7 +43,6 @@ from acemq.jobs.worker.left_jobs import LeftJobs
 from acemq.jobs.worker.reporter import JobReporter
 from acemq.jobs.worker.settler import Ended, JobSettler
 from acemq.jobs.worker.versions import refusal_of_version
-from acemq.jobs.worker.workflow.inbox import unread_signals
 
 log = logging.getLogger("acemq")
 
@@ -274,9 +275,23 @@ class Runs:
             self._call_store(self._report_unread_signals(run, run.taken_signals))
 
     async def _report_unread_signals(self, run: JobRun, taken: set[str]) -> None:
-        """The read comes after the end of the job, from which on the store refuses signals."""
+        """The read comes after the end of the job. A fetch names the job if a signal is committed even later."""
         with suppress(StoreError):
             run.report_unread(unread_signals(await self._store.steps(run.job.job.id), taken))
+
+    def report_late_signals(self, job_ids: Iterable[str]) -> None:
+        self._call_store(self._report_late_signals(job_ids))
+
+    async def _report_late_signals(self, job_ids: Iterable[str]) -> None:
+        for job_id in job_ids:
+            with suppress(StoreError):
+                job = await self._store.get(job_id)
+                if job is not None and job.state is not JobState.SUCCEEDED:
+                    continue  # A dead job keeps its signals for a requeue.
+                if unread := unread_after_success(await self._store.steps(job_id)):
+                    text = describe_unread(unread)
+                    queue = job.queue if job else None
+                    self._worker.runtime.report(Diagnostic(JOB_SIGNAL_UNREAD, "warning", text, queue, None, job_id))
 
     def _may_be_dead(self, run: JobRun, outcome: JobOutcome) -> bool:
         """Whether the store may have buried the job for its age or its interruptions, and not announced that."""

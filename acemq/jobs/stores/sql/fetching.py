@@ -75,7 +75,10 @@ def fetch(tx: JobTransaction, request: JobFetchRequest, turns: Turns) -> Fetched
     done = _fetch(tx, request, _read_subqueues(tx, request), turns)
     soon = to_time(tx.now + followups.RETRY_MICROSECONDS)  # some may have met a locked row
     return msgspec.structs.replace(
-        done, next_due=min(soon, done.next_due or soon), contended=done.contended or has_more
+        done,
+        next_due=min(soon, done.next_due or soon),
+        contended=done.contended or has_more,
+        signalled_late=frozenset(each.partition(" ")[0] for each in tx.late_signals),
     )
 
 

@@ -1,10 +1,11 @@
 """Applies what an enqueue, an end or a requeue means for locks and dependants, and a signal or cancel for its job.
 
 A step notes the locks and jobs that it has touched in `tx.followups`. Most are handled at the end of its transaction.
-Three kinds are stored instead, in the same transaction, and the next fetch of any worker handles them:
+Four kinds are stored instead, in the same transaction, and the next fetch of any worker handles them:
 
 - those of a caller's transaction on a server: it may stay open for long, and may read from an old snapshot;
 - those whose job another transaction has locked: to wait for it could deadlock;
+- those of a signal whose job has ended meanwhile: the worker reports it if it is unread;
 - the rest of a long chain or a wide fan, so that each transaction stays short.
 
 A follow-up only names what to look at. It is safe to handle one late, or twice.
@@ -31,6 +32,7 @@ def conclude(tx: JobTransaction) -> None:
     """Handle or store the follow-ups of a step."""
     if not tx.is_callers or tx.dialect == "sqlite":
         _handle(tx)
+        tx.followups["signal"] |= tx.late_signals
     if _store(tx):
         tx.wakes.add(ANY_QUEUE)
 

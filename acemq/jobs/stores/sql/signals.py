@@ -2,6 +2,9 @@
 
 A signal is written first, and its job is locked after that, by a follow-up. A suspension locks the job first, and looks
 for signals after that. So one of the two sees the other.
+
+A timeout waits for the transaction that has written a signal. The time of the receipt is read after that write, so a
+signal that the timeout has missed is late by its receipt too.
 """
 
 from __future__ import annotations
@@ -10,7 +13,7 @@ import sqlalchemy as sa
 from msgspec.structs import asdict
 from sqlalchemy.exc import IntegrityError
 
-from acemq.jobs.stores.signals import PREFIX, accept, prefixes_to_read
+from acemq.jobs.stores.signals import PREFIX, accept, as_entry, prefixes_to_read
 from acemq.jobs.stores.sql import reading
 from acemq.jobs.stores.sql.audit import write_audit
 from acemq.jobs.stores.sql.results import to_encoded
@@ -34,12 +37,24 @@ def send(tx: JobTransaction, signal: Signal) -> bool:
                 for row in tx.lock(sa.select(t).where(t.c.job_id == job_id, is_taken)):
                     steps[row["name"]] = to_encoded(row)
                 continue
-            _insert(tx, {"job_id": job_id, "name": accepted.receipt_entry, **asdict(accepted.receipt)})
+            receipt = accepted.receipt_at(to_time(tx.read_time()))
+            _insert(tx, {"job_id": job_id, "name": accepted.receipt_entry, **asdict(receipt)})
         if signal.actor is not None:
             write_audit(tx, signal.actor, "signal", job_id, affected=[job_id], detail=signal.name)
         tx.followups["signal"].add(f"{job_id} {signal.name}")
         return accepted.counts
     return False
+
+
+def wait_for_sender(tx: JobTransaction, job_id: str, entry: str) -> bool:
+    t = tx.tables.steps
+    key = {"job_id": job_id, "name": entry}
+    if tx.dialect != "postgresql":
+        return bool(tx.lock(sa.select(t.c.name).filter_by(**key)))
+    # On PostgreSQL, only an insert of the same key waits for an uncommitted row.
+    if is_free := _insert(tx, key | asdict(as_entry(None))):
+        tx.delete_each(t, [key])
+    return not is_free
 
 
 def _read_entries(tx: JobTransaction, signal: Signal) -> dict[str, EncodedResult]:

@@ -317,6 +317,9 @@ class DbJobStore(SqlOperatorCalls[Runner]):
     def signal_in_sync(self, within: SyncTransaction, signal: Signal) -> bool:
         return self._runner.join_sync(within, partial(signals.send, signal=signal))
 
+    async def wait_for_sender(self, job_id: str, entry: str) -> bool:
+        return await self._runner.run(partial(signals.wait_for_sender, job_id=job_id, entry=entry))
+
     # Ends of runs
 
     async def settle(self, outcomes: Sequence[JobOutcome]) -> list[bool]:

@@ -41,6 +41,8 @@ class JobTransaction:
         """Queues whose workers are to fetch after the commit."""
         self.deaths: list[Death] = []
         """The deaths to announce after the commit."""
+        self.late_signals: set[str] = set()
+        """The follow-ups of signals that have found their job ended."""
         self.followups: defaultdict[Followup, set[str]] = defaultdict(set)
         self.is_callers = is_callers
         """Whether the application has begun the transaction."""
@@ -51,10 +53,13 @@ class JobTransaction:
         """Microseconds since 1970 when the transaction first asked."""
         # No `cached_property`: in Python 3.11 its one lock would stop all other threads until the database answers.
         if self._now is None:
-            self._now = self._read_time()
+            self._now = self.read_time()
         return self._now
 
-    def _read_time(self) -> int:
+    def read_time(self) -> int:
+        """Return the current time, which may be later than `now`."""
+        if self._given_now is not None:
+            return self._given_now
         if self.dialect == "sqlite":
             return time.time_ns() // 1_000
         return int(self.connection.exec_driver_sql(f"SELECT {find_dialect(self.dialect).statement_now}").scalar_one())

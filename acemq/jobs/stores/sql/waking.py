@@ -24,7 +24,7 @@ def with_one_of(tx: JobTransaction, steps: Collection[tuple[str, str]]) -> set[s
 def wake(tx: JobTransaction, signals: Iterable[str]) -> set[str]:
     """Make the suspended jobs due that have got these signals, each given as `{job id} {name}`.
 
-    Returns the signals whose job another transaction has locked.
+    Returns the signals whose job another transaction has locked. Those whose job has ended go to `tx.late_signals`.
     """
     j = tx.tables.jobs
     named = {each: each.split(" ", 1) for each in signals}
@@ -37,4 +37,5 @@ def wake(tx: JobTransaction, signals: Iterable[str]) -> set[str]:
         tx.change(sa.update(j).where(tx.by_id(j, woken)).values(due_at=due, eligible_since=due, waiting=0))
         tx.wakes.update(rows[job]["queue"] for job in woken)
     locked = set[str]() if len(rows) == len(ids) else {row["id"] for row in tx.all(chosen)} - rows.keys()
+    tx.late_signals.update(each for each, (job, _) in named.items() if job not in rows and job not in locked)
     return {each for each, (job, _) in named.items() if job in locked}

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Container
 from contextlib import suppress
 from functools import cached_property
 
 from acemq.core.codec.changes import are_equal
 from acemq.errors import UnreadableResultError
-from acemq.jobs.notes import end_of_wait
 from acemq.jobs.results import ResultCodec
-from acemq.jobs.stores.signals import ENDED, PREFIX, SIGNAL, TIMED_OUT, Entries, receipt_of, signal_entry, signals_for
+from acemq.jobs.signals import taken_signals
+from acemq.jobs.stores.signals import TIMED_OUT, Entries, receipt_of, signal_entry, signals_for
 from acemq.jobs.values import EncodedResult
 
 
@@ -23,8 +22,7 @@ class Inbox:
     @cached_property
     def taken(self) -> set[str]:
         """The entries of the signals that no wait can take any more."""
-        waits = (name.removeprefix(ENDED) for name in self._entries if name.startswith(ENDED))
-        return {signal for wait in waits if (signal := end_of_wait(wait, self._entries).signal)}
+        return taken_signals(self._entries)
 
     def oldest(self, name: str, codec: ResultCodec, *, is_single: bool) -> str | None:
         """Return the entry of the oldest unread signal that decodes. A single wait also takes its stored timeout."""
@@ -56,10 +54,3 @@ class Inbox:
                 if each != TIMED_OUT and are_equal(value, codec.decode(each, "")):
                     return True
         return False
-
-
-def unread_signals(entries: Entries, taken: Container[str] = ()) -> list[str]:
-    """Return the entries of the program's signals that are not among these, the oldest first."""
-    sent = (name for name in entries if name.startswith(SIGNAL) and not name.startswith(SIGNAL + PREFIX))
-    unread = [name for name in sent if name not in taken and entries[name] != TIMED_OUT]
-    return sorted(unread, key=lambda name: (receipt_of(name, entries).position, name))

@@ -30,7 +30,7 @@ from acemq.jobs.limits import ERROR_LIMIT, LONGEST_DELAY, check_span, cut
 from acemq.jobs.notes import WaitEnd, end_of_wait, name_of_wait
 from acemq.jobs.results import ResultCodec
 from acemq.jobs.signals import STALLED, STALLED_WAITS, is_stalled
-from acemq.jobs.stores import ActRecorder, SignalReceiver
+from acemq.jobs.stores import ActRecorder, SignalReceiver, UncommittedSignals
 from acemq.jobs.stores.signals import (
     BEGAN,
     ENDED,
@@ -204,9 +204,12 @@ class Waits:
             await self._look(waits, is_stale=is_stale)
         while True:
             due = min(filter(None, map(self._due, waits)), key=attrgetter("at"), default=None)
-            if due is None or due.end.signal is not None or not due.wait.is_single:
+            if due is None:
+                return None
+            if due.wait.is_single and due.end.signal is None:
+                await self._time_out(due.wait)
+            elif not await self._has_missed_signal(due.wait):
                 return due
-            await self._time_out(due.wait)
             await self._journal.read_signals()
 
     async def _look(self, waits: Sequence[Wait], *, is_stale: bool) -> None:
@@ -291,6 +294,21 @@ class Waits:
         timeout = Signal(job_id=self._journal.job.id, name=wait.key, value=TIMED_OUT, seen=seen)
         return await self._journal.ask(lambda store: cast("SignalReceiver", store).signal(timeout))
 
+    async def _has_missed_signal(self, wait: Wait) -> bool:
+        """Whether the store has a signal for the wait that this run has not read. Waits for its sender's commit."""
+        if wait.is_single or not implements(store := self._worker.store, UncommittedSignals):
+            return False
+        wait_for_sender = partial(store.wait_for_sender, self._journal.job.id)
+
+        async def is_sent(name: str) -> bool:
+            return await self._journal.ask(lambda _: wait_for_sender(self._next_entry(name)))
+
+        names = [name for name, codec in wait.codecs.items() if not self.inbox.oldest(name, codec, is_single=False)]
+        return any([await is_sent(name) for name in names])
+
+    def _next_entry(self, signal: str) -> str:
+        return signal_entry(signal, len(signals_for(signal, self._entries)) + 1)
+
     # Suspension
 
     async def prepare_suspension(self, waits: Sequence[Wait]) -> Snooze:
@@ -320,7 +338,7 @@ class Waits:
             delay=min(delays),
             note=cut("; ".join([*problems, *map(str, begun)]), ERROR_LIMIT),
             suspends=True,
-            unless=tuple(signal_entry(name, len(signals_for(name, self._entries)) + 1) for name in sorted(signals)),
+            unless=tuple(map(self._next_entry, sorted(signals))),
         )
 
     async def _audit_stall(self) -> None:
@@ -343,6 +361,8 @@ class Waits:
 
     async def give_up(self) -> bool:
         """End the waits of the last suspension for their senders. Returns `False` if a signal has come first."""
+        if any([await self._has_missed_signal(wait) for wait in self._suspended]):
+            return False
         if not all([await self._time_out(wait) for wait in self._suspended if wait.is_single]):
             return False
         for wait in self._suspended:
