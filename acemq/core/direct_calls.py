@@ -1,4 +1,4 @@
-"""Lets `once` see the sends and enqueues of its handler that are not part of its transaction."""
+"""Lets `once` see the sends, enqueues, signals and cancels of its handler that are not part of its transaction."""
 
 from __future__ import annotations
 
@@ -9,12 +9,16 @@ from typing import Protocol
 
 
 class DirectCallWatcher(Protocol):
-    """Is told of each call whose effect a second attempt of the handler would have again."""
+    """Is told of each call whose effect a rollback would leave, or a second attempt would have again."""
 
     def before_send(self, options: Iterable[str]) -> None: ...
 
     def before_enqueue(self, task: str, *, can_join: bool) -> None:
         """`can_join`: whether the job store has `enqueue_in`."""
+
+    def before_signal(self, *, can_join: bool, has_id: bool) -> None: ...
+
+    def before_cancel(self) -> None: ...
 
     def before_django_enqueue(self, task: str, database: object) -> None:
         """`database`: the connection of Django that stores the job."""

@@ -394,6 +394,8 @@ class Jobs:
         Raises `NotWaitingError` if it comes too late, and `JobRefusedError` if it does not fit the type of the wait.
         """
         signal = new_signal(self._runtime, job_id, name, value, id, by)
+        if (watcher := self._runtime.watcher) is not None:
+            watcher.before_signal(can_join=self._runtime.store.capabilities.transactional, has_id=id is not None)
         return await cast("SignalReceiver", await self._runtime.opened()).signal(signal)
 
     async def signal_in(

@@ -14,6 +14,7 @@ from weakref import WeakSet
 from acemq._util.aio.forks import after_fork
 from acemq.core.clock import Clock, sleep
 from acemq.core.codec import Codecs
+from acemq.core.direct_calls import DIRECT_CALL_WATCHER, DirectCallWatcher
 from acemq.core.telemetry import Reporter
 from acemq.errors import StoreUnavailableError
 from acemq.jobs.deaths import DeathReports
@@ -118,6 +119,11 @@ class JobRuntime:
         self.store = store
         self._is_direct = True
 
+    @property
+    def watcher(self) -> DirectCallWatcher | None:
+        """The watcher of the caller's `once`. A store that is used directly writes in the caller's transaction."""
+        return None if self._is_direct else DIRECT_CALL_WATCHER.get()
+
     def store_for_worker(self) -> JobStore:
         """Return the store itself if the caller's loop holds it, as it then stays there until workers have drained.
 
@@ -194,6 +200,8 @@ class JobRuntime:
 
     async def cancel(self, job_id: str, by: str | Actor, note: str) -> CancelResult:
         checked = check_id(job_id), actor_of(by), check_note(note)
+        if (watcher := self.watcher) is not None:
+            watcher.before_cancel()
         store = await self.opened()
         result = await store.cancel(*checked)
         if result is CancelResult.DONE and await _has_begun_saga(store, job_id):

@@ -254,3 +254,28 @@ async def test_the_outbox_refuses_the_name_of_an_ordered_queue_unless_a_plain_qu
         app.declare(Topology().queue("ledger"))
         await bound.send("ledger", 1)
     assert await outbox.store.pending_count() == 2
+
+
+@pytest.mark.parametrize("call", ["signal", "signal with id", "signal with session=", "cancel"])
+async def test_once_refuses_or_logs_a_signal_or_cancel_outside_of_its_transaction(engine, caplog, call):
+    app, passed = App(database=engine), []
+    app.declare(Topology().queue("orders", dead_letter=True))
+    jobs = app.jobs()
+    hold = jobs.task("hold")(lambda: None)
+    released = {"session": async_sessionmaker(engine), "inbox": DbIdempotencyStore(engine)}
+
+    @app.consume("orders", str)
+    @app.once(**(released if "session" in call else {}))
+    async def confirm(job_id: str, unit: UnitOfWork) -> None:
+        if call == "cancel":
+            await jobs.cancel(job_id, by="amy")
+        else:
+            await jobs.signal(job_id, "paid", id="p-1" if "id" in call else None)
+        passed.append(call)
+
+    await app.create_tables()
+    async with MessageHarness(app) as h:
+        await app.mq.send("orders", (await hold.options(delay=3600).enqueue()).id)
+        await h.run_until_idle()
+    assert passed == ([] if call == "signal" else [call])
+    assert "a job outside of the transaction of once()" in caplog.text

@@ -22,6 +22,7 @@ log = logging.getLogger("acemq")
 
 _SAFE_TO_REPEAT = frozenset({"transaction", "message_id", "envelope", "reply_to"})
 """With one of these options, a send is rolled back, can be known as a duplicate, or is a request that cannot wait."""
+_AFTER_COMMIT = "Send a message through the outbox, and make the call in its handler"
 
 _WRITE = re.compile(
     r"""(?: \s | --[^\n]* | /\*.*?\*/ )*+
@@ -137,6 +138,26 @@ class OtherSessions:
             _warn_once(f"{reason}. Give the job a dedupe key")
             return
         self._refuse_call(f"{reason}. Use enqueue_in(session, …), or a dedupe key for a job in another database")
+
+    def before_signal(self, *, can_join: bool, has_id: bool) -> None:
+        if not self._is_handler_running:
+            return
+        reason = self._outlasts_rollback("signals")
+        if not can_join:
+            _warn_once(f"{reason}. {_AFTER_COMMIT}")
+        elif has_id:
+            _warn_once(f"{reason}. Use signal_in(session, …) for a job in the same database")
+        else:
+            self._refuse_call(f"{reason}. Use signal_in(session, …), or id= for a job in another database")
+
+    def before_cancel(self) -> None:
+        if self._is_handler_running:
+            _warn_once(f"{self._outlasts_rollback('cancels')}. {_AFTER_COMMIT}")
+
+    def _outlasts_rollback(self, verb: str) -> str:
+        return (
+            f"handler {self._handler!r} {verb} a job outside of the transaction of once(), so no rollback undoes that"
+        )
 
     def before_django_enqueue(self, task: str, database: object) -> None:
         if self._is_handler_running and database is not self.owner:
