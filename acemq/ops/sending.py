@@ -114,10 +114,12 @@ def _pattern_of(program: Program | None, name: str) -> PatternPart[Any, Any] | N
 
 def _read(body: bytes, payload: Payload[Any], options: PublishOptions) -> Any:
     """Return the value that a handler of this class would get."""
+    reader = Reader(Codecs.default(), payload)
     try:
-        return Reader(Codecs.default(), payload).read(body, JSON, options.get("type", ""))
+        return reader.read(body, JSON, options.get("type", ""))
     except DecodeError as error:
-        raise ConfigurationError(f"the payload would be parked, so it is not sent: {error}") from error
+        advice = ". Choose its class with --type TYPE" if reader.by_name else ""
+        raise ConfigurationError(f"the payload would be parked, so it is not sent: {error}{advice}") from error
 
 
 def _for_codec(mq: AceMQ, body: bytes, value: object, options: PublishOptions) -> tuple[object, PublishOptions]:

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from acemq import App, MsgpackCodec, Topology
+from acemq import App, MsgpackCodec, Topology, one_of
 
 
 @dataclass
@@ -18,6 +18,9 @@ async def check(entry: Entry) -> Entry:
 app = App()
 ledger = app.ordered("ledger", Entry).partitions(8).keyed_by(lambda entry: entry.account)
 payments = app.pipeline("payments", Entry).step("check", check).elsewhere("book", Entry)
+
+mixed = App()
+mixed.ordered("ledger", one_of(Entry, int, names={"entry": Entry, "total": int})).partitions(8)
 
 packed = App(codec=MsgpackCodec())
 packed.declare(Topology().queue("orders"))

@@ -131,3 +131,9 @@ async def test_the_commands_for_dead_letters_cover_all_partitions(run, mq):
     assert (await run("dlq", "purge", "ledger.dlq", "--where", "id=m-5", "--yes", "--json")).json["affected"] == 1
     replayed = await run("replay", "ledger.dlq", "--yes", "--topology", "tests.cli.bank:app")
     assert (replayed.code, "2 of 2 replayed into ledger.1 (1), ledger.6 (1)" in replayed.out) == (ExitCode.DONE, True)
+
+
+async def test_a_queue_of_several_classes_asks_for_the_type(run):
+    words = ("send", "ledger", ENTRY, "--key", "a", "--app", "tests.cli.bank:mixed")
+    assert "--type" in (await run(*words)).err
+    assert (await run(*words, "--type", "entry")).code == ExitCode.DONE

@@ -102,3 +102,28 @@ async def test_a_key_from_the_payload_finds_the_dead_letter_of_an_ordered_queue(
     async with ledger.consume(refuse):
         await until_async(mq.replay("ledger.dlq").pending)
         assert [(await explain(sources, key)).heading.level for key in ("amy", "ben")] == ["stopped", "unknown"]
+
+
+async def test_a_published_key_shows_the_halt_of_its_partition_by_another_key():
+    async def book(message):
+        raise KeyError("bogus")
+
+    async def broker():
+        return mq
+
+    async with acemq.connect("memory://", control="all") as mq:
+        ledger = await mq.ordered("ledger", str).partitions(2).keyed_by(str).declare()
+        halting, behind, *_ = (key for key in "abcdefgh" if ledger.partition_of(key) == 0)
+        elsewhere = next(key for key in "abcdefgh" if ledger.partition_of(key) == 1)
+        outbox = mq.outbox(MemoryOutboxStore())
+        async with ledger.consume(book):
+            await ledger.send(halting)
+            await asyncio.sleep(60)
+            for key in (behind, elsewhere):
+                await outbox.bind(None).send(ledger, key)
+            await outbox.sweep()
+            sources = Sources(broker=broker, outbox=outbox.store)
+            assert "partition 0" not in str(await explain(sources, elsewhere))
+            found = await explain(sources, behind)
+    assert found.heading.text == "Published, but may wait behind the halt in ledger, partition 0"
+    assert any(each.detail.endswith(": KeyError: 'bogus'") for each in found.events)

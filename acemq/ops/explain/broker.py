@@ -19,7 +19,7 @@ from acemq.ops.explain.history import MAX_MATCHES, Event, Leads, Standing, Trace
 from acemq.ops.filters import MessageFilter
 from acemq.ops.sources import Sources, reason_of
 from acemq.patterns.control.messages import plain
-from acemq.patterns.ordered.keys import hash_of
+from acemq.patterns.ordered.keys import hash_of, queue_of
 from acemq.patterns.replay.copies import replayed_at
 
 
@@ -45,6 +45,13 @@ def _trace_of_halts(survey: BrokerSurvey, leads: Leads) -> Trace:
     for halt in halts:
         where = f"{halt.name}, partition {halt.partition}"
         events.append(Event(halt.since, "halted", where, halt.error, attempt=halt.attempts, message=halt.message_id))
+    standings = [Standing("stopped", f"Halted in {each.where}", each.at) for each in events]
+    for halt in survey.processes.halts:
+        if halt not in halts and queue_of(halt.name, halt.partition) in leads.queues:
+            halts.append(halt)
+            where = f"{halt.name}, partition {halt.partition}"
+            events.append(Event(halt.since, "halted", where, f"by another message, {halt.message_id}: {halt.error}"))
+            standings.append(Standing("under way", f"Published, but may wait behind the halt in {where}", halt.since))
     unsearched = list(survey.notes)
     if survey.unread:
         unsearched.append(f"The dead letters of these queues were not read: {', '.join(survey.unread)}.")
@@ -55,7 +62,7 @@ def _trace_of_halts(survey: BrokerSurvey, leads: Leads) -> Trace:
         looked=(f"halted partitions of {answers:,} {noun}",) if answers else (),
         events=tuple(events),
         next_steps=tuple(map(step_for, halts)),
-        standings=tuple(Standing("stopped", f"Halted in {each.where}", each.at) for each in events),
+        standings=tuple(standings),
         unsearched=tuple(unsearched),
     )
 

@@ -46,6 +46,8 @@ class Leads(msgspec.Struct, frozen=True):
     """The text, and the ids of the messages that were found."""
     correlations: frozenset[str]
     """These ids, and the correlation ids of those messages."""
+    queues: frozenset[str] = frozenset()
+    """The queues to which an outbox has published them."""
 
 
 class Trace(msgspec.Struct, frozen=True, kw_only=True):
@@ -63,6 +65,8 @@ class Trace(msgspec.Struct, frozen=True, kw_only=True):
     """Notes on the places that could have a match, and were not searched."""
     correlations: tuple[str, ...] = ()
     """The correlation ids of the messages that were found."""
+    queues: tuple[str, ...] = ()
+    """The queues to which they were published."""
 
 
 class Explanation(msgspec.Struct, frozen=True):

@@ -52,6 +52,7 @@ def _trace_of(outbox: NamedOutbox, found: Sequence[tuple[OutboxRecord, datetime 
     events = list[Event]()
     steps = list[NextStep]()
     standings = list[Standing]()
+    queues = list[str]()
     for record, ended_at in found:
         is_retired = ended_at is None and record.attempts >= outbox.store.max_attempts
         for event in _events_of_record(record, ended_at, where, is_retired=is_retired):
@@ -63,6 +64,8 @@ def _trace_of(outbox: NamedOutbox, found: Sequence[tuple[OutboxRecord, datetime 
             standings.append(Standing("under way", f"Waiting in {where}", record.created_at))
         else:
             standings.append(Standing("ended", f"{events[-1].kind.capitalize()} from {where}", ended_at))
+            if events[-1].kind == "published" and not record.exchange:
+                queues.append(record.routing_key)
     return Trace(
         source="outbox",
         looked=(),
@@ -70,6 +73,7 @@ def _trace_of(outbox: NamedOutbox, found: Sequence[tuple[OutboxRecord, datetime 
         next_steps=tuple(steps),
         standings=tuple(standings),
         correlations=tuple(h.text(record.headers.get(h.CORRELATION)) or record.id for record, _ in found),
+        queues=tuple(queues),
     )
 
 

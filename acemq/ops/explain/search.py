@@ -58,7 +58,8 @@ async def explain(sources: Sources, id: str, *, within: Duration = SOURCE_LIMIT)
 
 def _leads(text: str, traces: Sequence[Trace]) -> Leads:
     ids = frozenset({text, *(event.message for each in traces for event in each.events if event.message)})
-    return Leads(text, ids, ids.union(*(each.correlations for each in traces)))
+    queues = frozenset(queue for each in traces for queue in each.queues)
+    return Leads(text, ids, ids.union(*(each.correlations for each in traces)), queues)
 
 
 def _explanation(

@@ -272,5 +272,7 @@ def _error_of(decision: Decision) -> str:
             return f"{decision.error_header}; it {AWAITS_BUILD} that can decode it"
         case Case.DELIVERY_LIMIT:
             return f"{reason}, as after crashes; its handler was not called this time"
+        case _ if isinstance(decision.error, KeyError):  # Its text is only the key.
+            return f"{type(decision.error).__name__}: {reason}"
         case _:
             return reason
