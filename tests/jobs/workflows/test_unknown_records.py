@@ -68,9 +68,10 @@ async def test_an_old_build_neither_passes_a_wait_nor_ends_its_job(deploys, old)
     assert await deploys.run("reserve ok release", 1) == ("succeeded", "reserve release")
 
 
-async def test_a_higher_version_changes_its_steps_at_once(deploys):
+async def test_a_higher_version_changes_its_steps_at_once(deploys, caplog):
     await deploys.run("reserve check ok ship", 1)
     assert await deploys.run("mail reserve ok ship", 2, version=2) == ("succeeded", "reserve check mail ship")
+    assert "renamed" not in caplog.text
 
 
 @pytest.mark.parametrize("form", ["task", "saga"])

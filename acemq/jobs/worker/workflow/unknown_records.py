@@ -16,7 +16,7 @@ from acemq.core.builds import LONGEST_PAUSE
 from acemq.errors import UnreadableResultError
 from acemq.jobs.builds import BuildWait
 from acemq.jobs.notes import name_of_wait
-from acemq.jobs.stores.signals import BEGAN, begun_waits
+from acemq.jobs.stores.signals import BEGAN, VERSION, begun_waits
 from acemq.jobs.values import AttemptRecord
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.workflow.journal import Journal
@@ -52,10 +52,11 @@ async def pass_unknown_records(run: JobRun, worker: WorkerContext, journal: Jour
     has_all_runs = all(each.worker == worker.id and each.ended_at >= started_at for each in runs)
     if not has_all_runs and (name in questions or await _awaits_younger_worker(runs, worker, journal)):
         raise UnreadableResultError(f"the code would go on without the recorded {record}; {_AFTER_DEPLOY}")
-    log.warning(
-        "job %s goes on before it has come to its recorded %s. If a deploy has renamed a step, it runs again",
-        journal.job.id, record,
-    )  # fmt: skip
+    if f"{VERSION}{version}" in journal.entries:  # The job comes from a lower version, so the change is intended.
+        log.info("job %s goes on with the changed steps of version %d", journal.job.id, version)
+    else:
+        text = "job %s goes on before it has come to its recorded %s. If a deploy has renamed a step, it runs again"
+        log.warning(text, journal.job.id, record)
     replay.is_lenient = True
 
 
