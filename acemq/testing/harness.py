@@ -98,7 +98,9 @@ class MessageHarness:
             check_kind("jobs", each, Jobs)
         outboxes = list(outbox) if isinstance(outbox, list | tuple) else [cast("OutboxStore", outbox)]
         if others := [each for each in outboxes if not implements(each, OutboxStore)]:
-            raise ConfigurationError(f"outbox= must be an outbox store, not {type(others[0]).__name__}")
+            raise ConfigurationError(
+                f"outbox= must be an outbox store, such as outbox.store, not {type(others[0]).__name__}"
+            )
         self.clock = self._make_clock(at)
         self.broker = MemoryBroker(clock=self.clock, profile=profile)
         self._log = Log(self.clock)

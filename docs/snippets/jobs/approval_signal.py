@@ -10,4 +10,4 @@ async def approve(job_id: str, approver: str) -> str:
     except NotWaitingError as error:
         if not error.is_repeat:  # a repeat was received before the job ended
             return "too late"
-    return "approved"
+    return "received"
