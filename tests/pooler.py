@@ -33,7 +33,7 @@ def pooler_of(postgres_url: str) -> Iterator[str]:
             pytest.skip(str(reason))
     server, (port,) = urlsplit(postgres_url), free_ports(1)
     settings = f"""[databases]
-* = host={server.hostname} port={server.port} user=test
+* = host={server.hostname} port={server.port} user={server.username}
 [pgbouncer]
 listen_addr = 127.0.0.1
 listen_port = {port}

@@ -39,6 +39,17 @@ async def with_own_line(url, *, is_worker=True, **options):
         yield engine, line
 
 
+async def strand_probe(url, engine, proxy, line):
+    """Silence the probe, and none of the connections that the engine already has."""
+    ticks = watch_of(sync(engine)).inspector
+    proxy.lead_to(line.port)
+    ticks.rest()
+    began_at = ticks.now
+    await until(lambda: ticks.probes.heard_at > began_at)
+    proxy.lead_to(url.port)
+    line.strand()
+
+
 async def kernel_tick():
     """Let the clock of the kernel advance, so that it knows which side has sent last."""
     await asyncio.sleep(0.02)
@@ -60,6 +71,12 @@ def unknown_order(monkeypatch):
         return traffic and traffic._replace(has_sent_last=False)
 
     monkeypatch.setattr(connections, "traffic_of", traffic_of)
+
+
+@pytest.fixture
+def unknown_traffic(monkeypatch):
+    """The kernel counts nothing, as on macOS or with a Unix socket."""
+    monkeypatch.setattr(connections, "traffic_of", lambda number: None)
 
 
 CALLS = {
@@ -127,26 +144,75 @@ async def test_a_cursor_whose_last_rows_are_stuck_is_ended(url):
 
 @on("asyncmy")
 async def test_a_pause_after_a_command_without_an_answer_is_not_ended(url):
-    async with with_own_line(url) as (engine, _), engine.begin() as connection:
+    async with proxied(url) as (engine, proxy), Proxy(url.host, url.port) as line, engine.begin() as connection:
         raw = (await connection.get_raw_connection()).driver_connection
         if not hasattr(raw, "prepare"):
             pytest.skip("this version prepares no statements")
         statement = await raw.prepare("SELECT 1")
         await kernel_tick()
         await statement.close()
-        await rounds(engine, 6)
+        await strand_probe(url, engine, proxy, line)
+        await rounds(engine, 8)
 
 
 @on("asyncpg")
 async def test_a_pause_is_not_ended_after_a_stuck_probe(url):
     async with proxied(url) as (engine, proxy), Proxy(url.host, url.port) as line, engine.begin() as connection:
         await connection.exec_driver_sql("SELECT 1")
-        proxy.lead_to(line.port)
-        watch_of(engine.sync_engine).inspector.rest()
-        await become_worker(engine)
-        proxy.lead_to(url.port)
-        line.strand()
+        await strand_probe(url, engine, proxy, line)
         await rounds(engine, 8)
+
+
+@on("psycopg_async")
+async def test_a_pause_in_a_copy_is_not_ended_after_a_stuck_probe(url):
+    async with proxied(url) as (engine, proxy), Proxy(url.host, url.port) as line, engine.begin() as connection:
+        await connection.exec_driver_sql("CREATE TABLE lines (line text)")
+        raw = (await connection.get_raw_connection()).driver_connection
+        async with raw.cursor().copy("COPY lines FROM STDIN") as copying:
+            await kernel_tick()
+            await copying.write("x\n" * 50_000)
+            await strand_probe(url, engine, proxy, line)
+            await rounds(engine, 8)
+
+
+async def keep_busy(engine, connection):
+    waiting = asyncio.create_task(rounds(engine, 8))
+    while not waiting.done():
+        await connection.exec_driver_sql("SELECT 1")
+
+
+@on("asyncpg", "pgbouncer")
+async def test_without_counters_of_traffic_a_stuck_probe_ends_no_transaction(url, unknown_traffic):
+    async with proxied(url) as (engine, proxy), Proxy(url.host, url.port) as line:
+        async with engine.begin() as pausing, engine.begin() as busy:
+            await pausing.exec_driver_sql("SELECT 1")
+            await strand_probe(url, engine, proxy, line)
+            proxy.delay(0.01)
+            await keep_busy(engine, busy)
+
+
+@on("asyncpg", "pgbouncer")
+@pytest.mark.parametrize("call", ["statement", "commit"])
+async def test_without_counters_of_traffic_a_call_that_is_stuck_with_the_probe_is_ended(url, call, unknown_traffic):
+    async with proxied(url) as (engine, proxy):
+        await become_worker(engine)
+        async with engine.connect() as connection:
+            await connection.exec_driver_sql("SELECT 1")
+            proxy.strand()
+            with pytest.raises(sa.exc.DBAPIError):
+                await asyncio.wait_for(connection.run_sync(CALLS[call]), LIMIT_SECONDS)
+
+
+@on("asyncpg")
+async def test_a_server_that_answers_is_not_silent_although_a_stuck_probe_cannot_be_replaced(url, monkeypatch):
+    async with proxied(url) as (engine, proxy), Proxy(url.host, url.port) as line:
+        async with engine.begin() as pausing, engine.begin() as busy:
+            await pausing.exec_driver_sql("SELECT 1")
+            await strand_probe(url, engine, proxy, line)
+            proxy.refuse()
+            proxy.delay(0.01)
+            monkeypatch.setattr(inspector, "SILENCE_TICKS", 25)
+            await keep_busy(engine, busy)
 
 
 @on("psycopg")
@@ -425,3 +491,53 @@ async def test_a_slow_query_behind_a_pooler_is_not_judged_by_another_server(url,
             proxy.lead_to(second.port)
             watch_of(engine.sync_engine).inspector.rest()
             await connection.exec_driver_sql("SELECT pg_sleep(5)")
+
+
+@on("pgbouncer")
+@pytest.mark.parametrize("probe", ["answers", "is stuck"])
+async def test_a_slow_query_behind_a_pooler_is_not_judged_by_another_user(url, postgres_url, probe, short_pool_wait):
+    """Rotating credentials may change the user."""
+    async with proxied(url) as (engine, proxy), Proxy(url.host, url.port) as line:
+        await run(engine, f"CREATE USER {url.database}")
+        with pooler_before(str(sa.make_url(postgres_url).set(username=url.database))) as second:
+            line.lead_to(second.port)
+            async with engine.begin() as connection:
+                await connection.exec_driver_sql("SELECT 1")
+                proxy.lead_to(second.port)
+                watch_of(engine.sync_engine).inspector.rest()
+                if probe == "is stuck":
+                    await strand_probe(second, engine, proxy, line)
+                await connection.exec_driver_sql("SELECT pg_sleep(5)")
+
+
+@on("asyncmy")
+async def test_a_long_wait_behind_a_pooler_of_mysql_is_only_reported(url, short_pool_wait, monkeypatch):
+    """Such poolers often send a query to a replica that no probe sees."""
+    monkeypatch.setattr(connections, "session_id", lambda raw: raw.thread_id() + 10**6)
+    async with with_own_line(url) as (engine, line):
+        line.swallow("to_server")
+        waiting = asyncio.create_task(run(engine))
+        await until(lambda: waiting.done() or watch_of(engine.sync_engine).standstill)
+        line.release()
+        await waiting
+
+
+@on("pgbouncer")
+@pytest.mark.slow
+async def test_a_slow_query_behind_a_pooler_is_not_judged_by_a_replica(url, start_postgresql, short_pool_wait):
+    """A pooler may spread the transactions of one connection over several servers."""
+    primary = start_postgresql()
+    direct = sa.make_url(primary.create_database(url.database))
+    replica = primary.make_standby()
+    async with Proxy(url.host, replica.port) as behind, AsyncExitStack() as stack:
+        stack.callback(replica.discard)
+        pooled = stack.enter_context(pooler_before(str(direct.set(port=behind.port))))
+        engine = create_async_engine(pooled, connect_args={"prepare_threshold": None})
+        stack.push_async_callback(engine.dispose)
+        watch_of(engine.sync_engine)
+        async with engine.connect() as slow, engine.connect() as holder:
+            await holder.exec_driver_sql("SELECT 1")
+            behind.lead_to(primary.port)
+            await slow.exec_driver_sql("SELECT 1")
+            await holder.commit()
+            await slow.exec_driver_sql("SELECT pg_sleep(5)")

@@ -32,6 +32,7 @@ class Server:
 
 class Connection:
     user, deadline, is_doubted, is_unreachable, is_open, claim = None, inf, False, False, True, None
+    pool, received_at = None, -inf
 
     def __init__(self, server, process, is_direct):
         self.host, self.process, self.session = server, process, next(server.numbers)
@@ -42,6 +43,10 @@ class Connection:
         server.sessions[self.session] = self
         process.inspector.connections.add(self)
         process.inspector.begin_heartbeat()
+
+    @property
+    def is_cut_off(self):
+        return self.is_doubted
 
     def observe(self, now): ...
 

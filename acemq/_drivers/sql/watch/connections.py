@@ -44,7 +44,7 @@ class QuietPeriod:
         self.stuck_since: int | None = None
         self.possible_sessions: Set[int] | None = None
         """Behind a pooler, the sessions that may have the statement. It is `None` while that may wait for one."""
-        self.may_be_on_other_server = False
+        self.may_run_unseen = False
 
     @property
     def is_waiting(self) -> bool:
@@ -64,6 +64,7 @@ class WatchedConnection:
         self.user = user_name(raw)
         self.has_pipelines = has_pipelines(raw)
         self.opened_at = now
+        self.received_at = -inf
         self.quiet = QuietPeriod(now)
         self.used_since: int | None = now
         """It is `None` while the connection is idle in its pool."""
@@ -76,6 +77,8 @@ class WatchedConnection:
         """Whether the introduction has shown that it leads to a pooler."""
         self.first_server: str | None = None
         """The server that has answered the introduction, also through a pooler."""
+        self.pool: str | None = None
+        """The user and the database of that answer, as in a `Survey`."""
         self.is_of_worker: bool | None = None
         """Whether it was introduced as a connection of a worker. It is `None` before the introduction."""
         self.end_reason: str | None = None
@@ -97,12 +100,21 @@ class WatchedConnection:
     def is_unreachable(self) -> bool:
         return is_unacknowledged(self._number)
 
+    @property
+    def is_cut_off(self) -> bool:
+        """Whether it is doubted, and waits for an answer. Without the kernel's counters, only hooks show a wait."""
+        is_waiting = self.quiet.is_waiting if self.quiet.traffic else self._is_in_call(None)
+        return self.is_doubted and is_waiting
+
     def call(self, of_driver: Callable[..., R], *arguments: object) -> R:
         try:
             self.is_in_driver = True
-            return of_driver(*arguments)
+            result = of_driver(*arguments)
         finally:
             self.is_in_driver = False
+        if self.is_doubted and self.quiet.traffic is None:  # Nothing else shows that it has received an answer.
+            self.is_doubted = False
+        return result
 
     def note_ending(self, transaction: Transaction, *, may_pause: bool) -> None:
         """Note a commit or rollback, which lasts while its transaction is active.
@@ -123,24 +135,28 @@ class WatchedConnection:
         has_received = before is not None and traffic.received_bytes != before.received_bytes
         if has_received:
             self.is_doubted = False
-        is_reading = self._is_reading is not None and self._is_reading()
-        is_in_call = not traffic.has_unread and (is_reading or self.is_in_driver or self._is_ending(traffic))
+            self.received_at = now
+        is_in_call = not traffic.has_unread and self._is_in_call(traffic)
         has_sent = before is None or traffic.sent_bytes != before.sent_bytes
         if has_received or has_sent or is_in_call != self.quiet.is_in_call:
             self.quiet = QuietPeriod(now, is_in_call=is_in_call)
         self.quiet.traffic = traffic
         # No hook shows a ping, the fetch of a cursor, a commit of Django, or a call on the driver's own connection.
         # With asyncmy, sending last shows no wait: MySQL does not answer when a prepared statement is closed.
-        if traffic.has_sent_last and (self._is_reading is None or self.is_doubted):
+        if traffic.has_sent_last and self._is_reading is None:
             self.quiet.is_answer_due = True
         if self.quiet.is_answer_due and not self.quiet.is_waiting:
             self._count_turn()
 
-    def _is_ending(self, traffic: Traffic) -> bool:
+    def _is_in_call(self, traffic: Traffic | None) -> bool:
+        is_reading = self._is_reading is not None and self._is_reading()
+        return is_reading or self.is_in_driver or self._is_ending(traffic)
+
+    def _is_ending(self, traffic: Traffic | None) -> bool:
         transaction = None if self._ending is None else self._ending()
         if transaction is None or not transaction.is_active:
             return False
-        if (before := self._before_ending) is None:
+        if (before := self._before_ending) is None or traffic is None:
             return True
         return traffic.sent_bytes != before.sent_bytes and traffic.received_bytes == before.received_bytes
 

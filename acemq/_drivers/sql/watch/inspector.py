@@ -4,7 +4,7 @@ In each round, the probes ask their servers for the sessions. A connection is en
 
 - Its server does not have its session.
 - It is stuck: it waits for its server, which waits for it.
-- Its server no longer answers its probe, and either another server answers, or no login succeeds.
+- Its server no longer answers its probe, and either another server answers, or no login or statement succeeds.
 - The other machine no longer acknowledges its packets.
 
 A pooler hides the server and the session of a connection, and a full one can be as silent as a frozen one. Behind a
@@ -14,8 +14,8 @@ pooler, a connection is therefore judged only in three cases:
 - It is *doubted*: a probe got no answer, a newer probe or another server did answer, and it has received nothing since.
 - It has waited for longer than a pooler lets it wait for a session, and the slow work of that moment has ended.
 
-A server that no probe has reached is not judged, as it may be running the statement while its address leads elsewhere.
-Such waits are reported as `standstill`.
+A server or a pool that no probe has reached is not judged, as it may be running the statement while new logins lead
+elsewhere. Such waits are reported as `standstill`.
 
 Time is counted in ticks of about a second, so a process that was itself frozen does not blame the server.
 """
@@ -138,8 +138,8 @@ class Inspector:
             if inquiry.probe.has_logged_in:
                 self._silences.setdefault(inquiry.server, _Silence(inquiry.asked_at))
         for inquiry in self._silent():
-            if inquiry.probe.has_logged_in:
-                direct = (each for each in self._of(inquiry.server, before=self.now - 1) if not each.is_pooled)
+            direct = [each for each in self._of(inquiry.server, before=self.now - 1) if not each.is_pooled]
+            if inquiry.probe.has_logged_in and all(self.now - each.received_at >= SILENCE_TICKS for each in direct):
                 self._end(direct, f"it has not answered for {SILENCE_TICKS} s")
         if self._needs_new_probe():
             self.probes.add(self.now)
@@ -233,8 +233,8 @@ class Inspector:
 
 def _narrow_possible_sessions(connection: WatchedConnection, survey: Survey, asked_at: int) -> None:
     quiet = connection.quiet
-    if survey.server != connection.first_server:
-        quiet.may_be_on_other_server = True
+    if survey.pool is None or (survey.server, survey.pool) != (connection.first_server, connection.pool):
+        quiet.may_run_unseen = True
     if quiet.possible_sessions is not None:
         quiet.possible_sessions &= survey.slow_sessions
     elif asked_at - quiet.since >= POOL_WAIT_TICKS:
@@ -242,7 +242,7 @@ def _narrow_possible_sessions(connection: WatchedConnection, survey: Survey, ask
 
 
 def _is_run_by_no_session(quiet: QuietPeriod, survey: Survey) -> bool:
-    if quiet.possible_sessions is None or quiet.may_be_on_other_server or not quiet.is_waiting:
+    if quiet.possible_sessions is None or quiet.may_run_unseen or not quiet.is_waiting:
         return False
     states = {survey.sessions[each] for each in quiet.possible_sessions}
     # Outside of a call, the program may pause within a statement.
@@ -251,11 +251,12 @@ def _is_run_by_no_session(quiet: QuietPeriod, survey: Survey) -> bool:
 
 def _looks_stuck(connection: WatchedConnection, survey: Survey) -> bool:
     quiet = connection.quiet
-    is_cut_off = connection.is_doubted and (quiet.is_waiting or quiet.traffic is None)
+    is_cut_off = connection.is_cut_off
     state = survey.state_of(connection)
     is_hidden = state is None if connection.is_pooled else connection.server is None and not survey.is_direct
     if is_hidden:
-        return (is_cut_off and not survey.slow_sessions) or _is_run_by_no_session(quiet, survey)
+        is_other_pool = survey.server == connection.first_server and survey.pool != connection.pool
+        return (is_cut_off and not survey.slow_sessions and not is_other_pool) or _is_run_by_no_session(quiet, survey)
     match state:
         case "running" | None:
             return False
@@ -266,4 +267,4 @@ def _looks_stuck(connection: WatchedConnection, survey: Survey) -> bool:
         case "reading" if not connection.has_pipelines:
             return quiet.is_waiting or is_cut_off
         case _:  # The program may pause after data that needs no answer.
-            return (quiet.is_waiting and quiet.is_in_call) or is_cut_off
+            return (quiet.is_waiting and quiet.is_in_call) if quiet.traffic else is_cut_off

@@ -48,6 +48,8 @@ class Survey(msgspec.Struct, frozen=True):
     """They are busy with work that began over a second ago. Behind a pooler, each may belong to any connection."""
     clients: Mapping[int, SessionState] = {}
     """The states of this watch's claims behind a pooler, by the number that the pooler has given their connection."""
+    pool: str | None = None
+    """The user and the database of the slow sessions. It is `None` on a replica and on MySQL."""
 
     def state_of(self, connection: WatchedConnection) -> SessionState | None:
         states = self.clients if connection.is_pooled else self.sessions
@@ -115,7 +117,7 @@ class Probe:
 
     def _read(self, rows: list[Any]) -> Survey:
         assert self._connection is not None
-        server, own_session, *_ = rows[0]
+        server, own_session, _, _, _, _, _, pool, *_ = rows[0]
         return Survey(
             server,
             is_direct=own_session is not None and own_session == self._connection.session,
@@ -124,6 +126,7 @@ class Probe:
             user=self._connection.user,
             slow_sessions={session for _, _, session, _, _, is_slow, *_ in rows if is_slow},
             clients={client: state for _, _, _, state, _, _, client, *_ in rows if client is not None},
+            pool=pool,
         )
 
     def _end(self, connection: object, session: int, transaction: int) -> None:

@@ -50,10 +50,12 @@ def execute(connection: Any, statement: str) -> list[Any]:
 
 class PostgresStatements:
     _SERVER = "extract(epoch FROM pg_postmaster_start_time())::text"
+    _POOL = "CASE WHEN NOT pg_is_in_recovery() THEN concat(session_user, ' ', current_database()) END"
+    """A pooler has a pool for each user and database. One that leads to a replica may lead to further servers."""
 
     def locate(self, session: int) -> str:
-        """Return the server, and whether this is that session. It only reads, so it is routed as queries are."""
-        return f"SELECT {self._SERVER}, pg_backend_pid() = {session}"
+        """Return the server, the pool, and whether this is that session. It only reads, to be routed as queries are."""
+        return f"SELECT {self._SERVER}, {self._POOL}, pg_backend_pid() = {session}"
 
     def mark(self, watch: int, session: int) -> str:
         return f"SELECT pg_try_advisory_lock_shared({_MARK}, {watch}) WHERE pg_backend_pid() = {session}"
@@ -62,7 +64,8 @@ class PostgresStatements:
         """Renew the heartbeat, and return a row for each session.
 
         The columns are the server, the own session unless this is a replica, a session, its state, its transaction if
-        it is an orphan, whether it is busy with slow work, and its client if a claim of this watch has marked that.
+        it is an orphan, whether it is busy with slow work, its client if a claim of this watch has marked that, and
+        the own pool.
 
         Behind a pooler, heartbeats stay on any session, so each survey releases those on its own that are no longer
         evidence. A full pooler also stops a heartbeat. It is known to have room if a session with that heartbeat is
@@ -107,6 +110,7 @@ SELECT {self._SERVER},
         backend_type = 'client backend' AND state !~ '^idle'
         AND LEAST(query_start, xact_start) < now() - interval '1 second', true),
     client,
+    {self._POOL},
     (SELECT pg_try_advisory_lock_shared(({_HEARTBEAT} + ({second} & 65535))::int, {watch})),
     (SELECT count(pg_advisory_unlock_shared(kind::int, watch)) FROM heartbeats
         WHERE pid = pg_backend_pid() AND age > {2 * HEARTBEAT_SECONDS}
@@ -126,7 +130,7 @@ class MySqlStatements:
     _SERVER = "CONCAT_WS(' ', @@hostname, @@port, @@server_id)"
 
     def locate(self, session: int) -> str:
-        return f"SELECT {self._SERVER}, CONNECTION_ID() = {session}"
+        return f"SELECT {self._SERVER}, NULL, CONNECTION_ID() = {session}"
 
     def mark(self, watch: int, session: int) -> str:
         probe = f"COALESCE(IS_USED_LOCK('acemq watch {watch}'), 0)"
@@ -156,6 +160,7 @@ SELECT {self._SERVER},
         WHEN db = DATABASE() AND EXISTS (SELECT 1 FROM probes WHERE is_old AND {is_linked})
         THEN IF(EXISTS (SELECT 1 FROM probes WHERE NOT is_old AND {is_linked}), NULL, 0) END,
     command IN ('Query', 'Execute') AND time >= 1,
+    NULL,
     NULL,
     IF(id = {this}, CONCAT_WS('', {", ".join(locks)}), NULL)
 FROM information_schema.processlist AS sessions"""

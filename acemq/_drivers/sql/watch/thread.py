@@ -84,7 +84,7 @@ class Watch:
             except Exception:
                 connection.server = "a server that no probe finds"
                 raise
-            connection.first_server, is_direct = rows[0]
+            connection.first_server, connection.pool, is_direct = rows[0]
             connection.server = connection.first_server if is_direct else None
             connection.is_pooled = not is_direct
             self.is_direct = bool(is_direct) and self.is_direct is not False
