@@ -244,10 +244,10 @@ async def test_with_wait_false_they_wait_for_the_broker_without_a_limit(form, pr
         await pass_time(lambda: shop.seen == ALL)
 
 
-@pytest.mark.full
+@pytest.mark.slow
 async def test_with_wait_false_a_publish_of_a_service_waits_for_the_broker(proxy, proxied, rabbit_url, rabbit_host):
     short = timedelta(milliseconds=20)
-    shop = Registered(rabbit_host.replace(rabbit_url, proxied), reconnect=QUICK, publish_timeout=short)
+    shop = Registered(rabbit_host.replace(rabbit_url, proxied), reconnect=QUICK)
     sends = []
 
     @shop.app.running
@@ -268,9 +268,9 @@ async def test_with_wait_false_a_publish_of_a_service_waits_for_the_broker(proxy
     proxy.refuse()
     async with shop.app.lifespan(wait=False):
         await until(lambda: sends)
-        assert not (await asyncio.wait(sends, timeout=0.2))[0]
+        limit = runtime_of(shop.app.mq).producer.timeout.total_seconds()
+        assert not (await asyncio.wait(sends, timeout=limit + 0.2))[0]
         sends.pop().cancel()
-        runtime_of(shop.app.mq).producer.timeout = timedelta(seconds=20)  # for a slow machine
         proxy.refuse(False)
         await until(lambda: shop.seen == {"row", "many", "draft", "entry", "book"})
         await asyncio.gather(*sends)
