@@ -439,7 +439,9 @@ class App:
             part = HandlerPart(added, lambda mq: opening(mq, handler), own)
             self._program.add(part, f"handler {callable_name(handler)!r}")
             # A codec of the handler may read what the sender's codec cannot.
-            self._program.queue_classes[source] = DeclaredClasses(payload, refuses=() if codec else ("unreadable",))
+            self._program.queue_classes[source] = DeclaredClasses(
+                payload, refuses=() if codec else ("unreadable", "member")
+            )
             return handler
 
         return decorate

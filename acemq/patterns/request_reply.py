@@ -509,7 +509,9 @@ class Responder(Consumer):
         self, message: Message[Any], address: str, answer: object, *, error: str | None = None
     ) -> Outgoing:
         try:
-            body, content_type = await self._codecs_of(message.content_type).write_async(answer)
+            codecs = self._codecs_of(message.content_type)
+            body, content_type = await codecs.write_async(answer)
+            self._env.producer.encoder.read_back.check(answer, (body, content_type), codecs, None, address)
         except CodecError:
             if error is None:
                 raise

@@ -31,8 +31,11 @@ from acemq.core.codec.unset_fields import unset_names, warn_of_unset
 
 log = logging.getLogger("acemq")
 
-ChangeKind: TypeAlias = Literal["unreadable", "subclass", "garbled", "changed"]
-"""`subclass`: an object arrives as its base class. `garbled`: bytes and text, or members of a union, are mixed up."""
+ChangeKind: TypeAlias = Literal["unreadable", "subclass", "member", "garbled", "changed"]
+"""`subclass`: an object arrives as its base class. `member`: it arrives as another class of its union.
+
+`garbled`: bytes and text are mixed up, or a model holds an object of a class that it does not declare.
+"""
 
 _BYTES = (bytes, bytearray, memoryview)
 _SCALARS = frozenset({str, int, float, bool, bytes, type(None)})
@@ -135,7 +138,10 @@ def _wrong_class(part: _Part) -> Change | None:
         return None
     if issubclass(given, arrived):
         return _other_class("subclass", part)
-    return _other_class("garbled", part) if part.is_in_model else None
+    if not part.is_in_model:
+        return None
+    has_one_class = sum(is_record(get_origin(each) or each) for each in part.declared) == 1
+    return _other_class("garbled" if has_one_class else "member", part)
 
 
 def _other_value(part: _Part, *, is_single: bool) -> Change | None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache
 from typing import Any, ForwardRef, TypeVar
 
@@ -56,7 +56,7 @@ def layout_of(kind: Any) -> Layout | None:
         is_root=getattr(kind, "__pydantic_root_model__", False),
         is_row=is_model(kind) and is_row(kind),
         has_rows=contains_rows(kind),
-        has_json=_has_json(getattr(kind, "__pydantic_core_schema__", None)),
+        has_json=any(node.get("type").__class__ is str and node["type"] == "json" for node in schema_nodes(kind)),
     )
 
 
@@ -75,17 +75,17 @@ def contains_rows(annotation: Any) -> bool:
     return any(is_model(part) and is_row(part) for part in parts_of(annotation))
 
 
-def _has_json(schema: Any) -> bool:
-    left = [schema]
+def schema_nodes(kind: Any) -> Iterator[Mapping[str, Any]]:
+    """Yield each dict within the core schema of a class of pydantic. Other classes have none."""
+    left: list[Any] = [getattr(kind, "__pydantic_core_schema__", None)]
     seen = set[int]()
     while left:
         node = left.pop()
         if node.__class__ in (dict, list, tuple) and id(node) not in seen:
             seen.add(id(node))
-            if node.__class__ is dict and node.get("type").__class__ is str and node["type"] == "json":
-                return True
+            if node.__class__ is dict:
+                yield node
             left += node.values() if node.__class__ is dict else node
-    return False
 
 
 # Writing

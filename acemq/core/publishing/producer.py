@@ -2,7 +2,7 @@
 
     check    `lookups.py` and `encoding.py` refuse a wrong destination or option. Nothing is counted, and no hook runs.
     encode   `preparer.py` makes the message for the transport: as a draft if there is a hook or a codec to await.
-             `read_back.py` checks that the first payload of each class would arrive as it is.
+             `read_back.py` checks that a payload would arrive as it is.
     write    `writer.py` passes the gate, which a pause or a blocked broker shuts, and takes one of the permits, which
              limit the unconfirmed messages. It turns the broker's answer into a receipt or an error.
     end      `Producer._end` counts the result, tells it to the hooks, and ends the span.

@@ -1,12 +1,13 @@
 """The one check of a payload: a sender decodes the body that it has made, and compares the result with the payload.
 
-An outbox checks each message, because its transaction cannot be taken back later. A direct send checks the values of a
-class until one has passed.
+An outbox checks each message, because its transaction cannot be taken back later. So does a direct send, except that it
+checks the values of a plain type only until one has passed.
 """
 
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Mapping
+from functools import lru_cache
 from typing import Any, get_args, get_origin
 
 import msgspec
@@ -17,12 +18,14 @@ from acemq.core.codec.changes import Change, ChangeKind, find_changes, warn_of_c
 from acemq.core.codec.class_parts import field_types, is_model, is_record, parts_of, union_members
 from acemq.core.codec.codecs import without_io
 from acemq.core.codec.formats import Codec, JsonCodec, as_bytes
+from acemq.core.codec.plain_types import is_plain
 from acemq.core.publishing.delay_queues import SCHEDULED_TYPE
 from acemq.errors import DecodeError, EncodeError, HandlerTypeError
 
 _ADVICE: Mapping[ChangeKind, str] = {
     "unreadable": "",
     "subclass": "; send the class that is declared, or declare both with one_of()",
+    "member": "; give each class of the union a Literal field with its own value",
 }
 _ANY_BODY = (Any, object, dict, bytes, None)
 """Payload classes that say nothing about the fields."""
@@ -32,7 +35,7 @@ _JSON = JsonCodec()
 class DeclaredClasses:
     """The payload classes of a destination."""
 
-    def __init__(self, payload: Any, *, refuses: tuple[ChangeKind, ...] = ("unreadable", "subclass")) -> None:
+    def __init__(self, payload: Any, *, refuses: tuple[ChangeKind, ...] = ("unreadable", "subclass", "member")) -> None:
         """`refuses`: the changes that raise `EncodeError`. The others are warned of."""
         self.into: Any = payload
         self.names: Mapping[str, Any] = {}
@@ -66,9 +69,11 @@ class _Reading(msgspec.Struct):
     into: Any
     is_possible: bool
     """Whether this process can build a decoder."""
+    is_plain: bool
     inner_records: frozenset[type]
-    """The classes of fields whose subclasses are refused. If there is such a subclass, each value is checked."""
-    has_passed: bool = False
+    """The classes of its fields. If one has a subclass, each value is checked."""
+    is_proven: bool = False
+    """The type is plain, and a value has passed."""
 
 
 class ReadBack:
@@ -114,11 +119,13 @@ class ReadBack:
         kind = type(payload)
         if kind in self.settled:
             return
+        if _has_model(kind):
+            reading = self._read(payload, encoded, codecs, kind, (), always=True)
+            if not reading.is_plain or _have_subclasses(reading.inner_records):
+                return
         if len(self.settled) >= MAX_CACHED_CLASSES:
             self.settled.clear()
         self.settled.add(kind)
-        if any(map(is_model, parts_of(kind))):
-            self._read(payload, encoded, codecs, kind, (), always=True)
 
     def _read(
         self,
@@ -129,18 +136,19 @@ class ReadBack:
         refuses: tuple[ChangeKind, ...],
         *,
         always: bool,
-    ) -> None:
+    ) -> _Reading:
         # An annotation need not be hashable. Its reading keeps it alive, so that no other one gets its id.
         key = (type(payload), id(into), encoded[1], refuses)
         reading = self._readings.get(key)
         if reading is None:
             if len(self._readings) >= MAX_CACHED_CLASSES:
                 self._readings.clear()
-            inner_records = _inner_records(into) if "subclass" in refuses else frozenset[type]()
-            reading = self._readings[key] = _Reading(into, _has_decoder(codecs, into), inner_records)
-        if reading.is_possible and (always or not reading.has_passed or _have_subclasses(reading.inner_records)):
+            reading = _Reading(into, _has_decoder(codecs, into), is_plain(into), _inner_records(into))
+            self._readings[key] = reading
+        if reading.is_possible and (always or not reading.is_proven or _have_subclasses(reading.inner_records)):
             _report(payload, self._changes_of(payload, encoded, codecs, into), refuses)
-            reading.has_passed = True
+            reading.is_proven = reading.is_plain
+        return reading
 
     def _changes_of(self, payload: object, encoded: tuple[bytes, str], codecs: Codecs, into: Any) -> list[Change]:
         body, content_type = encoded
@@ -188,6 +196,11 @@ def _report(payload: object, changes: list[Change], refuses: tuple[ChangeKind, .
         if change.kind in refuses:
             raise EncodeError(f"{name} is not sent, because {change.text}{_ADVICE[change.kind]}")
     warn_of_changes(name, changes)
+
+
+@lru_cache(MAX_CACHED_CLASSES)
+def _has_model(kind: Any) -> bool:
+    return any(map(is_model, parts_of(kind)))
 
 
 def _has_decoder(codecs: Codecs, into: Any) -> bool:

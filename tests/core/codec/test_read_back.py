@@ -3,11 +3,21 @@
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, make_dataclass
 from datetime import date
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
 import msgspec
 import pytest
-from pydantic import AliasChoices, BaseModel, ConfigDict, Field, computed_field, create_model, field_validator
+from pydantic import (
+    AfterValidator,
+    AliasChoices,
+    BaseModel,
+    ConfigDict,
+    Field,
+    PlainSerializer,
+    computed_field,
+    create_model,
+    field_validator,
+)
 
 from acemq import (
     App,
@@ -141,7 +151,16 @@ async def test_a_publisher_only_warns_because_consumers_may_read_the_subclass(mq
     assert "is of class Urgent, and would arrive as Placed" in caplog.text
 
 
-async def test_a_direct_send_reads_the_first_value_and_an_outbox_reads_each(mq):
+class Invoice(BaseModel):
+    cents: int = Field(alias="Cents", ge=0)
+    due: date | None = None
+    number: int | str = 0
+    lines: dict[str, tuple[Cancelled, ...]] = {}
+    state: Literal["open", "paid"] = "open"
+
+
+@pytest.mark.parametrize("value", [Cancelled(1), Invoice(Cents=1)])
+async def test_a_direct_send_reads_the_first_value_of_a_plain_type_and_an_outbox_reads_each(mq, value):
     reads = []
 
     class Counting(JsonCodec):
@@ -149,11 +168,104 @@ async def test_a_direct_send_reads_the_first_value_and_an_outbox_reads_each(mq):
             reads.append(body)
             return super().decode(body, into)
 
-    publisher = mq.publisher("", "q", Cancelled, codec=Counting())
-    await publisher.publish_many(map(Cancelled, range(5)))
+    publisher = mq.publisher("", "q", type(value), codec=Counting())
+    await publisher.publish_many([value] * 5)
     assert len(reads) == 1
-    await mq.outbox(MemoryOutboxStore()).bind(None).send_many(publisher, map(Cancelled, range(5)))
+    await mq.outbox(MemoryOutboxStore()).bind(None).send_many(publisher, [value] * 5)
     assert len(reads) == 6
+
+
+class Accepted(BaseModel): ...
+
+
+class Denied(BaseModel): ...
+
+
+class Assessed(BaseModel):
+    verdict: Accepted | Denied
+
+
+ACCEPTED, DENIED = Assessed(verdict=Accepted()), Assessed(verdict=Denied())
+MIXED_UP = "is of class Denied, and would arrive as Accepted"
+
+
+@pytest.mark.parametrize("way", ["ordered", "bus", "name", "outbox", "request"])
+async def test_another_member_of_a_union_is_refused_also_after_a_value_has_passed(way):
+    async def pay(assessed: Assessed) -> None: ...
+
+    app = App(name="claims")
+    app.declare(Topology().queue("q").queue("asked"))
+    app.consume("q", Assessed)(pay)
+    app.respond("asked", Assessed)(pay)
+    ordered = app.ordered("ordered", Assessed).keyed_by(lambda _: "key")
+    async with MessageHarness(app):
+        send = {
+            "ordered": ordered.send,
+            "bus": app.mq.bus(Routes().command(Assessed)).send,
+            "name": lambda each: app.mq.send("q", each),
+            "outbox": lambda each: app.mq.outbox(MemoryOutboxStore()).bind(None).send("q", each),
+            "request": lambda each: app.mq.request("", "asked", each, bytes),
+        }[way]
+        await send(ACCEPTED)
+        with pytest.raises(EncodeError, match=MIXED_UP):
+            await send(DENIED)
+
+
+async def test_a_pipeline_does_not_hand_over_another_member_of_a_union(mq):
+    async def assess(is_covered: bool) -> Assessed:
+        return ACCEPTED if is_covered else DENIED
+
+    async def pay(assessed: Assessed) -> None: ...
+
+    claims = await mq.pipeline("claims", bool).step("assess", assess).step("pay", pay).start()
+    await claims.send(True)
+    await claims.send(False)
+    assert MIXED_UP in (await mq.pull("claims.assess.dlq", bool, wait=30)).failure.text
+
+
+async def test_a_later_reply_that_its_own_class_would_misread_is_warned_of(mq, caplog):
+    class Answer(Assessed): ...
+
+    async def assess(is_covered: bool) -> Answer:
+        return Answer(verdict=Accepted() if is_covered else Denied())
+
+    await mq.respond("q", bool, assess)
+    for is_covered in (True, False):
+        await mq.request("", "q", is_covered, Answer)
+    assert MIXED_UP in caplog.text
+
+
+def model_of(annotation, **options):
+    return create_model("Fee", value=(annotation, Field(0, **options))).model_construct
+
+
+def dataclass_of(annotation, **namespace):
+    return make_dataclass("Fee", [("value", annotation)], namespace=namespace)
+
+
+def double(fee):
+    fee.value *= 2
+
+
+@pytest.mark.parametrize(
+    ("make", "first", "later"),
+    [
+        (model_of(int, validation_alias="Value"), 0, 500),
+        (model_of(int, exclude=True), 0, 500),
+        (model_of(Annotated[int, AfterValidator(abs)]), 0, -1),
+        (model_of(Annotated[int, PlainSerializer(lambda value: -value)]), 0, 1),
+        (model_of(date | str), "soon", date(2027, 1, 2)),
+        (dataclass_of(int, __post_init__=double), 0, 1),
+        (dataclass_of(list), [], [date(2027, 1, 2)]),
+        (dataclass_of(Any), "", b"bytes"),
+    ],
+)
+async def test_a_later_value_that_changes_is_sent_with_a_warning(mq, make, first, later, caplog):
+    fees = await mq.ordered("fees", type(make(value=first))).keyed_by(lambda _: "key").declare()
+    await fees.send(make(value=first))
+    assert not caplog.messages
+    await fees.send(make(value=later))
+    assert "Fee does not arrive as it was sent: `Fee.value" in caplog.text
 
 
 class Line(BaseModel):
@@ -258,7 +370,9 @@ async def test_a_bus_only_warns_of_a_subclass_in_a_field(mq, caplog):
     class Ship:
         placed: Placed
 
-    await mq.bus(Routes().command(Ship)).send(Ship(Gift(1)))
+    bus = mq.bus(Routes().command(Ship))
+    await bus.send(Ship(Placed(1)))
+    await bus.send(Ship(Gift(1)))
     assert "`Ship.placed` is of class Gift" in caplog.text
 
 
