@@ -3,11 +3,11 @@
 import asyncio
 
 import pytest
-from sqlalchemy import event
+from sqlalchemy import event, text
 from sqlalchemy.ext.asyncio import create_async_engine
 
 from acemq import DbIdempotencyStore, with_savepoints
-from acemq.stores import ClaimKey
+from acemq.stores import ClaimKey, StepKey
 from tests.stores.places import DATABASES
 
 
@@ -61,3 +61,14 @@ async def test_a_new_table_stays_new_although_a_second_handler_commits_before_th
             await each.claim_within(ClaimKey(f"q:m-{number}", f"m-{number}"), quick)
             await quick.commit()
     assert await place.execute("SELECT count(*) FROM acemq_idempotency WHERE token <> 0") == [(2,)]
+
+
+@pytest.mark.parametrize("place", ["mariadb"], indirect=True)
+async def test_a_marker_that_another_process_has_just_written_is_not_logged(place, caplog):
+    store = await place.claims()
+    async with place.session() as late:
+        await late.execute(text("SELECT * FROM acemq_idempotency"))  # Its snapshot has no marker.
+        await DbIdempotencyStore(place.engine).claim(StepKey("p.a:m-1", "a:m-1"), lease=30)
+        assert (await store.claim_within(StepKey("p.a:m-2", "a:m-2"), late)).answer == "claimed"
+        await late.commit()
+    assert not caplog.messages

@@ -121,7 +121,7 @@ class IdempotencyStatements:
         self.become_writer = sql(f"DELETE FROM {t} WHERE 1 = 0")
         self.read_marker = sql(f"SELECT recorded_at - {now} FROM {t} WHERE message_id = :key")
         self.write_marker = sql(
-            f"INSERT{' IGNORE' if kind == 'mysql' else ''} INTO {t} ({columns}) "
+            f"INSERT INTO {t} ({columns}) "
             f"VALUES (:key, '{CONFIRMED}', 0, NULL, {now} + :length, {_NEVER_EXPIRES})"
             + ("" if kind == "mysql" else " ON CONFLICT DO NOTHING")
         )

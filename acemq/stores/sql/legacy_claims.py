@@ -12,7 +12,7 @@ from datetime import timedelta
 from math import inf
 
 from sqlalchemy import Connection
-from sqlalchemy.exc import OperationalError
+from sqlalchemy.exc import IntegrityError, OperationalError
 
 from acemq._drivers.sql.errors import is_lock_timeout
 from acemq._drivers.sql.install_lock import stable_hash
@@ -86,6 +86,8 @@ class LegacyClaims:
                 return
             try:
                 connection.execute(sql.write_marker, {"key": sql.key_parameter(connection, marker), "length": left})
+            except IntegrityError:
+                return  # MySQL has the marker already. With INSERT IGNORE, the driver would log a warning.
             except OperationalError as error:
                 if not is_lock_timeout(error):
                     raise

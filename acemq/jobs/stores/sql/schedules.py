@@ -7,6 +7,7 @@ from datetime import timedelta
 
 import msgspec
 import sqlalchemy as sa
+from sqlalchemy.exc import IntegrityError
 
 from acemq.errors import ScheduleBusyError, UnknownScheduleError
 from acemq.jobs.stores.rules import decide_overlap, unreadable_schedule
@@ -56,11 +57,16 @@ def save(tx: JobTransaction, change: ScheduleChange) -> bool:
     record = change.record
     if record.revision == 1:
         insert = tx.dialect_insert(s).execution_options(preserve_rowcount=True)
-        write = insert.prefix_with("IGNORE") if tx.dialect in MYSQL else insert.on_conflict_do_nothing()
+        write = insert if tx.dialect in MYSQL else insert.on_conflict_do_nothing()
     else:
         write = sa.update(s).where(s.c.name == record.name, s.c.revision == record.revision - 1)
-    if not tx.change(write.values(_to_row(record))):
-        return False
+    try:
+        if not tx.change(write.values(_to_row(record))):
+            return False
+    except IntegrityError:
+        if tx.dialect not in MYSQL:
+            raise
+        return False  # The name is taken. With INSERT IGNORE, the driver would log a warning.
     if change.restart:
         tx.change(sa.update(t).where(t.c.name == record.name, t.c.checked_until < tx.now).values(checked_until=tx.now))
         tx.insert_missing(t, [{"name": record.name, "scope": Scope.CLUSTER.value, "checked_until": tx.now}])

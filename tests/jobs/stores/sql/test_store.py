@@ -15,9 +15,11 @@ from sqlalchemy.dialects import mysql
 
 from acemq import DbJobStore
 from acemq.errors import ConfigurationError, SchemaMissingError, StoreUnavailableError
+from acemq.jobs.schedules.declaring import change_of
 from acemq.jobs.stores.sql.ddl import job_tables_sql
 from acemq.jobs.values import Dedupe, JobState, Until
 from acemq.testing.conformance.jobs.bench import HOUR, MINUTE
+from acemq.testing.conformance.jobs.schedule_steps import SCHEDULE
 from tests.jobs.databases import DATABASES, changed, execute, new_database, sync_engine
 from tests.waiting import until, until_async
 
@@ -204,3 +206,11 @@ async def test_tables_that_lack_a_column_are_refused_and_not_changed(url, opened
 
 def test_the_printed_statements_give_no_two_databases_one_id():
     assert "installation" not in job_tables_sql("postgresql")
+
+
+@pytest.mark.full
+@on("mariadb")
+async def test_a_schedule_that_another_process_has_just_added_is_not_logged(url, opened, caplog):
+    store = (await opened(url)).store
+    assert [await store.save_schedule(change_of(None, SCHEDULE)) for _ in range(2)] == [True, False]
+    assert "Duplicate entry" not in caplog.text
