@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from asyncio import CancelledError
 from collections.abc import Iterator
 from contextlib import suppress
@@ -23,6 +24,26 @@ def flatten_errors(error: BaseException) -> Iterator[BaseException]:
 def contains_error(error: BaseException, *kinds: type[BaseException]) -> bool:
     """Whether the error, or one in its group, is of one of these classes."""
     return isinstance(error, kinds) or any(isinstance(each, kinds) for each in flatten_errors(error))
+
+
+_LOST_ANSWER = re.compile(
+    r"Connection(Reset|Aborted|Closed)|BrokenPipe|Disconnected|IncompleteRead"
+    r"|^(Read|Write|RemoteProtocol|ClientPayload)Error$"
+)
+
+
+def is_unanswered(error: BaseException) -> bool:
+    """Whether a call has timed out or lost its connection, so that it may have had its effect.
+
+    The names of the classes decide, as the errors of clients have no common base.
+    """
+    for each in flatten_errors(error):
+        names = [kind.__name__ for kind in type(each).__mro__]
+        # A client that cannot connect has sent nothing.
+        has_timed_out = "Connect" not in names[0] and any("Timeout" in name for name in names)
+        if has_timed_out or any(map(_LOST_ANSWER.search, names)):
+            return True
+    return False
 
 
 def no_answer(seconds: float) -> str:

@@ -16,12 +16,14 @@ from acemq._util.aio import run_to_end, shield_from_anyio
 from acemq._util.builders import builder
 from acemq._util.checks import check_range
 from acemq._util.inspection import is_async, without_alias
+from acemq.core.ack import Ack, Verdict
 from acemq.core.clock import SYSTEM, Clock, Duration, check_duration, optional_duration, sleep
 from acemq.core.connection import Connection, Runtime, runtime_of
 from acemq.core.consuming import resolve_annotations, wrapper_of
 from acemq.core.message import callable_name
+from acemq.core.reasons import is_unanswered, reason_text
 from acemq.core.telemetry import SAGA_COMPENSATING, SAGA_UNRESOLVED, Diagnostic, Reporter, SagaSpans, fail_span
-from acemq.errors import ConfigurationError
+from acemq.errors import ConfigurationError, FatalError, JobError
 
 S = TypeVar("S")
 R = TypeVar("R")
@@ -60,6 +62,11 @@ class SagaResult(msgspec.Struct, frozen=True, kw_only=True):
     def has_unresolved(self) -> bool:
         return bool(self.unresolved)
 
+    @property
+    def is_in_doubt(self) -> bool:
+        """Whether the failed step may have had its effect: it timed out, lost its connection or was cancelled."""
+        return self.error is not None and (isinstance(self.error, asyncio.CancelledError) or is_unanswered(self.error))
+
 
 @builder(results=("SagaStep",))
 class Saga(Generic[S]):
@@ -72,7 +79,7 @@ class Saga(Generic[S]):
         self._runtime: Runtime | None = None
 
     def step(self, name: str, do: Callable[[S], Awaitable[R]], *, timeout: Duration | None = None) -> SagaStep[S, R]:
-        """Add a step. Its undo function gets what `do` returns."""
+        """Add a step. Its undo function gets what `do` returns. An `Ack` other than `accept` is no success."""
         _check_name("step", name)
         if any(step.name == name for step in self._steps):
             raise ConfigurationError(f"saga {self.name!r} has a step {name!r} already")
@@ -142,6 +149,19 @@ def steps_of(saga: Saga[Any]) -> tuple[StepDefinition, ...]:
     if not (steps := saga._steps):  # pyright: ignore[reportPrivateUsage]
         raise ConfigurationError(f"saga {saga.name!r} has no steps; add one with .step(name, function)")
     return steps
+
+
+def error_of(ack: Ack) -> BaseException:
+    """Return the failure of a step or an undo function that has returned an `Ack` other than `accept`."""
+    if ack.verdict is not Verdict.RETRY:
+        return FatalError(reason_text(ack.reason))
+    return ack.reason if isinstance(ack.reason, BaseException) else JobError(reason_text(ack.reason))
+
+
+def _unless_refused(result: object) -> object:
+    if isinstance(result, Ack) and result.verdict is not Verdict.ACCEPT:
+        raise error_of(result)
+    return result
 
 
 def _check_name(what: str, name: str) -> str:
@@ -227,7 +247,7 @@ class _SagaRun:
                 return None
             try:
                 with self._span("step", step.name):
-                    given = await self._do(step)
+                    given = _unless_refused(await self._do(step))
             except asyncio.CancelledError as cancelled:
                 self._failed = step.name
                 self._error = cancelled
@@ -292,7 +312,9 @@ class _SagaRun:
                     await sleep(self._clock, step.delay.total_seconds())
                 with self._span("undo", step.name):
                     undoing = undo(self._subject, given)
-                    await (undoing if step.undo_timeout is None else _with_timeout(step.undo_timeout, undoing))
+                    if step.undo_timeout is not None:
+                        undoing = _with_timeout(step.undo_timeout, undoing)
+                    _unless_refused(await undoing)
             except GeneratorExit:
                 raise
             except BaseException as error:

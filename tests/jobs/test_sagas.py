@@ -277,6 +277,9 @@ async def test_the_timeout_lets_a_step_end_and_does_not_cut_the_undoing(jobs, im
 class ReadTimeoutError(Exception): ...
 
 
+class RemoteProtocolError(Exception): ...
+
+
 class ConnectTimeoutError(Exception): ...
 
 
@@ -288,10 +291,14 @@ class ConnectTimeoutError(Exception): ...
         ([AWAY, TimeoutError()], "unresolved"),
         ([TimeoutError(), REFUSED], "compensated"),
         ([ConnectTimeoutError(), AWAY], "compensated"),
+        ([ConnectionResetError(), ConnectionRefusedError()], "unresolved"),
+        ([AWAY, RemoteProtocolError()], "unresolved"),
+        ([ConnectionResetError(), REFUSED], "compensated"),
+        ([ConnectionRefusedError(), AWAY], "compensated"),
     ],
     ids=repr,
 )
-async def test_a_timeout_leaves_the_outcome_of_a_step_unknown_until_it_answers(jobs, harness, shop, errors, end):
+async def test_a_lost_answer_leaves_the_outcome_of_a_step_unknown_until_it_answers(jobs, harness, shop, errors, end):
     shop.troubles = {"b": list(errors)}
     job = await harness.run(await jobs.saga(shop.saga(), retry=TWICE).enqueue(ORDER))
     assert (job.reason, str(shop)) == (end, "a b b -a")

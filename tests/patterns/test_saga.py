@@ -16,7 +16,7 @@ from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanE
 from opentelemetry.trace import StatusCode
 
 import acemq
-from acemq import ConfigurationError, Diagnostic, MovableClock, Saga, SagaResult
+from acemq import Ack, ConfigurationError, Diagnostic, MovableClock, Saga, SagaResult
 from tests.waiting import until
 
 NOW = timedelta()
@@ -166,6 +166,37 @@ async def test_a_step_and_an_undo_that_take_too_long_fail() -> None:
     result = await made.run("o-1")
     assert isinstance(result.error, TimeoutError)
     assert isinstance(result.unresolved_errors["s1"], TimeoutError)
+
+
+@pytest.mark.parametrize("ack", [Ack.reject("no"), Ack.park(), Ack.retry(), Ack.in_progress(), Ack.release()], ids=repr)
+async def test_an_ack_other_than_accept_fails_a_step_and_an_undo(ack: Ack) -> None:
+    async def accept(subject: str) -> Ack:
+        return Ack.accept()
+
+    async def refuse(*_: object) -> Ack:
+        return ack
+
+    log = Log()
+    result = await saga(log, 1).step("s2", accept).undo(refuse).step("s3", refuse).step("s4", log.do("s4")).run("o-1")
+    assert (result.failed_step, result.unresolved, log.calls) == ("s3", ("s2",), ["s1", "u1"])
+    assert str(result.error) == (ack.reason or "no reason given")
+
+
+@pytest.mark.parametrize(
+    ("error", "is_in_doubt"),
+    [
+        (TimeoutError, True),
+        (ConnectionResetError, True),
+        (asyncio.CancelledError, True),
+        (ConnectionRefusedError, False),
+    ],
+)
+async def test_a_step_without_an_answer_is_in_doubt(error: type[BaseException], is_in_doubt: bool) -> None:
+    async def pay(subject: str) -> None:
+        raise error
+
+    result = await saga(Log(), 1).step("pay", pay).run("o-1")
+    assert (result.is_in_doubt, result.undone, result.unresolved) == (is_in_doubt, ("s1",), ())
 
 
 async def test_one_saga_runs_many_times_at_once() -> None:

@@ -94,8 +94,8 @@ class GivenUp(msgspec.Struct, frozen=True):
     """The last error of a step that has used up its own retries."""
 
     error: Exception
-    has_timed_out: bool
-    """An earlier attempt of the step has timed out, and may have had its effect."""
+    was_unanswered: bool
+    """An earlier attempt of the step got no answer, and may have had its effect."""
 
     def is_in(self, raised: object) -> bool:
         return isinstance(raised, BaseException) and any(
@@ -237,15 +237,6 @@ def classify(error: BaseException | str | None, task: Task[..., object]) -> Fail
         if wait is not None:
             return Failure.throttled(wait)
     return Failure.TRANSIENT
-
-
-def has_timeout(error: BaseException) -> bool:
-    """Recognise a timeout by its name, as the timeouts of clients have no common base.
-
-    A client that cannot connect has sent nothing.
-    """
-    names = ([kind.__name__ for kind in type(each).__mro__] for each in flatten_errors(error))
-    return any("Connect" not in each[0] and any("Timeout" in name for name in each) for each in names)
 
 
 def _retry_after(error: BaseException) -> timedelta | None:

@@ -21,13 +21,12 @@ from msgspec.structs import replace
 from acemq.core.ack import Ack, Verdict
 from acemq.core.clock import Clock, Timer
 from acemq.core.message import callable_name
-from acemq.core.reasons import contains_error, reason_text
+from acemq.core.reasons import contains_error, is_unanswered
 from acemq.core.telemetry import SAGA_COMPENSATING, SAGA_UNRESOLVED, Diagnostic, SagaSpans
 from acemq.core.telemetry.diagnostics import Level
 from acemq.errors import (
     FatalError,
     HandlerTimeoutError,
-    JobError,
     JobStoppedError,
     UnreadableResultError,
     WaitTimeoutError,
@@ -43,11 +42,11 @@ from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.stores.signals import as_entry, begun_waits
 from acemq.jobs.task import Task
 from acemq.jobs.values import AttemptRecord, Bury, DeadReason, EncodedResult, FailureText, JobOutcome, Retry, Snooze
-from acemq.jobs.worker.failures import decide, describe, has_timeout, is_sure_retry
+from acemq.jobs.worker.failures import decide, describe, is_sure_retry
 from acemq.jobs.worker.job_run import JobRun
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.step_codec import StepCodec, are_handles
-from acemq.patterns.saga import StepDefinition
+from acemq.patterns.saga import StepDefinition, error_of
 
 SPARE_RUNS = 5
 """Runs of a step beyond its attempts. Only a run that has ended without the step's outcome leads to one."""
@@ -289,12 +288,12 @@ class SagaJobRun:
         self._run.error = error
         outcome = await self._decide(error)
         given_up = [each for each in self._run.given_up if each.is_in(error)]
-        is_in_doubt = is_in_doubt or any(each.has_timed_out for each in given_up)
+        is_in_doubt = is_in_doubt or any(each.was_unanswered for each in given_up)
         if contains_error(error, WaitTimeoutError):
             is_unknown = step.undo is not None
         else:  # A fatal error is the step's own answer, which ends the doubt about earlier attempts too.
             is_fatal = isinstance(outcome, Bury) and outcome.reason is DeadReason.FATAL
-            is_unknown = has_timeout(error) or (is_in_doubt and not is_fatal)
+            is_unknown = is_unanswered(error) or (is_in_doubt and not is_fatal)
         failure = describe(self._plan.rules, f"failed {step.name}", error)
         failure = _with_text(failure, _about(step.name, _UNKNOWN if is_unknown else _FAILED) + failure.text)
         is_in_time = isinstance(outcome, Retry) and (deadline is None or self._clock.now() + outcome.delay < deadline)
@@ -443,9 +442,7 @@ class SagaJobRun:
             return (None if isinstance(result, Ack) else result,)
         if isinstance(snooze := decide(self._job, result, self._plan.rules, 0, None), Snooze):
             return replace(snooze, note=_about(name, "has put the job off"))
-        if isinstance(result.reason, BaseException) and result.verdict is Verdict.RETRY:
-            return result.reason
-        return (JobError if result.verdict is Verdict.RETRY else FatalError)(reason_text(result.reason))
+        return error_of(result)
 
     def _dead(self, reason: DeadReason, why: str) -> Bury:
         return Bury(job=self._job, reason=reason, failure=describe(self._plan.rules, reason, why))

@@ -28,6 +28,6 @@ place_order = (
 # [run]
 async def place(order: Order) -> str:
     result = await place_order.run(order)
-    if result.has_unresolved:
+    if result.has_unresolved or result.is_in_doubt:
         return "needs an operator"
     return "cancelled" if result.failed_step else "placed"

@@ -159,7 +159,7 @@ def ignore_group_caps(patch):
 
 
 def take_timeouts_for_failures(patch):
-    patch.setattr(saga_run, "has_timeout", lambda error: False)
+    patch.setattr(saga_run, "is_unanswered", lambda error: False)
 
 
 def look_back_only_a_second(patch):

@@ -17,6 +17,7 @@ from msgspec.structs import replace
 
 from acemq._util.aio import wait_until_done
 from acemq._util.inspection import is_async
+from acemq.core.reasons import is_unanswered
 from acemq.core.retry import RetryPolicy
 from acemq.errors import AcemqError, FatalError, HandlerTypeError, JobError, JobStoppedError, UnreadableResultError
 from acemq.jobs.context import WaitRequest
@@ -24,7 +25,7 @@ from acemq.jobs.notes import Note, StepRetry
 from acemq.jobs.stores.signals import StoredWait, as_entry
 from acemq.jobs.values import Retry
 from acemq.jobs.worker.context import WorkerContext
-from acemq.jobs.worker.failures import GivenUp, decide, has_timeout
+from acemq.jobs.worker.failures import GivenUp, decide
 from acemq.jobs.worker.workflow.branches import Suspended
 from acemq.jobs.worker.workflow.child_jobs import ChildIds
 from acemq.jobs.worker.workflow.journal import Journal
@@ -327,7 +328,7 @@ class Steps:
             if policy.max_age is None or not earlier or now - earlier[0].failed_at < policy.max_age:
                 step.failed_at = now
                 period = _period_of(policy, len(earlier) + 1, retry.delay)
-                planned = StepRetry(self._journal.job.fence, now, now + retry.delay, has_timeout(error), period)
+                planned = StepRetry(self._journal.job.fence, now, now + retry.delay, is_unanswered(error), period)
                 if not _only_repeats(planned, earlier):
                     self._journal.note("retry", step.name, as_entry(planned), error_type=type(error).__qualname__)
                 self._run.report_step_retry(step.name, retry.delay, error)

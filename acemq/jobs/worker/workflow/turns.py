@@ -149,7 +149,7 @@ class BranchTurns:
         if self.fault is not None or self.is_retrying or self.is_over_for_caller:
             return
         if (error := next(filter(self._will_retry, errors), None)) is None:
-            self._run.given_up += tuple(GivenUp(each, has_timed_out=False) for each in errors)
+            self._run.given_up += tuple(GivenUp(each, was_unanswered=False) for each in errors)
         else:
             self.is_retrying = True
             self.fail(error)
