@@ -1,4 +1,4 @@
-"""The mutants of a file: those of mutmut, and one without each statement that has an effect."""
+"""The mutants of a file: those of mutmut, and one without each statement that has an effect or returns a constant."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ def mutants_of(path: Path) -> Iterator[Mutant]:
         yield Mutant(f"{stem}-{seen[stem]}", path, name, whole, place, mutated, diff)
 
 
-def _removed(node: libcst.BaseSmallStatement) -> Iterator[libcst.Pass]:
+def _removed(node: libcst.BaseSmallStatement) -> Iterator[libcst.BaseSmallStatement]:
     match node:
         case (
             libcst.Expr(value=libcst.Call() | libcst.Await())
@@ -88,3 +88,5 @@ def _removed(node: libcst.BaseSmallStatement) -> Iterator[libcst.Pass]:
             | libcst.Return(value=None)
         ):
             yield libcst.Pass()
+        case libcst.Return(value=libcst.Name(value=name)) if name.isupper():
+            yield libcst.Return(libcst.Name("None"))
