@@ -5,8 +5,9 @@ from __future__ import annotations
 import base64
 import inspect
 import typing
-from collections.abc import Callable, Iterable, Mapping
-from functools import partial
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import suppress
+from functools import cached_property, partial
 from typing import Any
 
 import msgspec
@@ -121,6 +122,44 @@ class Arguments:
             if arguments[name] is msgspec.UNSET:
                 del arguments[name]
         return arguments
+
+    def rewrite(self, payload: str, content_type: str) -> tuple[str, str]:
+        """Encode stored arguments as this build reads them, without removed parameters and default arguments."""
+        parameters = self._signature.parameters
+        stored = read_untyped(self._codecs, payload, content_type)
+        if stored.keys() - parameters.keys():
+            known = {name: value for name, value in stored.items() if name in parameters}
+            payload, content_type = to_stored(*self._codecs.write(known))
+        read = self.decode(payload, content_type)
+        given = {name: value for name, value in read.items() if not is_default(value, parameters[name].default)}
+        return to_stored(*self._codecs.write(given))
+
+    @cached_property
+    def field_names(self) -> list[str]:
+        """The names of the parameters, and of the fields of their classes at any depth."""
+        kinds = (each.annotation for each in self._signature.parameters.values())
+        return sorted((*self.names, *_field_names(kinds, set())))
+
+
+def is_default(value: object, default: object) -> bool:
+    return type(value) is type(default) and (value == default) is True  # Arrays compare by item.
+
+
+def _field_names(kinds: Iterable[object], seen: set[type]) -> Iterator[str]:
+    for kind in kinds:
+        yield from _field_names(typing.get_args(kind), seen)
+        if isinstance(origin := typing.get_origin(kind) or kind, type) and origin not in seen:
+            seen.add(origin)
+            with suppress(Exception):  # An annotation may name what only a type checker imports.
+                fields = typing.get_type_hints(origin)
+                yield from fields
+                yield from _field_names(fields.values(), seen)
+
+
+def read_untyped(codecs: Codecs, payload: str, content_type: str) -> dict[str, Any]:
+    """Return stored arguments as plain data, whatever the parameters of their task are."""
+    reader: Reader[dict[str, Any]] = Reader(codecs, dict[str, Any])
+    return reader.read(*from_stored(payload, content_type))
 
 
 def dependencies_of_task(function: Callable[..., Any]) -> Injection | None:

@@ -27,7 +27,7 @@ from acemq.jobs.values import Retry
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.failures import GivenUp, decide
 from acemq.jobs.worker.workflow.branches import Suspended
-from acemq.jobs.worker.workflow.child_jobs import ChildIds
+from acemq.jobs.worker.workflow.child_ids import ChildIds
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.names import Names
 from acemq.jobs.worker.workflow.open_failures import StepFailure, errors_under_way
@@ -208,7 +208,7 @@ class Steps:
             RUNNING_STEP.reset(token)
 
     def enqueueing_once(self, step: str) -> AbstractContextManager[None]:
-        return ChildIds(step, self._worker, self._journal).in_force()
+        return ChildIds(step, self._run.task.defaults.version, self._worker, self._journal, self._refuse).in_force()
 
     async def _call(self, step: Step) -> CallOutcome:
         try:
