@@ -9,7 +9,7 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 
-from acemq import DbJobStore, RetryPolicy
+from acemq import DbJobStore, Depends, RetryPolicy
 from acemq.core.clock import MovableClock
 from acemq.errors import ConfigurationError, LeaseLostError, WrongDatabaseError
 from acemq.jobs import JobContext, Jobs
@@ -245,6 +245,58 @@ async def test_a_job_does_not_succeed_by_a_commit_that_the_database_turns_into_a
     async with jobs.work("default"):
         assert (await handle.wait(PATIENCE)).state is JobState.SUCCEEDED
     assert orders(url) == [2]
+
+
+@both_callers
+@pytest.mark.parametrize("url", ["sqlite"], indirect=True)
+@pytest.mark.parametrize(
+    ("end", "state", "warns"),
+    [("close", "dead", False), ("rollback", "succeeded", True), ("commit", "succeeded", False)],
+)
+async def test_finish_in_without_a_commit_is_never_silent(url, jobs, caller_on, caplog, end, state, warns):
+    @jobs.task("book")
+    async def book(ctx: JobContext) -> None:
+        async with caller_on(url) as caller:
+            await caller.order(1)
+            await caller.finish(ctx)
+            await caller.do(getattr(caller.session, end))
+
+    handle = await book.enqueue()
+    async with jobs.work("default"):
+        assert (await handle.wait(PATIENCE)).state == state
+    assert ("finish_in was rolled back" in caplog.text) == warns
+    assert ("without a commit" in caplog.text) == (end == "close")
+
+
+@both_callers
+@pytest.mark.parametrize("url", ["postgresql"], indirect=True)
+@pytest.mark.parametrize(
+    ("case", "rows"), [("write", [2]), ("used session", [2]), ("no write", []), ("savepoint", [1])]
+)
+async def test_a_caught_error_fails_the_run_if_it_costs_a_dependency_its_writes(url, jobs, caller_on, case, rows):
+    caller = caller_on(url)
+
+    async def get_session():
+        async with caller:
+            if case == "used session":
+                await caller.do(caller.session.execute, sa.text("SET LOCAL search_path = public"))
+            yield caller.session
+            await caller.commit()
+
+    @jobs.task("book")
+    async def book(ctx: JobContext, session=Depends(get_session)) -> None:
+        if case != "no write" or ctx.attempt > 1:
+            await caller.order(ctx.attempt)
+        savepoint = await caller.do(session.begin_nested) if case == "savepoint" else None
+        with suppress(sa.exc.DBAPIError):
+            await caller.do(session.execute, sa.text(f"SELECT 1 / {ctx.attempt - 1}"))
+        if savepoint:
+            await caller.do(savepoint.rollback)
+
+    handle = await book.enqueue()
+    async with jobs.work("default"):
+        assert (await handle.wait(PATIENCE)).state is JobState.SUCCEEDED
+    assert orders(url) == rows
 
 
 async def test_the_commit_of_a_caller_wakes_those_who_wait(url, jobs):

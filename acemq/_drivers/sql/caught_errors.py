@@ -33,7 +33,7 @@ def refuse_commit_after_rollback(connection: Connection) -> None:
     """
     if not event.contains(connection.dialect, "handle_error", _note_error):
         event.listen(connection.dialect, "handle_error", _note_error)
-    if (transaction := connection.get_transaction()) is not None:
+    if (transaction := connection.get_transaction()) is not None and transaction not in _WATCHED:
         _WATCHED.add(transaction)
         # An earlier listener that raises an error of its own hides the database's from ours.
         if connection.dialect.name == "postgresql" and len(connection.dialect.dispatch.handle_error) > 1:

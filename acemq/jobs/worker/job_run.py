@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 import logging
+import sys
 from collections.abc import Awaitable, Callable, Generator, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import contextmanager, suppress
@@ -65,6 +66,7 @@ if TYPE_CHECKING:
     from sqlalchemy.orm import Session
 
     from acemq.jobs.worker.left_jobs import LeftJobs
+    from acemq.jobs.worker.sessions import FinishInSession
 
 log = logging.getLogger("acemq")
 
@@ -125,6 +127,7 @@ class JobRun:
     _workflow: Workflow | None = None
     transaction: _Transaction | None = None
     """The handler's own transaction, in which it has recorded the end of the job."""
+    _finish: FinishInSession | None = None
     span: Span | None = None
     _is_writing_end = _has_entered = _waits_for_child = False
     _task: asyncio.Task[None] | None = None
@@ -333,7 +336,8 @@ class JobRun:
         if task.is_async and dependencies is None:
             value = await self.until_suspended(task.function, *first, **self.arguments)
         elif task.is_async and dependencies is not None:
-            value = await dependencies.run(self._call_async, first, [context], self._succeeded)
+            values: list[object] = [context]
+            value = await dependencies.run(partial(_guarded, values, self._call_async), first, values, self._succeeded)
         elif task.defaults.process and self._worker.children is not None:
             try:
                 value = await self._call_in_child(self._worker.children)
@@ -343,10 +347,13 @@ class JobRun:
         elif dependencies is None:
             value = await self._call_in_thread(partial(self._call_plain, *first))
         else:
-            call = self._call_plain
+            values = [context]
+            call = partial(_guarded, values, self._call_plain)
             loop = self._worker.loop
-            run = partial(dependencies.run_in_thread, call, first, [context], self._succeeded, loop)
+            run = partial(dependencies.run_in_thread, call, first, values, self._succeeded, loop)
             value = await self._call_in_thread(run)
+        if self._finish is not None and self._finish.is_undecided and not self.is_finishing and is_success(value):
+            raise FatalError("the session of finish_in was closed without a commit, so its work is lost; commit it")
         if task.result_codec is not None and not (
             isinstance(value, Ack | BaseException | JobOutcome) or self.is_suspended
         ):
@@ -547,13 +554,20 @@ class JobRun:
         with self._writing_end("finish_in") as store:
             if not await store.finish_in(within, self._success(result)):
                 raise self._lost()
-            self.transaction = _transaction_of(within)
+            self._follow_transaction(within)
 
     def finish_in_sync(self, within: Session | Connection, result: object) -> None:
         with self._writing_end("finish_in_sync") as store:
             if not store.finish_in_sync(within, self._success(result)):
                 raise self._lost()
-            self.transaction = _transaction_of(within)
+            self._follow_transaction(within)
+
+    def _follow_transaction(self, within: object) -> None:
+        self.transaction = _transaction_of(within)
+        if "sqlalchemy.orm" in sys.modules:
+            from acemq.jobs.worker.sessions import FinishInSession
+
+            self._finish = FinishInSession(within)
 
     def _success(self, result: object) -> Succeed:
         name = self.task.name
@@ -585,6 +599,15 @@ class JobRun:
 
     def _lost(self) -> LeaseLostError:
         return LeaseLostError(f"job {self.job.job.id}", self.job.job.fence)
+
+
+def _guarded(values: list[object], call: Callable[..., object], /, *first: object, **dependencies: object) -> object:
+    """Call a handler. By now, `values` has all of its dependencies, and theirs."""
+    if "sqlalchemy" in sys.modules:
+        from acemq.jobs.worker.sessions import guard_writes
+
+        guard_writes(values)
+    return call(*first, **dependencies)
 
 
 def _transaction_of(within: Any) -> _Transaction | None:

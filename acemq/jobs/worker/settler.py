@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
@@ -16,6 +17,8 @@ from acemq.jobs.store_calls import Outage
 from acemq.jobs.stores import JobStore
 from acemq.jobs.values import Bury, JobOutcome, JobState, Succeed
 from acemq.jobs.worker.job_run import JobRun
+
+log = logging.getLogger("acemq")
 
 T = TypeVar("T")
 
@@ -69,6 +72,8 @@ class JobSettler:
         self._outage.responded()
         for written in results:
             ended = self._waiting.popleft()
+            if written and ended.run.transaction is not None:
+                _warn_of_rollback(ended)
             self._settled(ended.run, ended.outcome, written)
 
     async def _write(self, batch: Sequence[Ended]) -> list[bool]:
@@ -105,3 +110,10 @@ class JobSettler:
         if isinstance(outcome, Bury):
             return record.state is JobState.DEAD and record.reason is outcome.reason
         return isinstance(outcome, Succeed) and record.state is JobState.SUCCEEDED
+
+
+def _warn_of_rollback(ended: Ended) -> None:
+    """A handler may roll back on purpose, as for a duplicate, so its success counts."""
+    if isinstance(ended.outcome, Succeed) and not ended.may_be_written:
+        text = "job %s of %s has succeeded, but its finish_in was rolled back; if its work is needed, commit or raise"
+        log.warning(text, ended.outcome.job.id, ended.run.job.task)

@@ -1,0 +1,81 @@
+"""Keeps a job from succeeding when the SQLAlchemy session of its handler has lost the work without an error."""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections.abc import Iterable
+from weakref import WeakSet
+
+from sqlalchemy import Connection, event
+from sqlalchemy.orm import ORMExecuteState, Session
+
+from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
+
+_WRITE = re.compile(r"\b(INSERT|DELETE|MERGE|REPLACE INTO|CALL|(?<!FOR )(?<!KEY )UPDATE)\s", re.IGNORECASE)
+_GUARDED: WeakSet[Session | Connection] = WeakSet()
+_FINISH = "acemq.finish"
+"""Key in the `info` of a session."""
+
+
+class FinishInSession:
+    """Notices a session that is closed after `finish_in`, with neither a commit nor a rollback."""
+
+    def __init__(self, within: object) -> None:
+        self.is_undecided = False
+        session = _session_of(within() if callable(within) else within)  # A scoped session gives its current one.
+        if session is not None and not isinstance(session.bind, Connection):  # The connection's owner may commit.
+            self.is_undecided = True
+            if _FINISH not in session.info:
+                event.listen(session, "before_commit", _note_decision)
+                event.listen(session, "after_rollback", _note_decision)
+            session.info[_FINISH] = self
+
+
+def _note_decision(session: Session) -> None:
+    if finish := session.info.get(_FINISH):
+        finish.is_undecided = False
+
+
+def guard_writes(dependencies: Iterable[object]) -> None:
+    """Make the commit of each session or connection raise if a caught error has rolled back its writes."""
+    for each in dependencies:
+        if isinstance(connection := _sync_part(each, "sync_connection"), Connection):
+            _guard(connection)
+        elif (session := _session_of(each)) and session not in _GUARDED:
+            _GUARDED.add(session)
+            event.listen(session, "after_begin", _after_begin)
+            if session.bind is not None and session.in_transaction():  # It may have its connection already.
+                event.listen(session, "do_orm_execute", _before_execute)
+
+
+def _after_begin(session: Session, transaction: object, connection: Connection) -> None:
+    _guard(connection)
+
+
+def _before_execute(state: ORMExecuteState) -> None:
+    _guard(state.session.connection(dict(state.bind_arguments)))
+
+
+def _guard(connection: Connection) -> None:
+    if connection not in _GUARDED:
+        _GUARDED.add(connection)
+        event.listen(connection, "after_cursor_execute", _after_statement)
+
+
+def _after_statement(connection: Connection, cursor: object, statement: str, *_: object) -> None:
+    """Before the first write, a rollback loses nothing. A handler may well catch the error of a duplicate there."""
+    if _WRITE.search(statement):
+        refuse_commit_after_rollback(connection)
+
+
+def _session_of(value: object) -> Session | None:
+    return session if isinstance(session := _sync_part(value, "sync_session"), Session) else None
+
+
+def _sync_part(value: object, name: str) -> object:
+    """The asyncio extension needs greenlet, so only the program imports it."""
+    extension = sys.modules.get("sqlalchemy.ext.asyncio")
+    if extension is not None and isinstance(value, extension.AsyncSession | extension.AsyncConnection):
+        return getattr(value, name, None)
+    return value
