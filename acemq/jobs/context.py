@@ -271,7 +271,10 @@ class JobContext:
     def step_sync(self, name: str, call: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:  # type: ignore[misc]
         """Run a step as `step` does, in a handler that is a plain function. The call runs in the handler's thread."""
         if is_async(call):
-            raise FatalError(f"step {name!r} must be awaited; make the handler async, and use `await job.step(…)`")
+            raise FatalError(
+                f"step {name!r} must be awaited; pass a plain function, such as a method of BlockingJobs to enqueue, "
+                "or make the handler async, and use `await job.step(…)`"
+            )
         with within_step(name, call):
             retry = _take_policy(call, kwargs)
             return self._run.steps.run_sync(name, partial(call, *args, **kwargs), retry)

@@ -55,6 +55,7 @@ from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.dependency_results import read_dependency_results
 from acemq.jobs.worker.duplicates import Duplicate
 from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned, GivenUp, decide, is_sure_retry, with_failed_steps
+from acemq.jobs.worker.plain_context import PlainContext
 from acemq.jobs.worker.versions import take_over
 from acemq.jobs.worker.workflow.branches import Branches, Suspended, is_suspension
 from acemq.jobs.worker.workflow.workflow import Workflow
@@ -214,7 +215,8 @@ class JobRun:
 
     async def _run(self, left_jobs: LeftJobs) -> None:
         self._has_entered = True
-        CURRENT_JOB.set(context := JobContext(self.job, self, self._worker.clock.now()))
+        kind = JobContext if self.task.is_async else PlainContext
+        CURRENT_JOB.set(context := kind(self.job, self, self._worker.clock.now()))
         try:
             if self.cancelled is not None:
                 context.raise_if_cancelled()
@@ -345,10 +347,10 @@ class JobRun:
                 log.warning("job %s is put off, as no child process can be started: %s", self.job.job.id, error)
                 return Snooze(job=self.job.job, delay=BUSY_DELAY)
         elif dependencies is None:
-            value = await self._call_in_thread(partial(self._call_plain, *first))
+            value = await self._call_in_thread(partial(self._call_plain, context, *first))
         else:
             values = [context]
-            call = partial(_guarded, values, self._call_plain)
+            call = partial(_guarded, values, self._call_plain, context)
             loop = self._worker.loop
             run = partial(dependencies.run_in_thread, call, first, values, self._succeeded, loop)
             value = await self._call_in_thread(run)
@@ -390,12 +392,18 @@ class JobRun:
             await self._workflow.turns.end_call(branches, error)
             self._raise_fault()
 
-    def _call_plain(self, /, *first: object, **dependencies: object) -> object:
+    def _call_plain(self, context: JobContext, /, *first: object, **dependencies: object) -> object:
+        assert isinstance(context, PlainContext)
         try:
-            return self.task.function(*first, **self.arguments, **dependencies)
+            result = self.task.function(*first, **self.arguments, **dependencies)
+            if context.coroutines and inspect.isawaitable(result):
+                context.coroutines.clear()  # The worker awaits the result, which may await them.
+            context.check_all_awaited()
+            return result
         except Suspended:
             return None
         finally:
+            context.close()
             self._raise_fault()
 
     def _raise_fault(self) -> None:
