@@ -23,7 +23,7 @@ from acemq.core.codec import Payload
 from acemq.core.connection.options import ConnectOptions, check_connect
 from acemq.core.consuming import atomic_batch_handler, check_one_claim
 from acemq.core.consuming.adapter import adapt_handler
-from acemq.core.consuming.batching import BATCH_WAIT, Batch, BatchDecorator
+from acemq.core.consuming.batching import BATCH_WAIT, Batch, BatchDecorator, check_no_batch_wait
 from acemq.core.consuming.options import ConsumeOptions, check_batch_options, normalized
 from acemq.core.consuming.shutdown import DrainResult
 from acemq.core.message import HandlerDecorator, Message, callable_name
@@ -129,6 +129,7 @@ class App:
             options,
             lambda mq, handler: mq.consume_batches(queue, payload, handler, most=most, within=within, **options),
             takes=Batch,
+            within=within,
         )
 
     def respond(self, queue: str, payload: Payload[T], **options: Unpack[ConsumeOptions]) -> ResponderDecorator[T]:
@@ -420,6 +421,7 @@ class App:
         is_private: bool = False,
         replies: bool = False,
         takes: type[Any] = Message,
+        within: Duration = BATCH_WAIT,
     ) -> Callable[[C], C]:
         normalized(options)  # This refuses unknown options early.
 
@@ -427,6 +429,8 @@ class App:
             # These calls refuse a handler that does not fit early.
             if takes is not Batch or atomic_batch_handler(handler, payload) is None:
                 adapt_handler(handler, payload, takes)
+            else:
+                check_no_batch_wait(within)
             if replies:
                 check_responder(handler, options)
             check_one_claim(handler, options.get("idempotency"))

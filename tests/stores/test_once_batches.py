@@ -157,6 +157,8 @@ async def test_handlers_that_cannot_share_a_transaction_are_refused(engine):
         app.consume_batches("debits", int)(app.once()(by_tenant))
     with pytest.raises(HandlerTypeError, match="has no once"):
         app.ordered("ledger", int).consume_batches()(debit)
+    with pytest.raises(ConfigurationError, match="leave out within="):
+        app.consume_batches("debits", int, within=1)(app.once()(debit))
     async with acemq.connect("memory://") as mq:
         with pytest.raises(ConfigurationError, match="leave out within="):
             mq.consume_batches("debits", int, app.once()(debit), within=1)

@@ -20,7 +20,14 @@ from acemq.core.connection.runtime import Runtime
 from acemq.core.connection.stats import QueueStats
 from acemq.core.consuming import AtomicBatchProcessor, atomic_batch_handler
 from acemq.core.consuming.adapter import adapt_handler
-from acemq.core.consuming.batching import BATCH_WAIT, Batch, BatchFunction, BatchProcessor, check_batch_size
+from acemq.core.consuming.batching import (
+    BATCH_WAIT,
+    Batch,
+    BatchFunction,
+    BatchProcessor,
+    check_batch_size,
+    check_no_batch_wait,
+)
 from acemq.core.consuming.consumer import Consumer
 from acemq.core.consuming.group import ConsumerGroup
 from acemq.core.consuming.interceptors import ConsumeInterceptor
@@ -211,8 +218,7 @@ class Connection(ReleasedMembers, Closable):
         """
         processor: MakeProcessor
         if atomic := atomic_batch_handler(handler, payload):
-            if within is not BATCH_WAIT:
-                raise ConfigurationError("a handler with once() gets the messages that already wait; leave out within=")
+            check_no_batch_wait(within)
             handler = atomic
             processor = functools.partial(AtomicBatchProcessor, most=most)
         else:

@@ -305,6 +305,11 @@ async def run_hooks(message: Message[Any], span: Span | None, hooks: Coroutine[A
         CURRENT.reset(token)
 
 
+def check_no_batch_wait(within: object) -> None:
+    if within is not BATCH_WAIT:
+        raise ConfigurationError("a handler with once() gets the messages that already wait; leave out within=")
+
+
 def check_batch_size(most: int, concurrency: int) -> int:
     """Return the prefetch that fills the batches of all handlers. Refuse a size for which there is none."""
     check_range("most", most, 1)
