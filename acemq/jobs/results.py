@@ -16,7 +16,7 @@ import msgspec
 from acemq._util.inspection import is_union, return_annotation, without_alias
 from acemq.core.ack import Ack
 from acemq.core.codec import Codecs, Reader
-from acemq.core.codec.changes import are_equal, find_changes, warn_of_changes
+from acemq.core.codec.changes import are_equal, find_changes, warn_of_changes, warn_of_lost_zone
 from acemq.core.codec.class_parts import is_record
 from acemq.errors import DecodeError, EncodeError, FatalError, HandlerTypeError, UnreadableResultError
 from acemq.jobs.arguments import from_stored, to_stored
@@ -53,6 +53,7 @@ class ResultCodec:
         Raises `FatalError`: a retry would repeat the work, and fail in the same way.
         """
         if self._kind is Any and type(value) in _STANDARD_TYPES.values():
+            warn_of_lost_zone(what, value, None, (datetime, "result"))
             return self._write({"result": value, "type": type(value).__name__}, what)
         encoded = self._write({"result": value}, what)
         try:
@@ -133,6 +134,7 @@ class ResultCodec:
         """Return the change that makes a result unreadable. Smaller ones are only warned of."""
         if self._kind is Any:
             return None if are_equal(value, decoded) else f"it is a {type(value).__name__}, and no type is given"
+        warn_of_lost_zone(what, value, decoded, (type(value), "result"))  # Many steps return the same class.
         changes = find_changes("result", value, decoded, type(value))
         for change in changes:
             if change.kind != "changed":

@@ -8,6 +8,7 @@ from __future__ import annotations
 import logging
 from collections import deque
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from datetime import datetime
 from enum import Enum
 from functools import lru_cache
 from typing import Any, Literal, NamedTuple, TypeAlias, get_args, get_origin
@@ -87,6 +88,8 @@ def find_changes(name: str, given: Any, decoded: Any, owner: object) -> list[Cha
     not see them, so the first value of each class is compared part by part even if it is equal.
     """
     is_first = (owner, name, given.__class__) not in _compared_classes
+    if is_first or given.__class__ is datetime:
+        warn_of_lost_zone(f"`{name}` of {getattr(owner, '__name__', owner)!r}", given, decoded, (owner, name))
     if not is_first and are_equal(given, decoded):
         return []
     if len(_compared_classes) >= MAX_CACHED_CLASSES:
@@ -121,6 +124,35 @@ def warn_of_changes(subject: str, changes: Iterable[Change]) -> None:
         "%s does not arrive as it was sent: %s. Check the annotations, aliases and validators",
         *(subject, "; ".join(change.text for change in new)),
     )
+
+
+def warn_of_lost_zone(subject: str, given: object, decoded: object, field: object) -> None:
+    """`==` does not see that a `datetime` keeps only its offset."""
+    if (field, datetime) not in _warned_fields and _has_zone(given) and not _has_zone(decoded):
+        _warned_fields.add((field, datetime))
+        log.warning(
+            "a datetime in %s arrives with a fixed offset instead of its time zone, so date arithmetic ignores "
+            "daylight saving time. Pass it in UTC, and call astimezone() where you read it",
+            subject,
+        )
+
+
+def _has_zone(value: object) -> bool:
+    left: list[Any] = [value]
+    seen: set[int] = set()
+    while left:
+        each = left.pop()
+        kind: Any = each.__class__
+        if kind in _SCALARS or id(each) in seen:
+            continue
+        seen.add(id(each))
+        if issubclass(kind, datetime) and each.tzinfo is not None and each.tzinfo.utcoffset(None) is None:
+            return True
+        if issubclass(kind, _ITERABLES):
+            left += each
+        elif issubclass(kind, dict) or is_record(kind):
+            left += _fields(each).values()
+    return False
 
 
 # One part
