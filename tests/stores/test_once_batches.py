@@ -14,7 +14,7 @@ from acemq.core.connection import runtime_of
 from acemq.core.consuming.stalls import CHECKS_UNTIL_STALLED, StallDetector
 from acemq.testing import MessageHarness
 from tests.jobs.databases import DATABASES, async_engine, execute, new_database, sync_engine
-from tests.waiting import until
+from tests.waiting import NEVER, until
 
 BOOK = text("INSERT INTO debit VALUES (:n)")
 on_all = pytest.mark.parametrize(
@@ -223,6 +223,30 @@ async def test_a_batch_does_not_acknowledge_a_message_that_another_transaction_h
             await until(lambda: booked(url) == [1, 3])
         await h.run_until_idle()
     assert booked(url) == [1, 2, 3]
+
+
+async def test_a_dependency_that_always_commits_keeps_no_claim_of_a_batch_that_must_wait(url):
+    app = app_on(engine := sync_engine(url))
+
+    def get_session():
+        with Session(engine) as session:
+            try:
+                yield session
+            finally:
+                session.commit()
+
+    @app.consume_batches("debits", int)
+    @once(app)
+    def debit(amounts: list[int], session: Annotated[Session, Depends(get_session)]):
+        session.execute(BOOK, [{"n": each} for each in amounts])
+
+    await app.create_tables()
+    await acemq.DbIdempotencyStore(engine).claim("2", lease=NEVER)
+    async with MessageHarness(app) as h:
+        await h.mq.send_many("debits", [1, 2, 3])
+        await h.advance(1)
+    engine.dispose()
+    assert booked(url) == [1, 3]
 
 
 async def test_a_batch_that_waits_for_the_database_is_not_blamed_on_its_handler(engine, caplog):

@@ -233,6 +233,31 @@ async def test_engines_get_a_listener_only_when_a_handler_takes_a_connection(ban
     assert event.contains(*listener) is takes_connection
 
 
+@on_sqlite
+async def test_a_dependency_on_another_database_may_write_only_after_a_failure(bank, elsewhere):
+    async def get_log():
+        async with elsewhere.connect() as connection:
+            try:
+                yield connection
+            finally:
+                with suppress(Exception):
+                    await connection.execute(DEBIT)
+                    await connection.commit()
+
+    async def book(cents: int, unit, log=Depends(get_log)):
+        return Ack.reject("negative") if 1 / cents < 0 else None
+
+    async with elsewhere.begin() as connection:
+        await connection.execute(text("CREATE TABLE debit (n INTEGER)"))
+    with pytest.raises(ZeroDivisionError):
+        await bank.deliver(book, 0)
+    await bank.deliver(book, -7)
+    with pytest.raises(Exception, match="writes in a second transaction"):
+        await bank.deliver(book, 7)
+    async with elsewhere.connect() as connection:
+        assert (await connection.scalar(text("SELECT count(*) FROM debit")), await bank.found()) == (2, NOTHING)
+
+
 @on_postgresql
 async def test_stores_and_other_databases_may_be_written_on_connections_of_their_own(bank, elsewhere):
     async def book(cents: int, unit):
@@ -268,12 +293,16 @@ async def test_with_a_given_session_a_handler_may_commit_another_and_use_another
 async def test_each_run_after_a_deadlock_gets_an_untouched_payload_and_the_last_puts_the_message_off(bank):
     class Local(list): ...
 
+    class Unloadable(list):
+        def __reduce__(self):
+            return int, ("no number",)
+
     async def book(transfer: list, unit):
         given.append(transfer[0])
         transfer[0] -= 10
         raise deadlock()
 
-    for payload, runs in (([100], 5), (Local([100]), 5), ([100, threading.Lock()], 1)):
+    for payload, runs in (([100], 5), (Local([100]), 5), ([100, threading.Lock()], 1), (Unloadable([100]), 1)):
         given = []
         assert (await bank.deliver(book, payload), given) == (Ack.in_progress(), [100] * runs)
 
@@ -323,6 +352,27 @@ async def test_a_dependency_chooses_the_database_by_the_message_and_one_that_is_
         await h.advance(1)
         assert [each.payload for each in await h.dead_letters("debits", str)] == ["unknown"]
     assert (await records.pending_count(), await bank.found()) == (1, NOTHING)
+
+
+@on_sqlite
+async def test_the_file_of_a_tenant_is_purged_while_no_session_locks_it(bank, tmp_path, monkeypatch):
+    monkeypatch.setattr("acemq.stores.sql.idempotency._CLAIMS_PER_PURGE", 1)
+    engine, found = create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/tenant.db?timeout=0"), []
+    await DbIdempotencyStore(engine).create()
+
+    async def of_tenant(message: Message) -> AsyncIterator[AsyncSession]:
+        async with async_sessionmaker(engine).begin() as session:
+            expired = await session.execute(text("UPDATE acemq_idempotency SET expires_at = 0 WHERE token > 0"))
+            found.append(expired.rowcount)
+            yield session
+
+    @bank.app.once()
+    async def book(cents: int, session=Depends(of_tenant)): ...
+
+    handle = adapt_handler(book, int)
+    answers = [await handle(message(7, id=id)) for id in "abc"]
+    await engine.dispose()
+    assert (answers, found) == ([None] * 3, [0, 1, 1])
 
 
 @on_sqlite

@@ -7,10 +7,10 @@ from contextvars import ContextVar
 from typing import Annotated
 
 import pytest
-from sqlalchemy import event
+from sqlalchemy import event, select
 from sqlalchemy.orm import Session
 
-from acemq import Ack, App, Depends, HandlerTypeError, RetryPolicy, Topology, UnitOfWork
+from acemq import Ack, App, ConfigurationError, Depends, HandlerTypeError, RetryPolicy, Topology, UnitOfWork
 from acemq.testing import MessageHarness
 from tests.jobs.databases import DATABASES, execute, new_database, sync_engine
 from tests.proxy import Proxy
@@ -149,3 +149,27 @@ async def test_a_function_without_a_session_is_refused(bank):
     for function in (with_unit, lambda cents: None):
         with pytest.raises(HandlerTypeError, match=r"A plain function takes `session: Annotated\[Session"):
             bank.app.once()(function)
+
+
+async def test_a_session_of_another_database_is_refused_at_the_start(bank, tmp_path):
+    bank.consume(lambda: Session(sync_engine(f"sqlite:///{tmp_path}/elsewhere.db")))
+    with pytest.raises(ConfigurationError, match="one transaction cannot be on both"):
+        async with MessageHarness(bank.app):
+            pass
+
+
+async def test_a_dependency_that_reads_after_its_commit_keeps_no_connection(bank):
+    session = Session(bank.engine)
+
+    def get_session() -> Iterator[Session]:
+        with session:
+            yield session
+            session.commit()
+            session.execute(select(1))
+
+    bank.consume(get_session)
+    async with MessageHarness(bank.app) as h:
+        await h.mq.send("debits", [7])
+        await h.run_until_idle()
+        assert not session.in_transaction()
+    assert bank.found() == ALL
