@@ -16,6 +16,8 @@ _MISSING = re.compile(r"no such (table|column)|has no column named")
 _REFUSED_LOGIN = re.compile(
     r'authentication failed|no password supplied|pg_hba\.conf|not permitted to log in|FATAL: +role ".*" does not exist'
 )
+_FULL_SERVER = re.compile(r"[Tt]oo many (clients|connections)|remaining connection slots|'max_user_connections'")
+"""psycopg gives no code for a failed login, and MySQL has the same one for all limits of a user."""
 
 
 def error_code(error: object) -> str | None:
@@ -34,9 +36,11 @@ def error_code(error: object) -> str | None:
 
 
 def advice_for(error: BaseException) -> str:
-    """Return what to do about an error, if its code alone tells that, or it is a refused certificate."""
+    """Return what to do about an error, if its code or its text alone tells that."""
     if "certificate verify failed" in (text := error_text(error)):
         return f". {NAME_ADVICE if 'mismatch' in text else AUTHORITY_ADVICE}"
+    if _FULL_SERVER.search(text):
+        return ". Raise the server's max_connections or the limit of this user, or run fewer processes"
     return _ADVICE.get(_code_of(error), "")
 
 

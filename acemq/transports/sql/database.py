@@ -168,13 +168,13 @@ class Database(ABC):
                 advice = "Name another file" if self.dialect.name == "sqlite" else "Create the database first"
                 return SchemaMissing(f"{where}: {text}. {advice}")
             case ErrorKind.LOST:
-                return NotConnected(f"{where}: {text}", hosts=(where,), last=text)
+                return NotConnected(f"{where}: {text}{step}", hosts=(where,), last=text)
             case ErrorKind.READ_ONLY:
                 return ReadOnlyServer(f"{where} is read-only: {text}", hosts=(where,), last=text)
             case ErrorKind.VALUE:
                 return UnstorableValue(f"{where} cannot store this: {text}")
             case _:
-                return TransportError(f"{where}: {text}")
+                return TransportError(f"{where}: {text}{step}")
 
 
 class ServerDatabase(Database):

@@ -12,6 +12,7 @@ from datetime import timedelta
 from functools import partial
 
 import pytest
+from sqlalchemy import NullPool
 
 import acemq
 from acemq import AuthenticationError, ConfigurationError, DbJobStore, DbOutboxStore, Jobs, Tls, Topology
@@ -20,6 +21,7 @@ from acemq.core.connection import runtime_of
 from acemq.core.transport import Phase
 from acemq.transports.base import reconnecting
 from acemq.transports.sql import transport
+from tests.jobs.databases import sync_engine
 from tests.services import MariaDB
 from tests.services.databases import with_login
 from tests.transports.sql.engines import engine_for
@@ -246,6 +248,23 @@ async def test_open_connections_outlast_a_change_of_the_password(url, user, mari
 async def test_postgresql_refuses_an_unknown_user_at_once_with_each_driver(use, scheme, postgres_url):
     with pytest.raises(acemq.AcemqError, match="Correct user and password"):
         await use(with_login(postgres_url, "stranger").replace("postgresql:", f"{scheme}:"))
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("scheme", ["postgresql", "postgresql+psycopg"])
+@pytest.mark.parametrize("use", [partial(by_transport, within=timedelta(seconds=2)), by_job_store, by_command])
+async def test_a_login_beyond_the_connection_limit_of_postgresql_says_what_to_do(use, scheme, postgresql, postgres_url):
+    role = postgres_url.rpartition("/")[2]
+    await asyncio.to_thread(postgresql.execute, f"CREATE ROLE {role} LOGIN CONNECTION LIMIT 0")
+    with pytest.raises(acemq.AcemqError, match=r"too many connections.*Raise the server's max_connections"):
+        await use(with_login(postgres_url, role).replace("postgresql:", f"{scheme}:"))
+
+
+@pytest.mark.full
+async def test_a_login_beyond_the_connection_limit_of_mariadb_says_what_to_do(url, user, mariadb):
+    await asyncio.to_thread(mariadb.execute, f"ALTER USER {user} WITH MAX_USER_CONNECTIONS 1")
+    with sync_engine(url, poolclass=NullPool).connect(), pytest.raises(acemq.AcemqError, match="limit of this user"):
+        await by_job_store(url)
 
 
 @pytest.mark.full
