@@ -11,7 +11,7 @@ from acemq._drivers.sql.dialects import find_dialect
 from acemq._drivers.sql.home_schema import HomeSchema
 from acemq.errors import SchemaMissingError
 from acemq.jobs.stores.sql import schema
-from acemq.jobs.stores.sql.tables import JobTables
+from acemq.jobs.stores.sql.tables import Column, JobTables
 from acemq.jobs.stores.sql.transaction import JobTransaction
 
 UPGRADE_CHECK_SECONDS = 5.0
@@ -37,6 +37,12 @@ class TableLayout:
     def find(self, connection: sa.Connection) -> schema.Found:
         """Look for the tables, through a connection of the store."""
         return schema.find(connection, self.latest.variant(self._home.search_again(connection), has_groups=True))
+
+    def create(self, connection: sa.Connection) -> bool:
+        return schema.create(connection, self.latest, self._home.name)
+
+    def upgrade(self, connection: sa.Connection, column: Column) -> bool:
+        return schema.upgrade(connection, self.latest, self._home.name, column)
 
     def tables(self, connection: sa.Connection) -> JobTables:
         """Return the tables as they are."""

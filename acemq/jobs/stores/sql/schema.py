@@ -118,12 +118,14 @@ def _parts(connection: sa.Connection, tables: JobTables) -> dict[tuple[str, str]
     return {(decode_text(row[0]), decode_text(row[1])): (decode_text(row[2]), decode_text(row[3])) for row in rows}
 
 
-def upgrade(connection: sa.Connection, tables: JobTables, column: Column) -> bool:
+def upgrade(connection: sa.Connection, tables: JobTables, home: str | None, column: Column) -> bool:
     """Add one of `tables.added`, and the indexes of its table. Returns whether the upgrade was incomplete.
 
     On a server each needs its own transaction: one that locks two tables would deadlock with the workers.
     """
     with install_lock(connection, *lock_of(tables.meta.fullname)):
+        tables = tables.variant(home, has_groups=True)
+        column = next(each for each in tables.added if each.name == column.name)
         found = find(connection, tables)
         if found.has_groups or column.table in found.missing:
             return False
@@ -148,9 +150,13 @@ def _short_lock_waits(connection: sa.Connection) -> Generator[None]:
             connection.exec_driver_sql("SET lock_wait_timeout = @acemq_lock_wait")
 
 
-def create(connection: sa.Connection, tables: JobTables) -> bool:
-    """Create the missing tables, while other processes wait. Returns whether one was. It upgrades none."""
+def create(connection: sa.Connection, tables: JobTables, home: str | None = None) -> bool:
+    """Create the missing tables, while other processes wait. Returns whether one was. It upgrades none.
+
+    `home` is their schema, if it is known. The lock keeps the name that a process has before it knows the schema.
+    """
     with install_lock(connection, *lock_of(tables.meta.fullname)):
+        tables = tables.variant(home, has_groups=True)
         found = find(connection, tables)
         if found.is_complete:
             return False

@@ -94,7 +94,7 @@ class Runner:
             except StoreUnavailableError as error:  # only groups need it
                 log.warning("the tables of the job store were not upgraded: %s. Run `acemq tables create`", error)
         if not found.is_complete:
-            await self._transact(lambda tx: versions.create(tx.connection, self.tables))
+            await self._transact(lambda tx: self._layout.create(tx.connection))
         if not (found.is_complete and found.has_groups):
             found = await self._find()
         self._layout.note(found)
@@ -115,13 +115,13 @@ class Runner:
 
     async def create(self) -> bool:
         is_upgraded = await self._upgrade()
-        is_created = await self._transact(lambda tx: versions.create(tx.connection, self.tables))
+        is_created = await self._transact(lambda tx: self._layout.create(tx.connection))
         self._layout.has_groups = True
         return is_upgraded or is_created
 
     async def _upgrade(self) -> bool:
         def add(column: Column, tx: JobTransaction) -> bool:
-            return versions.upgrade(tx.connection, self.tables, column)
+            return self._layout.upgrade(tx.connection, column)
 
         return sum([await self._transact(partial(add, column)) for column in self.tables.added]) > 0
 

@@ -33,6 +33,13 @@ def url(request):
     return new_database(request, request.param)
 
 
+def full_name(url, table):
+    """An open store names the schema in which it has found its tables."""
+    address = sa.make_url(url)
+    schema = {"sqlite": None, "postgresql": "public"}.get(address.get_backend_name(), address.database)
+    return f"{schema}.{table}" if schema else table
+
+
 async def check_that_jobs_run(bench):
     jobs = await bench.add() + await bench.add(dedupe=Dedupe("é", until=Until.DONE), tags=("é",))
     await bench.succeed(*await bench.run(2))
@@ -41,11 +48,13 @@ async def check_that_jobs_run(bench):
 
 @pytest.mark.full
 async def test_missing_tables_are_named_and_newer_ones_are_refused(url, opened):
-    with pytest.raises(SchemaMissingError, match=r"'acemq_jobs'.*acemq jobs schema"):
+    # PostgreSQL has no schema to name before it has found a table.
+    name = "acemq_jobs" if url.startswith("postgresql") else full_name(url, "acemq_jobs")
+    with pytest.raises(SchemaMissingError, match=f"{name!r}.*acemq jobs schema"):
         await opened(url, create_schema=False)
     store = (await opened(url)).store
     execute(url, "DROP TABLE acemq_job_tags")
-    with pytest.raises(SchemaMissingError, match="no table 'acemq_job_tags' in"):
+    with pytest.raises(SchemaMissingError, match=f"no table {full_name(url, 'acemq_job_tags')!r} in"):
         await store.check()
     assert await store.create()
     await store.check()
@@ -200,8 +209,21 @@ async def test_tables_that_lack_a_column_are_refused_and_not_changed(url, opened
     store = (await opened(url)).store
     execute(url, "ALTER TABLE acemq_jobs_done DROP COLUMN lock_key")
     for call in (store.create, store.check):
-        with pytest.raises(SchemaMissingError, match="'acemq_jobs_done' has no column 'lock_key'"):
+        with pytest.raises(SchemaMissingError, match=f"{full_name(url, 'acemq_jobs_done')!r} has no column 'lock_key'"):
             await call()
+
+
+@pytest.mark.full
+@on("postgresql")
+async def test_tables_are_completed_in_their_schema_although_the_pool_is_left_in_a_tenants(url, opened):
+    engine = sync_engine(url, pool_size=1, max_overflow=0)
+    store = (await opened(engine)).store
+    with engine.begin() as connection:
+        connection.exec_driver_sql("DROP TABLE acemq_job_tags; CREATE SCHEMA tenant; SET search_path = tenant")
+    assert await store.create()
+    assert sa.inspect(engine).get_table_names("tenant") == []
+    await store.check()
+    engine.dispose()
 
 
 def test_the_printed_statements_give_no_two_databases_one_id():
