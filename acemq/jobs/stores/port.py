@@ -104,8 +104,9 @@ class JobStore(Protocol):
         again, regardless of their state.
 
         With `Dedupe.replace`, a job that has the key until its start gets the payload, the headers and the due times
-        of the new one, and a new revision. If it was fetched, it is pending again. From any other job, and from one
-        that another transaction has locked, the new job takes the key.
+        of the new one, and a new revision. If it was fetched, it is pending again. The new job takes the key from any
+        other job, from one that lacks its `lock`, and from one that another transaction has locked. A repeated job
+        never replaces a later one of its batch.
         """
         ...
 

@@ -36,8 +36,9 @@ class Dedupe(msgspec.Struct, frozen=True):
     replace: bool = False
     """Debounce: the job that waits with this key gets the arguments, headers and due time of the new one.
 
-    It keeps its id, queue, priority, tags and lock. Calls that never pause for `delay` put it off for ever. If the job
-    runs or is being fetched, a new one is stored; add `lock=` to keep the two apart.
+    It keeps its id, queue, priority, tags, lock and place under that lock. Calls that never pause for `delay` put it
+    off for ever. If the job runs or is being fetched, a new one is stored; add `lock=` to keep the two apart. A new one
+    is also stored if the call has a lock that the job lacks. Both then run, in any order.
     """
 
     if TYPE_CHECKING:  # the constructor also takes seconds

@@ -70,15 +70,17 @@ class WorkerOperations:
         for job_id in stored_dependencies([job for job in jobs if data.find(job.id) is None] if repeated else jobs):
             if data.find(job_id) is None:
                 raise unknown_dependency(job_id)
+        later = {job.id for job in jobs}
         for job in jobs:
+            later.discard(job.id)
             if repeated and data.find(job.id) is not None:
                 inserted.append(Inserted(job.id))
                 continue
             if job.dedupe is not None:
                 holder = data.twin_of(job, keys, now)
-                if holder is not None and job.dedupe.replace:
+                if holder is not None and job.dedupe.replace and holder not in later:
                     old = rows.get(holder) or data.active.rows.get(holder)
-                    if old is not None and old.dedupe and old.dedupe.until is Until.STARTED and not old.attempt:
+                    if old is not None and _may_replace(job, old):
                         replaced.append((old, job))
                     else:
                         holder = None
@@ -369,3 +371,8 @@ def _fetched_job(row: JobRow) -> FetchedJob:
         breaker=row.breaker,
         is_requeued=row.requeued_by is not None,
     )
+
+
+def _may_replace(new: NewJob, old: JobRow) -> bool:
+    is_waiting = old.dedupe is not None and old.dedupe.until is Until.STARTED and not old.attempt
+    return is_waiting and new.lock in (None, old.lock)

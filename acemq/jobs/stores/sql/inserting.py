@@ -40,7 +40,7 @@ def insert(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -
     is_ordered = any(job.lock is not None or job.after for job in jobs)
     # The check comes before any write, since a caller may commit in spite of the error.
     dependencies = waits.check_dependencies(tx, jobs, there) if is_ordered else {}
-    keyed = [job for job in jobs if job.dedupe is not None and job.id not in there]
+    keyed = debounce.keyed_jobs(jobs, there)
     owners = _take_keys(tx, keyed)
     rows: list[Values] = []
     for job in jobs:
@@ -117,7 +117,7 @@ def _take_keys(tx: JobTransaction, jobs: Sequence[NewJob]) -> dict[str, str]:
     for job in jobs:
         assert job.dedupe is not None
         key = job.task, job.dedupe.key
-        if job.dedupe.replace and owners[key] not in replaceable:
+        if job.dedupe.replace and not (owners[key] in replaceable and job.lock in (None, replaceable[owners[key]])):
             owners[key] = job.id
             taken_over[key] = _key_row(job, tx.now)
         found[job.id] = owners[key]

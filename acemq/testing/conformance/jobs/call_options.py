@@ -91,6 +91,7 @@ class CallOptionScenarios(JobStoreHooks):
         await bench.insert(_call(bench, 1, lock="l"))
         running = await bench.run_one()
         await bench.insert(_call(bench, 2, lock="l"))
+        await bench.add(lock="l")
         await bench.insert(_call(bench, 3, lock="l"))
         assert await bench.fetch() == []
         await bench.succeed(running)
@@ -161,6 +162,29 @@ class CallOptionScenarios(JobStoreHooks):
             await engine.dispose()
         bench.accepted.add("other")
         assert [each.payload for each in await bench.fetch(10)] == ["4"]
+
+    @job_scenario("J-228", "a call never replaces a job that lacks its lock", "debounce")
+    async def test_j228_other_lock(self, bench: Bench) -> None:
+        await bench.add(lock="b")
+        running = await bench.run_one()
+        for number, lock in enumerate((None, "a", "b")):
+            (last,) = await bench.insert(_call(bench, number, lock=lock))
+            assert last.was_new
+        free = await bench.fetch(10)
+        assert sorted(each.payload for each in free) == ["0", "1"]
+        assert await bench.start(*(each.job for each in free)) == [True, True]
+        assert await bench.insert(_call(bench, 3)) == [Inserted(last.id, was_new=False)]
+        assert await bench.fetch() == []
+        await bench.succeed(running)
+        assert [each.payload for each in await bench.fetch(10)] == ["3"]
+
+    @job_scenario("J-229", "a repeated batch with several locks for one key keeps its last call", "debounce")
+    async def test_j229_locks_in_a_batch(self, bench: Bench) -> None:
+        jobs = [_call(bench, number, lock=lock) for number, lock in enumerate("aabba")]
+        for repeated in (False, True):
+            results = await bench.insert(*jobs, repeated=repeated)
+            assert [each.was_new for each in results] == [True, False, True, False, True]
+            assert [(await bench.get(job.id)).payload for job in jobs[::2]] == ["1", "3", "4"]
 
 
 def _call(bench: Bench, number: int, key: str = "k", **fields: Any) -> NewJob:

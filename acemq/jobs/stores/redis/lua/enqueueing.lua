@@ -26,10 +26,10 @@ local function store_job(new, parent_ids)
 end
 
 -- Give a job the call, the group and the due time of a new one.
--- Returns its id, unless it keeps its key beyond its start.
+-- Returns its id, unless it keeps its key beyond its start or lacks the lock of the new one.
 local function replace_job(id, new)
   local job = Jobs:get(id)
-  if job and job.dedupe_until == 'started' and job.attempt == 0 then
+  if job and job.dedupe_until == 'started' and job.attempt == 0 and (new.job.lock or job.lock) == job.lock then
     if job.group ~= new.job.group then
       Job.take(job)
       index_member(job, Index.remove)
@@ -64,10 +64,14 @@ end
 
 -- Returns the job that has the dedupe key, by the id of each duplicate.
 function steps.insert(request)
-  local holders = {}
+  local holders, later = {}, {}
+  for _, new in ipairs(request.jobs) do
+    later[new.job.id] = true
+  end
   Job.load_all(request.jobs)
   for _, new in ipairs(request.jobs) do
     local id = new.job.id
+    later[id] = nil
     if not Jobs:get(id) then -- also a first call may arrive after its repetition
       local parent_ids = new.after and resolve_dependencies(new.after, holders)
       if refusal then
@@ -77,7 +81,7 @@ function steps.insert(request)
       for _, alias in ipairs(new.aliases or NONE) do
         holders[id] = holders[id] or Job.holder_of_key(new.job, alias)
       end
-      if holders[id] and new.replace then
+      if holders[id] and new.replace and not later[holders[id]] then
         holders[id] = replace_job(holders[id], new)
       end
       if not holders[id] then
