@@ -37,6 +37,7 @@ from acemq.mq import AceMQ
 from acemq.patterns.ordered.consumer import PartitionConsumer
 from acemq.patterns.streams.reader import StreamConsumer
 from acemq.stores import OffsetStore, OutboxStore
+from acemq.stores.memory.clock import DEFAULT_CLOCK
 from acemq.testing.isolated_jobs import IsolatedJobs
 from acemq.testing.message_work import MessageWork
 from acemq.testing.outboxes import may_relay
@@ -59,7 +60,7 @@ class MessageHarness:
     With an `App` or `jobs`, every `Jobs` of the process has a memory store on this clock, unless a `JobsHarness` or a
     running worker has it. Jobs run in the queues of `App.work`, and in all queues of `jobs`. Outbox, idempotency and
     payload stores are not replaced. So the `App` relays only outboxes in memory or in a temporary SQLite file, and
-    those of `outbox`.
+    those of `outbox`. Stores in memory follow the clock of the harness, unless they have their own `clock=`.
 
     The clock stands while a handler, step, job or relay waits for anything but the clock, such as its database. It
     stands for `patience` of real time at most, and then moves on, so that a time limit can end the run. The harness
@@ -151,6 +152,7 @@ class MessageHarness:
         self._was_entered = True
         async with AsyncExitStack() as stack:
             stack.enter_context(self._work.on_its_clock())
+            stack.enter_context(DEFAULT_CLOCK.following(self.clock))
             if self._has_jobs:
                 await stack.enter_async_context(self._jobs.isolating())
             if self._program is None:

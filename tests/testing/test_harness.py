@@ -17,6 +17,8 @@ from acemq import (
     ClosedError,
     ConfigurationError,
     DecodeError,
+    MemoryIdempotencyStore,
+    MemoryOutboxStore,
     Message,
     PublishInterceptor,
     RetryPolicy,
@@ -333,3 +335,30 @@ async def test_a_day_of_schedules_takes_no_time(profile: Profile) -> None:
                 await later.after(hours * HOUR, "", "billing", Invoice("o-1"))
             await h.advance(25 * HOUR)
         assert [moment - began for moment in at] == [HOUR, 4 * HOUR, 24 * HOUR]
+
+
+async def test_claims_in_memory_age_by_the_clock_of_each_harness() -> None:
+    claims = MemoryIdempotencyStore()
+    shipped = list[str]()
+
+    async def note(message: Message[Order]) -> None:
+        shipped.append(message.payload.id)
+
+    for hours, name in ((100, "first"), (23, "duplicate"), (2, "after the retention")):
+        async with MessageHarness() as h:
+            await h.mq.declare(ORDERS)
+            await h.advance(hours * HOUR)
+            async with h.mq.consume("shipping.orders", Order, note, idempotency=claims):
+                await h.mq.send("shipping.orders", Order(name), message_id="m")
+                await h.run_until_idle()
+    assert shipped == ["first", "after the retention"]
+
+
+async def test_a_lease_of_an_outbox_in_memory_ends_by_the_clock_of_the_harness() -> None:
+    with pytest.warns(UserWarning, match="is no outbox"):
+        store = MemoryOutboxStore(lease=HOUR)
+    async with MessageHarness() as h:
+        await h.mq.outbox(store).bind(object()).send("billing", Invoice("o-1"))
+        for fetched in (1, 0, 1):
+            assert len((await store.claim(10)).records) == fetched
+            await h.advance(40 * MINUTE)

@@ -8,9 +8,10 @@ from datetime import timedelta
 import msgspec
 
 from acemq._util.checks import check_range
-from acemq.core.clock import SYSTEM, Clock, check_duration
+from acemq.core.clock import Clock, check_duration
 from acemq.errors import IdempotencyConflictError
 from acemq.stores import IdempotencyClaim, check_claim_key
+from acemq.stores.memory.clock import DEFAULT_CLOCK
 
 
 class _ClaimEntry(msgspec.Struct):
@@ -23,7 +24,7 @@ class _ClaimEntry(msgspec.Struct):
 class MemoryIdempotencyStore:
     """Idempotency claims of one process. It finds only duplicates that this process has seen since its start."""
 
-    def __init__(self, most: int = 100_000, *, clock: Clock = SYSTEM) -> None:
+    def __init__(self, most: int = 100_000, *, clock: Clock = DEFAULT_CLOCK) -> None:
         """`most`: number of remembered keys. Above it the key that was confirmed first is forgotten; active claims
         stay."""
         check_range("most", most, 1)

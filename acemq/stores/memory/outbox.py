@@ -10,7 +10,7 @@ from datetime import datetime, timedelta
 import msgspec
 from msgspec.structs import replace
 
-from acemq.core.clock import SYSTEM, Clock, Duration, check_duration
+from acemq.core.clock import Clock, Duration, check_duration
 from acemq.core.headers import CORRELATION
 from acemq.stores import (
     ERROR_LIMIT,
@@ -20,6 +20,7 @@ from acemq.stores import (
     OutboxRecord,
     OutboxStatus,
 )
+from acemq.stores.memory.clock import DEFAULT_CLOCK
 from acemq.stores.outbox import UNCONFIRMED, check_max_attempts, id_taken_error, is_unconfirmed
 
 
@@ -38,7 +39,7 @@ class MemoryOutboxStore:
     name = "memory"
 
     def __init__(
-        self, *, max_attempts: int = MAX_ATTEMPTS, lease: Duration = RELAY_LEASE, clock: Clock = SYSTEM
+        self, *, max_attempts: int = MAX_ATTEMPTS, lease: Duration = RELAY_LEASE, clock: Clock = DEFAULT_CLOCK
     ) -> None:
         self.max_attempts = check_max_attempts(max_attempts)
         self._lease = check_duration("lease", lease)
