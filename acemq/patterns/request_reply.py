@@ -500,6 +500,8 @@ class Responder(Consumer):
         except RouteError:
             return
         reason = reason_text(decision.error if decision.error is not None else decision.reason or decision.error_header)
+        if type(decision.error) is KeyError and decision.error.args:  # its text is only the key
+            reason = reason_text(f"KeyError: {reason}")
         result = await self._env.producer.publish_copy(await self._build_reply(message, address, None, error=reason))
         if is_too_large(result):
             short = f"{reason[:_MAX_SHORT_REASON]}…"

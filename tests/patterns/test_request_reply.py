@@ -149,6 +149,15 @@ async def test_what_a_responder_raises_is_an_error_at_the_caller_at_once(mq: Ace
     assert (responder.answered, responder.failed, mq.requests.failed) == (0, 1, 1)
 
 
+async def test_a_key_error_of_a_responder_is_named_since_its_text_is_only_the_key(mq: AceMQ, queue: str) -> None:
+    async def look_up(message: Message[str]) -> int:
+        raise KeyError(message.payload)
+
+    async with mq.respond(queue, str, look_up):
+        with pytest.raises(ResponderError, match="the responder failed: KeyError: 'sku'"):
+            await mq.request("", queue, "sku", int)
+
+
 @pytest.mark.parametrize(
     ("answer", "text"),
     [(Ack.accept(), "returned an Ack"), (object(), "cannot be written")],
