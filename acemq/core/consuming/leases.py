@@ -209,7 +209,7 @@ class LeaseKeeper:
             self._is_late = True
             log.warning(
                 "the leases of messages of %s wait for the event loop or for a connection, so they are renewed on an "
-                "extra one. Look for calls that block",
+                "extra one. Unless the server was just unreachable or the process frozen, look for calls that block",
                 queue,
             )
 

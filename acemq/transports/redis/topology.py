@@ -197,9 +197,16 @@ class RedisTopology:
             if await self._declare(possible, self.stored):
                 if self._has_lost_declarations:
                     self._server.report_restore()
+                if self._has_lost_declarations or not lost.queues:  # waiting bindings are the rest of a loss
+                    log.warning("%s has lost declarations of this program; they were made again", self._server.name)
+                else:
+                    log.warning(
+                        "another program has removed a private queue of this one from %s, as happens after a minute in "
+                        "which a program is frozen or cut off; it is declared again, and other queues are not affected",
+                        self._server.name,
+                    )
                 self._has_lost_declarations = False
                 self.waiting_bindings = self.waiting_bindings.union(lost.bindings).difference(bindings)
-                log.warning("%s has lost declarations of this program; they were made again", self._server.name)
 
     def _has_ends(self, binding: Binding, topology: Topology) -> bool:
         try:

@@ -13,7 +13,7 @@ from tests.transports.busy_handlers import LEASE_SECONDS, MESSAGES, starts_besid
 @pytest.mark.full
 async def test_handlers_that_keep_the_event_loop_busy_keep_their_messages(redis_url, caplog):
     assert await starts_of_busy_handlers(f"{redis_url}?lease={LEASE_SECONDS}") == MESSAGES
-    assert "renewed on an extra one" in caplog.text
+    assert "renewed on an extra one. Unless the server was just unreachable" in caplog.text
 
 
 @pytest.mark.full

@@ -118,3 +118,18 @@ async def test_markers_of_crashed_clients_are_removed_after_a_week(client, redis
     assert redis_server.execute("HLEN", markers) == redis_server.execute("ZCARD", renewals) == 1
     await client.transport.close(SECOND)
     assert not redis_server.execute("EXISTS", markers, renewals)
+
+
+async def test_owner_tells_the_cleanup_of_its_private_queue_from_a_loss(client, open_client, redis_server, caplog):
+    await client.declare("private", exclusive=True)
+    frozen = client.transport._parts.topology
+    other = (await open_client(redis_server.url)).transport._parts.topology
+    await other.refresh()
+    redis_server.execute("DEL", "acemq:t:{topology}:renewals", f"acemq:t:{{topology}}:client:{frozen.client_id}")
+    await other.delete_ownerless(["private"])
+    assert "private" in (await frozen.refresh()).queues
+    assert "has lost declarations" not in caplog.text
+    assert "frozen or cut off" in caplog.text
+    redis_server.execute("FLUSHALL")
+    await frozen.refresh()
+    assert "has lost declarations" in caplog.text
