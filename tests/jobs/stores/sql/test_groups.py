@@ -164,7 +164,7 @@ async def test_a_caller_on_the_schema_of_a_tenant_writes_the_tables_of_the_worke
         await connection.exec_driver_sql(TENANT)
         await store.insert_in(connection, [job])
         assert await store.signal_in(connection, Signal(job_id=job.id, name="go", value=as_entry(1)))
-    assert len(await bench.store.steps(job.id)) == 1
+    assert set(await bench.store.steps(job.id)) == {"acemq.signal go\n1", "acemq.receipt go\n1"}
     run = await bench.run_one()
     async with engine.begin() as connection:
         await connection.exec_driver_sql(TENANT)
