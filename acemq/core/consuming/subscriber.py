@@ -6,6 +6,8 @@ from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, 
 from datetime import timedelta
 from enum import StrEnum
 
+from msgspec.structs import replace
+
 from acemq._util.aio import run_to_end
 from acemq._util.aio.deadline import Deadline
 from acemq.core.consuming.buffer import PrefetchBuffer
@@ -85,7 +87,7 @@ class Subscriber:
         self.fetched_at = env.clock.monotonic()
         """When deliveries last arrived, by the connection's clock."""
         self.newest: dict[str, Delivery] = {}
-        """The last delivery from each of `queues` since the lag was sampled."""
+        """The last delivery from each of `queues` since the lag was sampled, without its body."""
         self.subscription: Subscription | None = None
         """`None`: the consumer has not started."""
         self.buffer = PrefetchBuffer(
@@ -197,7 +199,8 @@ class Subscriber:
         if self._env.leases is not None:
             self._env.leases.track(batch, self.lost)
         if batch:
-            self.newest[self.queue if self._lanes is None else batch[-1].queue] = batch[-1]
+            last = replace(batch[-1], body=b"", receipt=None)
+            self.newest[self.queue if self._lanes is None else last.queue] = last
         self.count_resets.add(batch)
 
     def lost(self, batch: Sequence[Delivery], by: LostBy, /) -> None:
