@@ -109,9 +109,10 @@ async def test_a_success_after_the_recovery_is_refused_and_reported(sim, work):
     assert (await sim.state(handle), len(sim.said("conflict"))) == (("zombie", 1), 1)
 
 
-async def test_handlers_are_cancelled_at_the_end_of_their_lease_while_every_call_hangs(sim, work, runs):
+@pytest.mark.parametrize("heartbeat", [10, 8.5])
+async def test_handlers_are_cancelled_at_the_end_of_their_lease_while_every_call_hangs(sim, work, runs, heartbeat):
     await work.enqueue(500)
-    worker = await sim.jobs.work("default", on_heartbeat_lost="cancel")
+    worker = await sim.jobs.work("default", heartbeat=heartbeat, on_heartbeat_lost="cancel")
     await sim.advance()
     sim.link.slow.add("*")
     await sim.advance(59)
@@ -175,7 +176,8 @@ async def test_an_idle_worker_fetches_once_a_second(sim, work):
     assert (sim.link.calls["fetch"], sim.link.calls["watch"]) == (61, 0)
 
 
-async def test_a_job_that_starts_after_a_long_outage_has_its_lease(sim):
+@pytest.mark.parametrize("on_heartbeat_lost", ["continue", "cancel"])
+async def test_a_job_that_starts_after_a_long_outage_has_its_lease(sim, on_heartbeat_lost):
     has_lease = []
 
     @sim.jobs.task("look")
@@ -183,7 +185,7 @@ async def test_a_job_that_starts_after_a_long_outage_has_its_lease(sim):
         has_lease.append(job.has_lease)
 
     await look.enqueue()
-    await sim.jobs.work("default")
+    await sim.jobs.work("default", on_heartbeat_lost=on_heartbeat_lost)
     sim.link.refused = {"start", "heartbeat"}
     await sim.advance(100)
     sim.link.refused.clear()

@@ -128,6 +128,7 @@ async def test_a_replay_that_loses_a_lease_fails_and_reads_no_message_twice(mq, 
     await clock.rest()
     broker.expire_leases("q.dlq")
     await clock.advance(LEASE)
+    assert run.done()
     with pytest.raises(ReplayError, match="a lease could not be renewed") as failed:
         await run
     assert (failed.value.result.replayed, failed.value.result.put_back) == (1, 1)

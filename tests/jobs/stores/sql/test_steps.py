@@ -289,8 +289,10 @@ async def test_start_waits_for_one_key_if_all_its_jobs_have_uncommitted_duplicat
             return await other.scalar(sa.text(waits))
 
     starts = await starts_of_keyed_jobs(store, "ab")
-    async with transaction(url) as within:
-        assert [await is_duplicate(store, within, key) for key in "ab"] == [True, True]
-        starting = asyncio.create_task(store.start(starts))
-        await until_async(is_waiting)
-    assert await starting == [True, False]
+    async with transaction(url) as longer:
+        assert await is_duplicate(store, longer, "b")
+        async with transaction(url) as within:
+            assert await is_duplicate(store, within, "a")
+            starting = asyncio.create_task(store.start(starts))
+            await until_async(is_waiting)
+        assert await starting == [True, False]
