@@ -13,10 +13,10 @@ from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
 
 import pytest
 import sqlalchemy as sa
-from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_async_engine
 
 import acemq
-from acemq import DbIdempotencyStore, RetryPolicy, Topology
+from acemq import Ack, DbIdempotencyStore, Depends, RetryPolicy, Topology
 from acemq._drivers import sockets
 from acemq._drivers.sql.database import drop_idle, run_transaction
 from acemq._drivers.sql.watch import inspector, logins, probes, statements, thread
@@ -202,6 +202,51 @@ async def test_the_transaction_of_once_outlasts_a_pause_but_not_the_silence_of_i
             may_end.set()
             await until(lambda: consumer.counters.acked)
     assert "its process is frozen or cut off" in caplog.text
+
+
+@on("asyncmy")
+@pytest.mark.slow
+async def test_once_without_a_pool_frees_the_first_claim_of_a_frozen_process(url, name):
+    has_begun, may_end = asyncio.Event(), asyncio.Event()
+
+    async def connected():
+        async with AsyncSession(engine) as session:
+            await session.connection()  # before any claim has shown that this process is a worker
+            yield session
+
+    async def freeze(order: int, session: AsyncSession = Depends(connected)):
+        has_begun.set()
+        await may_end.wait()
+
+    async def book(order: int, unit): ...
+
+    def consume(queue, handler, on):
+        once = mq.once(handler, session=async_sessionmaker(on), inbox=DbIdempotencyStore(on), key=lambda _: "same")
+
+        async def with_short_wait(message):
+            """A message that is put off returns after some ticks, as it does with ticks of the usual length."""
+            answer = await once(message)
+            return Ack.in_progress(delay=8 * thread.TICK_SECONDS) if answer == Ack.in_progress() else answer
+
+        return mq.consume(queue, int, with_short_wait)
+
+    async with (
+        proxied(url) as (engine, proxy),
+        proxied(url, poolclass=sa.NullPool) as (other, _),
+        acemq.connect(f"memory://{name}") as mq,
+    ):
+        await mq.declare(Topology().queue("first").queue("second"))
+        async with consume("first", freeze, engine), consume("second", book, other) as second:
+            await mq.send("first", 1)
+            await has_begun.wait()
+            proxy.swallow("to_server")
+            await mq.send("second", 1)
+            try:
+                await until(lambda: second.counters.acked)
+            finally:
+                proxy.release()
+                may_end.set()
+    assert second.counters.duplicates == 0
 
 
 @on("asyncpg")
