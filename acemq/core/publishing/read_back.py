@@ -116,7 +116,7 @@ class ReadBack:
 
     def _check_own_class(self, payload: object, encoded: tuple[bytes, str], codecs: Codecs) -> None:
         """Warn if a model cannot read what it writes. It is no error, because the consumer may have another class."""
-        kind = type(payload)
+        kind: type = type(payload)
         if kind in self.settled:
             return
         if _has_model(kind):
