@@ -79,7 +79,7 @@ class Runner:
 
     def _measure(self, pipe: Connection, tests: list[pytest.Item]) -> None:
         files = {str(mutant.path.resolve()) for mutant in self._mutants}
-        tracer = coverage.Coverage(data_file=None, config_file=False, include=files)
+        tracer = coverage.Coverage(data_file=None, config_file=False, include=files, concurrency=["thread", "greenlet"])
         tracer.set_option("run:disable_warnings", ["no-data-collected"])
         tracer.set_option("run:core", "ctrace")  # the default of Python 3.14 has no contexts
         failed, seconds = set(), {}

@@ -107,6 +107,7 @@ OLDEST = VersionSet(
         "tests/transports/redis/test_other_clients.py",
         "tests/transports/redis/test_tls.py",
         "tests/stores/test_storage_parameters.py",
+        "tests/stores/test_once_session_ends.py",
     ),
     tests_without_server=("tests/core/codec/", "tests/core/telemetry/", "tests/transports/rabbitmq/unit/"),
 )

@@ -6,6 +6,7 @@ import pytest
 
 import acemq
 from acemq import Topology
+from acemq.core.consuming.lease_standby import is_standby_thread
 from tests.blocked_loop import clock as clock
 from tests.waiting import until
 
@@ -55,3 +56,16 @@ async def test_a_handler_that_blocks_again_and_again_keeps_its_message_with_one_
 
 async def test_a_handler_that_blocks_for_a_whole_lease_loses_its_message(cancelled_after):
     assert await cancelled_after([10, LEASE_SECONDS + 5], handlers=1) == 1
+
+
+async def test_the_standby_would_give_up_a_silent_connection_in_time_for_another_try(cancelled_after, monkeypatch):
+    limits, wait_for = [], asyncio.wait_for
+
+    def noting_limit(call, timeout):
+        if is_standby_thread():
+            limits.append(timeout)
+        return wait_for(call, timeout)
+
+    monkeypatch.setattr(asyncio, "wait_for", noting_limit)
+    await cancelled_after([40, 5], handlers=1)
+    assert max(limits) <= LEASE_SECONDS / 4
