@@ -1,19 +1,22 @@
 """`enqueue_in` and `finish_in`: a job and the application's rows are committed together, or not at all."""
 
 import asyncio
+import sys
 from contextlib import suppress
 from datetime import timedelta
+from unittest.mock import MagicMock
 
 import pytest
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 
-from acemq import DbJobStore, Depends, RetryPolicy
+from acemq import DbJobStore, Depends, MemoryJobStore, RetryPolicy
 from acemq.core.clock import MovableClock
 from acemq.errors import ConfigurationError, LeaseLostError, WrongDatabaseError
 from acemq.jobs import JobContext, Jobs
 from acemq.jobs.values import JobState
+from acemq.testing import JobsHarness
 from tests.jobs.databases import DATABASES, async_engine, changed, execute, new_database, sync_engine
 from tests.proxy import Proxy
 from tests.waiting import until, until_async
@@ -285,6 +288,7 @@ async def test_a_caught_error_fails_the_run_if_it_costs_a_dependency_its_writes(
 
     @jobs.task("book")
     async def book(ctx: JobContext, session=Depends(get_session)) -> None:
+        await caller.do(session.execute, sa.text("SELECT 'call me', 'update due' FROM orders FOR UPDATE NOWAIT"))
         if case != "no write" or ctx.attempt > 1:
             await caller.order(ctx.attempt)
         savepoint = await caller.do(session.begin_nested) if case == "savepoint" else None
@@ -297,6 +301,55 @@ async def test_a_caught_error_fails_the_run_if_it_costs_a_dependency_its_writes(
     async with jobs.work("default"):
         assert (await handle.wait(PATIENCE)).state is JobState.SUCCEEDED
     assert orders(url) == rows
+
+
+@pytest.mark.parametrize("url", ["sqlite"], indirect=True)
+@pytest.mark.parametrize(("level", "rows"), [("AUTOCOMMIT", [1]), ("SERIALIZABLE", [2])])
+async def test_a_caught_error_repeats_no_write_that_was_committed_at_once(url, jobs, level, rows):
+    execute(url, "CREATE UNIQUE INDEX numbers ON orders (number)")
+
+    def get_connection():
+        with sync_engine(url, poolclass=sa.NullPool, isolation_level=level).begin() as connection:
+            yield connection
+
+    @jobs.task("book")
+    def book(ctx: JobContext, connection=Depends(get_connection)) -> None:
+        connection.execute(ORDER, {"number": ctx.attempt})
+        if ctx.attempt == 1:
+            with suppress(sa.exc.IntegrityError):
+                connection.execute(sa.text("INSERT OR ROLLBACK INTO orders VALUES (1)"))
+
+    handle = await book.enqueue()
+    async with jobs.work("default"):
+        assert (await handle.wait(PATIENCE)).state is JobState.SUCCEEDED
+    assert orders(url) == rows
+
+
+async def run_with_dependency(value):
+    jobs = Jobs(MemoryJobStore())
+
+    async def get_session():
+        yield value
+
+    @jobs.task("book")
+    async def book(session=Depends(get_session)) -> str:
+        return "booked"
+
+    async with JobsHarness(jobs) as harness:
+        return await harness.run(await book.enqueue())
+
+
+@pytest.mark.parametrize("kind", [Session, AsyncSession, sa.Connection])
+async def test_a_dependency_may_be_the_mock_of_a_session(kind):
+    job = await run_with_dependency(MagicMock(spec=kind))
+    assert (job.last_error, job.state) == (None, JobState.SUCCEEDED)
+
+
+async def test_a_program_with_sqlalchemy_1_may_have_dependencies(monkeypatch):
+    monkeypatch.delattr(sa, "Connection")
+    monkeypatch.delitem(sys.modules, "acemq.jobs.worker.sessions", raising=False)
+    job = await run_with_dependency(object())
+    assert (job.last_error, job.state) == (None, JobState.SUCCEEDED)
 
 
 async def test_the_commit_of_a_caller_wakes_those_who_wait(url, jobs):

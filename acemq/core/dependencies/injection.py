@@ -146,7 +146,7 @@ def _keep_rows_loaded(values: list[Any]) -> None:
     for_asyncio = sys.modules.get("sqlalchemy.ext.asyncio")
     for value in values:
         if for_asyncio is not None and isinstance(value, for_asyncio.AsyncSession):
-            value.sync_session.expire_on_commit = False
+            getattr(value, "sync_session", value).expire_on_commit = False  # A mock lacks `sync_session`.
         elif orm is not None and isinstance(value, orm.Session):
             value.expire_on_commit = False
 

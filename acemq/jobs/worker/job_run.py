@@ -572,7 +572,7 @@ class JobRun:
 
     def _follow_transaction(self, within: object) -> None:
         self.transaction = _transaction_of(within)
-        if "sqlalchemy.orm" in sys.modules:
+        if _has_sqlalchemy():
             from acemq.jobs.worker.sessions import FinishInSession
 
             self._finish = FinishInSession(within)
@@ -611,11 +611,16 @@ class JobRun:
 
 def _guarded(values: list[object], call: Callable[..., object], /, *first: object, **dependencies: object) -> object:
     """Call a handler. By now, `values` has all of its dependencies, and theirs."""
-    if "sqlalchemy" in sys.modules:
+    if _has_sqlalchemy():
         from acemq.jobs.worker.sessions import guard_writes
 
         guard_writes(values)
     return call(*first, **dependencies)
+
+
+def _has_sqlalchemy() -> bool:
+    """Whether version 2 or later is imported. A program without our SQL stores may use version 1."""
+    return hasattr(sys.modules.get("sqlalchemy"), "Connection")
 
 
 def _transaction_of(within: Any) -> _Transaction | None:

@@ -10,9 +10,11 @@ from weakref import WeakSet
 from sqlalchemy import Connection, event
 from sqlalchemy.orm import ORMExecuteState, Session
 
+from acemq._drivers.sql.caller_transaction import is_outside_transaction
 from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
 
-_WRITE = re.compile(r"\b(INSERT|DELETE|MERGE|REPLACE INTO|CALL|(?<!FOR )(?<!KEY )UPDATE)\s", re.IGNORECASE)
+_WRITE = re.compile(r"(^|[\n();/])[ \t]*(INSERT|UPDATE|DELETE|MERGE|REPLACE INTO|CALL)\s", re.IGNORECASE)
+"""A verb that begins a statement, also after a comment or within `WITH`."""
 _GUARDED: WeakSet[Session | Connection] = WeakSet()
 _FINISH = "acemq.finish"
 """Key in the `info` of a session."""
@@ -65,8 +67,14 @@ def _guard(connection: Connection) -> None:
 
 def _after_statement(connection: Connection, cursor: object, statement: str, *_: object) -> None:
     """Before the first write, a rollback loses nothing. A handler may well catch the error of a duplicate there."""
-    if _WRITE.search(statement):
+    if _WRITE.search(statement) and _may_roll_back(connection):
         refuse_commit_after_rollback(connection)
+
+
+def _may_roll_back(connection: Connection) -> bool:
+    """In autocommit mode, a write is final. PostgreSQL is asked before the commit, so its driver need not tell."""
+    driver = connection.connection.driver_connection
+    return connection.dialect.name == "postgresql" or not is_outside_transaction(driver)
 
 
 def _session_of(value: object) -> Session | None:
@@ -76,6 +84,7 @@ def _session_of(value: object) -> Session | None:
 def _sync_part(value: object, name: str) -> object:
     """The asyncio extension needs greenlet, so only the program imports it."""
     extension = sys.modules.get("sqlalchemy.ext.asyncio")
-    if extension is not None and isinstance(value, extension.AsyncSession | extension.AsyncConnection):
+    kind = type(value)  # A mock passes `isinstance`, but has no events.
+    if extension is not None and issubclass(kind, extension.AsyncSession | extension.AsyncConnection):
         return getattr(value, name, None)
-    return value
+    return value if issubclass(kind, Session | Connection) else None
