@@ -6,6 +6,7 @@ import asyncio
 import inspect
 import logging
 import sys
+import threading
 from collections.abc import Awaitable, Callable, Generator, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import contextmanager, suppress
@@ -532,6 +533,11 @@ class JobRun:
     async def pause(self, delay: timedelta) -> None:
         """Wait for the worker's clock. A test harness then moves that at once."""
         await sleep(self._worker.clock, delay.total_seconds())
+
+    def wait_for_loop(self) -> None:
+        """Block the handler's thread until each coroutine that it has passed to the worker's event loop has begun."""
+        if not self.is_over and threading.get_ident() != self._worker.loop_thread:
+            asyncio.run_coroutine_threadsafe(asyncio.sleep(0), self._worker.loop).result()
 
     def report_progress(self, progress: Progress) -> None:
         if not self.is_over:

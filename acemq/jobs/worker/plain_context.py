@@ -10,11 +10,14 @@ import inspect
 from collections.abc import Callable, Coroutine
 from datetime import datetime
 from functools import wraps
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from acemq.errors import FatalError
-from acemq.jobs.context import JobContext, RunControl
+from acemq.jobs.context import JobContext
 from acemq.jobs.values import FetchedJob
+
+if TYPE_CHECKING:
+    from acemq.jobs.worker.job_run import JobRun
 
 
 def _noted(method: Callable[..., Any]) -> Any:
@@ -42,23 +45,29 @@ def _checked(method: Callable[..., Any]) -> Any:
 class PlainContext(JobContext):
     """After a call that was never awaited, no step or wait begins, and the job cannot succeed."""
 
-    __slots__ = ("coroutines",)
+    __slots__ = ("_wait_for_loop", "coroutines")
 
-    def __init__(self, job: FetchedJob, run: RunControl, started_at: datetime) -> None:
+    def __init__(self, job: FetchedJob, run: JobRun, started_at: datetime) -> None:
         super().__init__(job, run, started_at)
+        self._wait_for_loop = run.wait_for_loop
         self.coroutines: list[tuple[str, Coroutine[Any, Any, object]]] = []
 
     def check_all_awaited(self) -> None:
         for name, coroutine in self.coroutines:
-            if inspect.getcoroutinestate(coroutine) == inspect.CORO_CREATED:
+            if self._is_unawaited(coroutine):
                 raise FatalError(f"job.{name}() was never awaited; in a task without `async`, call job.{name}_sync()")
 
     def close(self) -> None:
         """The coroutines refer to this context, and would keep the job in memory."""
         while self.coroutines:
             _, coroutine = self.coroutines.pop()
-            if inspect.getcoroutinestate(coroutine) == inspect.CORO_CREATED:
+            if self._is_unawaited(coroutine):
                 coroutine.close()
+
+    def _is_unawaited(self, coroutine: Coroutine[Any, Any, object]) -> bool:
+        if inspect.getcoroutinestate(coroutine) == inspect.CORO_CREATED:
+            self._wait_for_loop()
+        return inspect.getcoroutinestate(coroutine) == inspect.CORO_CREATED
 
     step = _noted(JobContext.step)
     step_sync = _checked(JobContext.step_sync)

@@ -1,5 +1,6 @@
 """A task without `async` calls the methods that need `await`."""
 
+import asyncio
 from contextlib import suppress
 
 import pytest
@@ -31,3 +32,14 @@ async def test_a_step_that_enqueues_is_pointed_to_the_blocking_calls(world, jobs
         job.step_sync("start", jobs.enqueue_many, [])
 
     assert "BlockingJobs" in (await world.run(await start(handler))).last_error
+
+
+async def test_a_step_may_wait_for_an_event_loop_while_the_thread_goes_on(world, start):
+    loop = asyncio.get_running_loop()
+
+    def handler(job: JobContext):
+        first = asyncio.run_coroutine_threadsafe(job.step("pay", world.do, "paid"), loop)
+        job.step_sync("ship", world.calls.append, "shipped")
+        return first.result()
+
+    assert await world.result(await start(handler)) == "paid"
