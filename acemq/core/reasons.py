@@ -28,8 +28,10 @@ def contains_error(error: BaseException, *kinds: type[BaseException]) -> bool:
 
 _LOST_ANSWER = re.compile(
     r"Connection(Reset|Aborted|Closed)|BrokenPipe|Disconnected|IncompleteRead"
-    r"|^(Read|Write|RemoteProtocol|ClientPayload)Error$"
+    r"|^(RemoteProtocol|ClientPayload)Error$"
 )
+_BROKEN_TRANSFERS = ({"NetworkError", "ReadError"}, {"NetworkError", "WriteError"})
+"""The classes of httpx. Without that base, such a name may be a refusal, as for a duplicate key in pymongo."""
 
 
 def is_unanswered(error: BaseException) -> bool:
@@ -41,7 +43,8 @@ def is_unanswered(error: BaseException) -> bool:
         names = [kind.__name__ for kind in type(each).__mro__]
         # A client that cannot connect has sent nothing.
         has_timed_out = "Connect" not in names[0] and any("Timeout" in name for name in names)
-        if has_timed_out or any(map(_LOST_ANSWER.search, names)):
+        is_broken = any(kinds.issubset(names) for kinds in _BROKEN_TRANSFERS)
+        if has_timed_out or is_broken or any(map(_LOST_ANSWER.search, names)):
             return True
     return False
 

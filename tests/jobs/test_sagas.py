@@ -1,9 +1,11 @@
 """Sagas as jobs: all steps are done or all are undone, or the job shows that it is half done."""
 
 import asyncio
+import tarfile
 from contextlib import suppress
 from datetime import timedelta
 
+import httpx
 import pytest
 
 from acemq import (
@@ -280,6 +282,10 @@ class ReadTimeoutError(Exception): ...
 class RemoteProtocolError(Exception): ...
 
 
+class WriteError(Exception):
+    """In pymongo, this is a refusal by the server, such as that of a duplicate key."""
+
+
 class ConnectTimeoutError(Exception): ...
 
 
@@ -293,6 +299,11 @@ class ConnectTimeoutError(Exception): ...
         ([ConnectTimeoutError(), AWAY], "compensated"),
         ([ConnectionResetError(), ConnectionRefusedError()], "unresolved"),
         ([AWAY, RemoteProtocolError()], "unresolved"),
+        ([AWAY, httpx.ReadError("")], "unresolved"),
+        ([AWAY, httpx.WriteError("")], "unresolved"),
+        ([AWAY, httpx.ConnectError("")], "compensated"),
+        ([AWAY, WriteError()], "compensated"),
+        ([AWAY, tarfile.ReadError()], "compensated"),
         ([ConnectionResetError(), REFUSED], "compensated"),
         ([ConnectionRefusedError(), AWAY], "compensated"),
     ],
