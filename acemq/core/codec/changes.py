@@ -146,13 +146,20 @@ def _has_zone(value: object) -> bool:
         if kind in _SCALARS or id(each) in seen:
             continue
         seen.add(id(each))
-        if issubclass(kind, datetime) and each.tzinfo is not None and each.tzinfo.utcoffset(None) is None:
+        if issubclass(kind, datetime) and _has_varying_offset(each):
             return True
         if issubclass(kind, _ITERABLES):
             left += each
         elif issubclass(kind, dict) or is_record(kind):
             left += _fields(each).values()
     return False
+
+
+def _has_varying_offset(time: datetime) -> bool:
+    try:
+        return time.tzinfo is not None and time.tzinfo.utcoffset(None) is None
+    except Exception:  # A program's own zone may expect a date.
+        return True
 
 
 # One part

@@ -1,7 +1,7 @@
 """A stored `datetime` keeps its offset, but not its zone."""
 
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta, tzinfo
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -35,3 +35,16 @@ async def test_each_lost_zone_is_logged_once(world, jobs, caplog, monkeypatch, z
         await world.run(await plan.enqueue(day, Period([day])))
     for subject in ("`first`", "`period`", "the result of step 'typed'", "the result of step 'untyped'"):
         assert caplog.text.count(f"a datetime in {subject}") == warnings
+
+
+async def test_a_zone_may_need_the_date_for_its_offset(world, jobs):
+    class Seasons(tzinfo):
+        def utcoffset(self, day):
+            return timedelta(hours=2 if 4 <= day.month <= 10 else 1)
+
+    @jobs.task("plan.season")
+    async def plan(day: datetime):
+        world.calls.append(day.isoformat())
+
+    await world.run(await plan.enqueue(datetime(2027, 7, 1, tzinfo=Seasons())))
+    assert world.calls == ["2027-07-01T00:00:00+02:00"]
