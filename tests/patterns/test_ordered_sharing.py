@@ -2,7 +2,7 @@
 
 import asyncio
 import itertools
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, asynccontextmanager
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -139,6 +139,67 @@ async def test_partitions_that_become_free_during_a_check_are_taken_side_by_side
     await until(lambda: shares(second) == [0])
     await asyncio.sleep(7)
     assert shares(first) == [8]
+
+
+def stand_by_after_reconnects(broker, monkeypatch):
+    """As on RabbitMQ, an exclusive consumer leaves its queue to others for four seconds."""
+
+    def recover_later(subscription):
+        if not subscription.exclusive:
+            return recover(subscription)
+        subscription.memory_queue = broker.queue(subscription.queue)
+        subscription.state_changed()
+        return broker.clock.call_later(4, lambda: recover(subscription))
+
+    recover = broker._recover
+    monkeypatch.setattr(broker, "_recover", recover_later)
+
+
+@asynccontextmanager
+async def outage_of(broker, client=None):
+    broker.refuse_dials()
+    broker.disconnect("no heartbeat", client=client)
+    await asyncio.sleep(30)
+    yield
+    broker.refuse_dials(False)
+
+
+@pytest.fixture
+async def pair(connect):
+    processes = [await sharing(await connect(name=each, reconnect=acemq.Backoff(ceiling=0.5))) for each in "ab"]
+    await until(lambda: shares(*processes) == [2, 2])
+    return processes
+
+
+def times_taken(diagnostics):
+    return sum(each.name == OWNER_CHANGED and "is consumed here" in each.message for each in diagnostics)
+
+
+async def test_each_process_gets_its_own_partitions_back_after_an_outage(pair, name, diagnostics, monkeypatch):
+    before = [ledger.owned_partitions for ledger, _ in pair]
+    stand_by_after_reconnects(broker := MemoryBroker.named(name), monkeypatch)
+    async with outage_of(broker):
+        diagnostics.clear()
+    await asyncio.sleep(5)
+    assert [ledger.owned_partitions for ledger, _ in pair] == before
+    await asyncio.sleep(20)
+    assert times_taken(diagnostics) == 4
+
+
+async def test_the_partitions_of_a_process_that_ends_during_an_outage_are_taken(pair, name, monkeypatch):
+    stand_by_after_reconnects(broker := MemoryBroker.named(name), monkeypatch)
+    async with outage_of(broker):
+        await pair[1][1].close()
+    await asyncio.sleep(7)
+    assert shares(*pair) == [4, 0]
+
+
+async def test_a_process_that_was_cut_off_alone_is_offered_nothing_before_it_takes_it(pair, name, diagnostics):
+    async with outage_of(MemoryBroker.named(name), "a"):
+        assert shares(*pair) == [0, 4]
+        diagnostics.clear()
+    await asyncio.sleep(15)
+    assert (shares(*pair), times_taken(diagnostics)) == ([2, 2], 2)
 
 
 async def test_a_process_with_at_most_keeps_its_share_beside_one_that_counts(connect):

@@ -6,6 +6,9 @@ Each process knows its *share*: `at_most`, or an even part by the count of `Memb
 2. Above its share, it *offers* partitions: it releases them, and takes them back if they stay free.
 3. Even above its share, it takes a partition that has been free for `take_over_after`. So no partition depends on a
    process that has crashed, or whose count is wrong.
+
+After an outage of the broker, all partitions look free, and the processes have forgotten each other. So a process that
+counts takes none until its own are back or given up. Otherwise it would soon have a surplus to move, amid the backlog.
 """
 
 from __future__ import annotations
@@ -145,6 +148,12 @@ class Balancer:
         return [number for number, each in served.consumers.items() if each.owns and number not in served.leaving]
 
     @property
+    def _awaited(self) -> list[int]:
+        """The partitions that this process has lost with its connection, and may still get back."""
+        on_standby = (number for number, each in self._served.consumers.items() if _is_standby(each.subscription))
+        return [number for number in on_standby if number not in self._served.leaving]
+
+    @property
     def _is_alone(self) -> bool:
         """Whether it has all partitions and knows no other process. Another one would send the first heartbeat."""
         return self._members is not None and not self._members.others and len(self._active) == len(self._served.queues)
@@ -178,7 +187,7 @@ class Balancer:
 
     async def _announce(self) -> None:
         if self._members is not None and not self._is_alone:
-            await self._members.announce(len(self._active), is_available=self._served.may_take)
+            await self._members.announce(len({*self._active, *self._awaited}), is_available=self._served.may_take)
 
     # Taking
 
@@ -204,6 +213,8 @@ class Balancer:
         if await self._is_claimed(partition):
             if self._offered.pop(partition, None) is not None:
                 self._offer_pauses.reset()
+            return False
+        if self._members is not None and self._awaited:
             return False
         now = self._clock.monotonic()
         if partition in self._offered:
@@ -238,7 +249,7 @@ class Balancer:
 
     def _is_lost(self, state: SubscriptionState | None) -> bool:
         """Whether another process has taken the partition while the connection was down."""
-        if state is None or state.phase is not SubscriptionPhase.WAITING or state.error is not None:
+        if state is None or not _is_standby(state):
             return False
         return (self._clock.now() - state.since).total_seconds() >= LOST_AFTER_SECONDS
 
@@ -255,3 +266,7 @@ class Balancer:
 
     def _note_offer(self, partition: int) -> None:
         self._offered[partition] = self._clock.monotonic() + OFFER_SECONDS
+
+
+def _is_standby(state: SubscriptionState | None) -> bool:
+    return state is not None and state.phase is SubscriptionPhase.WAITING and state.error is None
