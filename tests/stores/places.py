@@ -7,6 +7,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any, TypeAlias
 from unittest.mock import patch
 
@@ -68,6 +69,12 @@ def engine_for(url: str, **options: Any) -> AsyncEngine:
     if engine.dialect.name == "sqlite":
         begins_itself(engine.sync_engine)
     return engine
+
+
+def minimal(store: Outbox) -> Any:
+    """The outbox store without any of the optional methods."""
+    required = ("add", "add_sync", "claim", "published", "failed", "give_back", "pending_count")
+    return SimpleNamespace(**{name: getattr(store, name) for name in required})
 
 
 class Place:

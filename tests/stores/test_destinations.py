@@ -18,6 +18,7 @@ from acemq import (
     Routes,
     RoutingSlip,
     Topology,
+    one_of,
     with_savepoints,
 )
 from acemq.core.clock import MovableClock
@@ -71,6 +72,15 @@ async def test_each_key_reaches_its_partition_in_the_order_of_the_commits(place,
         messages = arrived[ledger.queues[ledger.partition_of(account)]]
         assert [each.payload.number for each in messages if each.payload.account == account] == [0, 1, 2, 3, 4]
         assert not any("x-acemq-target" in each.delivery.headers for each in messages)
+
+
+@SQLITE
+async def test_a_record_has_the_type_by_which_its_ordered_queue_selects_its_class(place, mq):
+    events = one_of(Entry, Booked, names={"entered": Entry, "booked": Booked})
+    outbox, ledger = mq.outbox(await place.outbox()), await mq.ordered("ledger", events).partitions(1).declare()
+    await commit(place, outbox, (ledger, Booked(1)), key="ada")
+    await outbox.sweep()
+    assert [each.payload for each in await taken(mq, ledger.queues[0], events)] == [Booked(1)]
 
 
 @SQLITE

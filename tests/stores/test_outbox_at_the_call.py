@@ -10,7 +10,7 @@ from sqlalchemy import event, text
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
 from acemq import App, ConfigurationError, EncodeError, MessageTooLargeError, RetryPolicy, Topology
-from tests.stores.places import Place
+from tests.stores.places import Place, minimal
 from tests.stores.test_relay import EACH, SERVERS, record
 from tests.waiting import until
 
@@ -147,6 +147,25 @@ async def test_send_many_writes_nothing_if_it_refuses_something(place, mq):
     assert await outbox.store.pending_count() == 2
 
 
+async def test_a_store_without_optional_methods_takes_many_records_in_order_but_no_delay(mq):
+    outbox = mq.outbox(minimal(await Place().outbox()))
+    await mq.declare(Topology().queue("q"))
+    await outbox.bind(None).send_many("q", [1, 2], key="k")
+    outbox.bind_sync(None).send_many("q", [3, 4], key="k")
+    with pytest.raises(ConfigurationError, match="cannot keep delay="):
+        await outbox.bind(None).send("q", 5, delay=60)
+    await outbox.sweep()
+    assert [each.payload for each in await mq.pull_many("q", int, most=10)] == [1, 2, 3, 4]
+
+
+async def test_a_batch_size_with_which_no_record_would_leave_is_refused(mq):
+    outbox = mq.outbox(await Place().outbox())
+    with pytest.raises(ConfigurationError, match="batch"):
+        await outbox.relay(batch=0)
+    with pytest.raises(ConfigurationError, match="most"):
+        await outbox.sweep(0)
+
+
 @EACH
 async def test_a_known_id_is_skipped_with_its_own_key_and_refused_with_another(place):
     store = await place.outbox()
@@ -201,9 +220,10 @@ async def test_a_delay_uses_up_no_retries(mq):
             raise ConnectionError
 
     await mq.declare(Topology().queue("reminders", dead_letter=True))
-    await outbox.bind(None).send("reminders", "o-1", delay=10)
+    await outbox.bind(None).send("reminders", "o-1", delay=25)
     retry = RetryPolicy.fixed(5, 0.1).give_up_after(10)
     async with mq.consume("reminders", str, remind, retry=retry) as consumer, outbox.relay():
+        await asyncio.sleep(25)
         await until(lambda: consumer.counters.acked or consumer.counters.dead_lettered)
     assert len(calls) == 3
 

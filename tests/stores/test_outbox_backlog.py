@@ -113,6 +113,18 @@ async def test_a_backlog_does_not_keep_a_failed_record_from_its_next_attempt(pla
     assert attempts == 3
 
 
+@pytest.mark.parametrize("place", ["sqlite"], indirect=True)
+async def test_a_trickle_after_a_full_batch_does_not_keep_a_failed_record_from_its_next_attempt(place):
+    store = await place.outbox()
+    await place.add(store, record("bad"))
+    for _ in range(2):
+        assert await store.failed("bad", "no queue", (await store.claim(1)).token)
+    for id in "ab":
+        await place.add(store, record(id))
+        batch = await store.claim(10)
+    assert {each.id for each in batch.records} == {"bad", "b"}
+
+
 @EACH
 async def test_the_failures_of_a_pass_are_marked_at_once_each_with_its_error(place, mq, diagnostics):
     store, updates = await place.outbox(backoff=HOUR), []

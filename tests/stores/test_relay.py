@@ -126,6 +126,15 @@ async def test_a_relay_that_stood_still_for_longer_than_its_lease_changes_nothin
 
 
 @EACH
+async def test_the_fencing_token_counts_the_fetches_of_a_record(place: Sql) -> None:
+    store = await place.outbox()
+    await place.add(store, record("m"))
+    for fetches in range(1, 9):
+        batch = await store.claim(1)
+        assert (batch.fetches, await store.give_back(["m"], batch.token)) == (fetches, 1)
+
+
+@EACH
 async def test_a_mark_under_an_old_token_changes_nothing(place: Sql) -> None:
     store = await place.outbox(lease=timedelta(milliseconds=1))
     await place.add(store, record("m"))
@@ -449,6 +458,23 @@ async def test_closing_the_connection_closes_its_relays(name: str, tmp_path: Any
             relay = await mq.outbox(store).relay()
         assert relay.state is RelayState.CLOSED
         await relay.close()
+
+
+@pytest.mark.parametrize("place", ["sqlite"], indirect=True)
+async def test_a_relay_refuses_to_start_without_its_table(place: Sql, mq: AceMQ) -> None:
+    with pytest.raises(acemq.TopologyError, match="acemq_outbox"):
+        await mq.outbox(DbOutboxStore(place.engine)).relay()
+
+
+@pytest.mark.parametrize("place", ["sqlite"], indirect=True)
+async def test_a_sweep_publishes_none_from_an_empty_table_and_no_more_than_it_is_asked_to(
+    place: Sql, mq: AceMQ, log: Log
+) -> None:
+    store = await place.outbox()
+    assert await mq.outbox(store).sweep() == acemq.RelaySweep()
+    await place.add(store, *(record(id, key="k") for id in "abc"))
+    await mq.outbox(store).sweep(2)
+    assert log.ids == ["a", "b"]
 
 
 async def test_a_close_lets_a_purge_end(mq: AceMQ, tmp_path: Path) -> None:

@@ -95,6 +95,14 @@ async def test_following_records_count_towards_the_bytes_of_a_batch(place, monke
     assert await fetched(store) == ["k0", "k1", "k2", "k3"]
 
 
+@pytest.mark.parametrize("place", ["sqlite"], indirect=True)
+async def test_a_large_first_record_leaves_less_room_for_those_behind_it(place, monkeypatch):
+    monkeypatch.setattr("acemq.stores.sql.outbox_leases.MAX_BATCH_BYTES", 10_000)
+    store = await place.outbox()
+    await place.add(store, *(record(f"k{n}", key="k", payload="x" * 6_000) for n in range(4)))
+    assert await fetched(store) == ["k0", "k1"]
+
+
 @EACH
 async def test_the_records_behind_a_failure_are_not_sent_and_use_no_attempt(place, mq, log):
     store = await place.outbox(max_attempts=1)
@@ -182,6 +190,34 @@ async def test_a_commit_during_a_fetch_keeps_its_order_around_a_record_for_anoth
                 session.sync_session.commit()
 
         assert await fetched(store) == ["early", "between", "late"]
+
+
+@pytest.mark.parametrize("place", ["mariadb"], indirect=True)
+async def test_no_record_passes_an_earlier_one_of_its_key_that_the_search_has_missed(place):
+    store = await place.outbox()
+    async with place.session() as session:
+        await store.add(record("takes another gate", key="x"), session)
+        await store.add(record("early", key="k"), session)
+        await place.add(store, record("late", key="k", queue="other"))
+
+        @event.listens_for(place.engine.sync_engine, "after_cursor_execute")
+        def commit(connection, cursor, statement, *_):
+            if "SKIP LOCKED" in statement:
+                session.sync_session.commit()
+
+        assert ids_of(await store.claim(100)) == []
+    assert await fetched(store) == ["takes another gate", "early", "late"]
+
+
+@pytest.mark.parametrize("place", ["sqlite"], indirect=True)
+@pytest.mark.parametrize("keep", [0, 3_600])
+async def test_an_id_that_a_fetch_has_marked_is_not_written_again_while_it_is_kept(place, keep):
+    store = await place.outbox(keep=keep)
+    await place.add(store, record("m"))
+    first = await store.advance(1, [], 0)
+    second = await store.advance(1, ["m"], first.token)
+    assert (first.marked, second.marked) == (0, 1)
+    assert await place.add(store, record("m")) == [not keep]
 
 
 async def test_a_store_with_an_advance_of_its_own_is_relayed(mq, log):

@@ -7,14 +7,18 @@ from datetime import timedelta
 from urllib.parse import urlsplit
 
 import pytest
+from opentelemetry.sdk.metrics.export import InMemoryMetricReader
 
 import acemq
-from acemq import MemoryOutboxStore, RelayState, Topology
+from acemq import MemoryOutboxStore, RelayState, RelaySweep, Topology
 from acemq.core.connection import runtime_of
 from acemq.transports.memory import MemoryBroker, delay
+from tests.core.telemetry.test_fast_metrics import provide
 from tests.proxy import Proxy
 from tests.stores.test_relay import EACH, drained, record
 from tests.waiting import until
+
+__all__ = ["provide"]
 
 pytestmark = pytest.mark.filterwarnings("ignore:InMemoryOutboxStore")
 
@@ -178,6 +182,18 @@ async def test_a_relay_starts_without_its_database_and_checks_the_table_when_tha
         assert relay.state is RelayState.FAILING
         await drained(store)
     assert len(checks) == 2
+
+
+async def test_with_metrics_a_batch_that_leaves_in_parts_is_given_back_or_marked(provide, name):
+    provide(InMemoryMetricReader())
+    store = await store_with(*map(record, "abc"))
+    async with acemq.connect(f"memory://{name}", max_outstanding=2) as mq:
+        await mq.declare(Topology().queue("q"))
+        MemoryBroker.named(name).block("disk")
+        assert await mq.outbox(store).sweep() == RelaySweep(given_back=3)
+        MemoryBroker.named(name).unblock()
+        assert await mq.outbox(store).sweep() == RelaySweep(published=3)
+        assert (await payloads_in(mq), await store.pending_count()) == ([1, 1, 1], 0)
 
 
 def failing_with(error):

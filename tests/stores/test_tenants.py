@@ -5,7 +5,7 @@ from contextlib import AsyncExitStack
 from typing import Annotated
 
 import pytest
-from sqlalchemy import Delete, Insert, Update, create_engine, text
+from sqlalchemy import Delete, Insert, Update, create_engine, event, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
 
@@ -101,6 +101,19 @@ async def test_a_session_that_reads_from_a_replica(place):
             yield session
 
     await serve_an_order(place, get_session)
+
+
+@ON_POSTGRESQL
+async def test_a_fetch_finds_its_table_on_a_connection_that_was_left_in_the_schema_of_a_tenant(place):
+    outbox, _ = await place.outbox(), await place.claims()
+    await copy_tables_to_tenant(place)
+    await place.add(outbox, record("m"))
+
+    @event.listens_for(place.engine.sync_engine, "before_cursor_execute")
+    def switch(connection, cursor, *_):
+        cursor.execute("SET search_path = tenant")
+
+    assert [each.id for each in (await outbox.claim(1)).records] == ["m"]
 
 
 @ON_POSTGRESQL
