@@ -6,14 +6,17 @@ import asyncio
 import logging
 from collections.abc import AsyncGenerator, Container
 from contextlib import asynccontextmanager
+from datetime import timedelta
+from itertools import count
 from typing import Any, Protocol
 
 from sqlalchemy import Engine
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers.sql.database import drop_idle
-from acemq._drivers.sql.errors import error_text
+from acemq._drivers.sql.errors import error_text, is_server_full
 from acemq.core.connection.options import ConnectOptions
+from acemq.core.retry import Backoff
 from acemq.errors import ConfigurationError, SchemaMissingError, TopologyError
 from acemq.jobs.jobs import Jobs, JobsOptions
 from acemq.jobs.stores.sql import DbJobStore
@@ -21,6 +24,9 @@ from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore, with_savepoints
 
 log = logging.getLogger("acemq")
 
+FULL_SERVER_SECONDS = 60.0
+"""How long the creation of tables waits for a connection. During a deploy, the old processes soon close theirs."""
+_PAUSES = Backoff(ceiling=timedelta(seconds=2))
 _CREATE_ADVICE = (
     "Create the tables: run `acemq tables create --app module:app`, give them to Alembic with app.tables(metadata), "
     "or await app.create_tables()"
@@ -114,7 +120,21 @@ class AppDatabase:
                 store.use_own_pool()
 
     async def create(self, owner: Any) -> None:
-        """Create the tables of a store or a transport in this database."""
+        """Create the tables of a store or a transport in this database. Waits while the server is full."""
+        loop = asyncio.get_running_loop()
+        give_up_at = loop.time() + FULL_SERVER_SECONDS
+        for failures in count():
+            try:
+                await self._create(owner)
+                return
+            except Exception as error:
+                if not is_server_full(error) or loop.time() >= give_up_at:
+                    raise
+                if not failures:
+                    log.warning("the creation of tables waits for a connection: %s", error_text(error))
+            await asyncio.sleep(_PAUSES.pause(failures))
+
+    async def _create(self, owner: Any) -> None:
         if isinstance(owner, DbJobStore) and owner in self._stores:
             async with self._spare_job_store() as spare:
                 await spare.create()

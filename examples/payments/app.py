@@ -94,6 +94,6 @@ async def notify(payment_id: str, notice: str, session: AsyncSession = Depends(g
 
 @app.on_start
 async def create_tables(mq: acemq.AceMQ) -> None:
+    await app.create_tables()
     async with engine.begin() as connection:
         await connection.run_sync(Base.metadata.create_all)
-    await app.create_tables()

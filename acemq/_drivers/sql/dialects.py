@@ -12,7 +12,7 @@ from sqlalchemy import exc
 from acemq.core.transport import ServerTooOld
 from acemq.errors import ConfigurationError
 
-from .errors import MISSING_IN_SQLITE, error_code, is_refused_login
+from .errors import MISSING_IN_SQLITE, error_code, is_refused_login, is_server_full
 
 DatabaseKind: TypeAlias = Literal["postgresql", "mysql", "sqlite"]
 """Databases whose statements are alike. MariaDB is of the kind of MySQL."""
@@ -63,7 +63,7 @@ class Dialect(msgspec.Struct, frozen=True):
     """Error codes, or their first characters."""
 
     def error_kind(self, error: BaseException) -> ErrorKind:
-        if isinstance(error, OSError | EOFError | TimeoutError):
+        if isinstance(error, OSError | EOFError | TimeoutError) or is_server_full(error):
             return ErrorKind.LOST
         cause = None
         if isinstance(error, exc.DBAPIError) and error.orig is not None:

@@ -39,7 +39,7 @@ def advice_for(error: BaseException) -> str:
     """Return what to do about an error, if its code or its text alone tells that."""
     if "certificate verify failed" in (text := error_text(error)):
         return f". {NAME_ADVICE if 'mismatch' in text else AUTHORITY_ADVICE}"
-    if _FULL_SERVER.search(text):
+    if is_server_full(error):
         return ". Raise the server's max_connections or the limit of this user, or run fewer processes"
     return _ADVICE.get(_code_of(error), "")
 
@@ -47,6 +47,12 @@ def advice_for(error: BaseException) -> str:
 def is_refused_login(error: BaseException) -> bool:
     """Whether the server, or the driver on its behalf, has refused to open a connection for this user."""
     return _code_of(error) in _LOGIN_ADVICE
+
+
+def is_server_full(error: BaseException) -> bool:
+    """Whether a login was refused at the connection limit of the server, the database or the user."""
+    is_of_statement = isinstance(error, exc.StatementError) and error.statement is not None
+    return not is_of_statement and _FULL_SERVER.search(error_text(error)) is not None
 
 
 def _code_of(error: BaseException) -> str:

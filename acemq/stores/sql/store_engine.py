@@ -27,6 +27,7 @@ from acemq._drivers.sql.install_lock import install_lock, lock_of
 from acemq._drivers.sql.isolation import begin_at
 from acemq._drivers.sql.joining import GIVEN, CallerTransactions, check_same_database, database_identity
 from acemq._drivers.sql.own_pool import with_own_pool
+from acemq._drivers.sql.pool_gate import PoolGate
 from acemq._drivers.sql.watch.engines import watch_of
 from acemq.errors import ConfigurationError, TopologyError
 
@@ -67,6 +68,7 @@ class StoreEngine:
         self.engine = self._given = engine
         self._file = PooledFile(engine) if self.kind == "sqlite" else None
         self._own_file: PooledFile | None = None
+        self._gate: PoolGate | None = None
         self._spare = engine
         self._spare_users = 0
 
@@ -75,10 +77,12 @@ class StoreEngine:
         if self.engine is self._given:
             self.engine = with_own_pool(self._given)
             self._own_file = self._file and PooledFile(self.engine)
+            self._gate = None if self._file else PoolGate()
 
     async def close_own_pool(self) -> None:
         if (own := self.engine) is not self._given:
             self.engine = self._given
+            self._gate = None
             await drop_idle(own)
 
     async def run(self, work: Work[R], isolation: IsolationLevel | None = None) -> R:
@@ -86,7 +90,9 @@ class StoreEngine:
 
         By default each statement is a transaction on PostgreSQL, which saves two round trips.
         """
-        return await self._run_on(self.engine, work, isolation)
+        if self._gate is None:
+            return await self._run_on(self.engine, work, isolation)
+        return await self._gate.run(lambda: self._run_on(self.engine, work, isolation))
 
     async def run_urgently(self, work: Work[R]) -> R:
         """Run the work, in a spare pool if the engine's has no idle connection. Handlers may be holding them all."""

@@ -29,6 +29,7 @@ from acemq._drivers.sql.errors import advice_for, error_text
 from acemq._drivers.sql.home_schema import visible_schema
 from acemq._drivers.sql.isolation import isolation_level
 from acemq._drivers.sql.own_pool import with_own_pool
+from acemq._drivers.sql.pool_gate import PoolGate
 from acemq._drivers.sql.server import ServerInfo, read_server_info
 from acemq._drivers.sql.sqlite_file import FileThread, SqliteFile
 from acemq._drivers.sql.statements import Statements, TableNames
@@ -67,6 +68,7 @@ class Database(ABC):
         self.tables = TableNames.of(self.dialect.name, options.prefix, options.schema)
         self.statements = Statements("acemq.transports.sql", address.dialect, self.tables)
         self.server_info: ServerInfo | None = None
+        self.gate: PoolGate | None = None
         self._home_schema: str | None = None
         """The schema in which the transport's own connections find the tables, if the URL names none."""
         self._statements_by_schema: dict[str, Statements] = {}
@@ -198,6 +200,7 @@ class ServerDatabase(Database):
         self._checkouts: set[asyncio.Timeout] = set()
         """The limits of work that waits for a connection. A frozen server accepts a login, and never answers it."""
         self._login = Login(address, options.tls, options.credentials)
+        self.gate = PoolGate()
 
     async def connect(self) -> None:
         await self._login.refresh()

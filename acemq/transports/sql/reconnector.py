@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 
 from acemq._drivers.sql.database import Work, retry_transaction
 from acemq._drivers.sql.dialects import ErrorKind
-from acemq._drivers.sql.errors import error_text, is_refused_login
+from acemq._drivers.sql.errors import error_text, is_refused_login, is_server_full
 from acemq._util.aio import shielded
 from acemq.core.clock import SYSTEM
 from acemq.core.reasons import no_answer
@@ -111,7 +111,7 @@ class Reconnector(BaseReconnector):
         self._on_loss()
 
     def _report_refused_login(self, why: str) -> None:
-        """Keep the connections that are still open: after a change of the password they could not be replaced."""
+        """Keep the connections that are still open: a new password or a full server prevents new ones."""
         if not self.database.has_open_connection():
             self.report_loss(why)
         elif self.phase is Phase.CONNECTED:
@@ -121,23 +121,27 @@ class Reconnector(BaseReconnector):
     async def _run_with_retries(self, work: Work[T], autocommit: bool, read_only: bool, room: asyncio.Semaphore) -> T:
         generation = self.generation
 
-        async def attempt() -> T:
+        async def run() -> T:
             nonlocal generation
+            generation = self.generation
+            return await self.database.run(work, autocommit=autocommit, read_only=read_only)
+
+        async def attempt() -> T:
+            gate = None if room is self._probe_connection else self.database.gate
             async with room:
-                generation = self.generation
-                return await self.database.run(work, autocommit=autocommit, read_only=read_only)
+                return await (run() if gate is None else gate.run(run))
 
         try:
             done = await retry_transaction(attempt, self._is_retried)
         except AcemqError:
             raise
         except Exception as error:
-            # A login from before a failover can time out long after the transport has reconnected.
-            if generation == self.generation and self.database.dialect.error_kind(error) in _LOSSES:
-                self.report_loss(error_text(error))
             translated = self.database.translate(error)
-            if is_refused_login(error):
+            if is_refused_login(error) or is_server_full(error):
                 self._report_refused_login(str(translated))
+            # A login from before a failover can time out long after the transport has reconnected.
+            elif generation == self.generation and self.database.dialect.error_kind(error) in _LOSSES:
+                self.report_loss(error_text(error))
             raise translated from error
         self.answered_at = self._loop.time()
         return done

@@ -22,6 +22,7 @@ from acemq._drivers.sql.file_forks import PooledFile
 from acemq._drivers.sql.idle_limit import begin_with_idle_limit
 from acemq._drivers.sql.isolation import isolation_level
 from acemq._drivers.sql.own_pool import with_own_pool
+from acemq._drivers.sql.pool_gate import PoolGate
 from acemq._drivers.sql.sqlite_file import Durability, FileThread, SqliteFile
 from acemq._drivers.sql.watch.engines import watch_of
 from acemq._util.aio import TaskSet
@@ -54,6 +55,7 @@ class JobDatabase:
         self._watch = watch_of(self.sync_engine)
         self._tasks = TaskSet(on_error=lambda name, error: None)  # the caller may be gone
         self._is_own = is_own
+        self._gate = self._make_gate() if is_own else None
         self._durability: Durability = durability
         self._callers_file = PooledFile(engine) if is_file and not is_own else None
         open_file = partial(_open_file, engine.url.set(drivername=SQLITE.driver), durability)
@@ -61,6 +63,14 @@ class JobDatabase:
         """The thread that writes to a SQLite file; `None` on a server."""
         self._reader = self.writer and FileThread("acemq jobs", open_file)
         """Reads have a thread of their own, so that they go on while a write waits for another process."""
+
+    def use_own_pool(self) -> None:
+        """Go on in an empty pool with the same settings. The caller disposes of the new `engine`."""
+        self.engine = with_own_pool(self.engine)
+        self._gate = self._make_gate()
+
+    def _make_gate(self) -> PoolGate:
+        return PoolGate()
 
     async def run(self, work: Work[R], *, read_only: bool = False) -> R:
         """Run `work` in a transaction and commit it."""
@@ -118,8 +128,9 @@ class JobDatabase:
             return work(borrow(self._of_test))
         if thread := self._reader if read_only else self.writer:
             return await thread.call(lambda file: file.run(work, read_only))
+        run = partial(run_transaction, self.engine, partial(self._begin, read_only), work)
         async with asyncio.timeout(CALL_SECONDS):
-            return await run_transaction(self.engine, partial(self._begin, read_only), work)
+            return await (run() if self._gate is None else self._gate.run(run))
 
     @contextmanager
     def _begin(self, read_only: bool, connection: sa.Connection) -> Generator[None]:

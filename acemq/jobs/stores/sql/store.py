@@ -182,7 +182,7 @@ class DbJobStore(SqlOperatorCalls[Runner]):
         database = self._runner.database
         self._needs_own_pool = database.writer is None  # on a SQLite file, the store uses no pool
         if self._needs_own_pool and database.engine is self._first_engine:
-            database.engine = with_own_pool(self._first_engine)
+            database.use_own_pool()
 
     def forget_connections(self) -> None:
         """Forget all connections without closing them, as they belong to another event loop or process.

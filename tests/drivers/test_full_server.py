@@ -1,0 +1,65 @@
+"""A server that has no connection left."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+from sqlalchemy.ext.asyncio import create_async_engine
+
+import acemq
+from tests.services.databases import with_login
+from tests.transports.sql.test_living import parts_of
+from tests.waiting import until
+
+pytestmark = pytest.mark.full
+
+
+@pytest.fixture
+def limit(postgresql, postgres_url):
+    role = postgres_url.rpartition("/")[2]
+    postgresql.execute(f"CREATE ROLE {role} LOGIN; ALTER DATABASE {role} OWNER TO {role}")
+    return lambda most: asyncio.to_thread(postgresql.execute, f"ALTER ROLE {role} CONNECTION LIMIT {most}")
+
+
+@pytest.fixture(params=["asyncpg", "psycopg"])
+def url(request, postgres_url, limit):
+    return with_login(postgres_url, postgres_url.rpartition("/")[2]).replace(":", f"+{request.param}:", 1)
+
+
+async def test_the_transport_goes_on_with_its_open_connections(url, limit, caplog):
+    async with acemq.connect(f"{url}?create_schema=true") as mq:
+        await mq.declare(acemq.Topology().queue("q"))
+        await limit(0)
+        run = parts_of(mq).reconnector.run_now
+        await asyncio.gather(*(run(lambda each: each.exec_driver_sql("SELECT 1")) for _ in range(200)))
+        assert mq.state.generation == 1
+    assert caplog.text.count("Raise the server's max_connections") == 1
+
+
+async def test_the_job_store_goes_on_with_its_open_connection(url, limit):
+    store = acemq.DbJobStore(url)
+    await store.create()
+    await limit(0)
+    await asyncio.gather(*(store.check() for _ in range(110)))
+    await store.close()
+
+
+async def test_create_tables_waits_for_a_connection(url, limit, caplog):
+    app = acemq.App(url, database=(engine := create_async_engine(url)))
+    app.jobs()
+    await limit(0)
+    creating = asyncio.create_task(app.create_tables())
+    await until(lambda: creating.done() or "waits for a connection" in caplog.text)
+    await limit(-1)
+    await creating
+    await engine.dispose()
+
+
+async def test_create_tables_gives_up_on_a_server_that_stays_full(url, limit, monkeypatch):
+    monkeypatch.setattr("acemq.app.database.FULL_SERVER_SECONDS", 0.1)
+    app = acemq.App(url, database=create_async_engine(url))
+    app.jobs()
+    await limit(0)
+    with pytest.raises(Exception, match="too many connections"):
+        await app.create_tables()
