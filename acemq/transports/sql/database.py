@@ -308,8 +308,8 @@ class ServerDatabase(Database):
         return self.options.engine is None or self.options.engine.dialect.driver == "asyncpg"
 
     def listener_engine(self) -> AsyncEngine:
-        """Return an engine for LISTEN, which need not wait for the transport's own pool."""
-        return with_own_pool(self._spare)  # a new engine would ask the server about itself again
+        """Return an engine with the settings for LISTEN."""
+        return self._spare  # a new engine would ask the server about itself again
 
     def has_open_connection(self) -> bool:
         return not all(is_ended_by_server(raw) for raw in self._driver_connections)
