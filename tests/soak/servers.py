@@ -103,8 +103,7 @@ def _obtain(name):
     if name == "mariadb":
         return MariaDB.obtain(max_connections="400")
     if name == "postgresql":
-        # Eight processes with full pools need more than the default of 100 connections.
-        return PostgreSQL.obtain(max_connections="400", max_wal_size="256MB", autovacuum_naptime="10s")
+        return PostgreSQL.obtain(max_wal_size="256MB", autovacuum_naptime="10s")
     if name in ("rabbitmq", CLUSTER):
         if not os.environ.get(BIN_VARIABLE):
             (program,) = (each for each in NEWEST.servers if each.variable == BIN_VARIABLE)

@@ -27,7 +27,7 @@ from acemq._drivers.sql.install_lock import install_lock, lock_of
 from acemq._drivers.sql.isolation import begin_at
 from acemq._drivers.sql.joining import GIVEN, CallerTransactions, check_same_database, database_identity
 from acemq._drivers.sql.own_pool import with_own_pool
-from acemq._drivers.sql.pool_gate import PoolGate
+from acemq._drivers.sql.pool_gate import PoolGate, keep_one_idle
 from acemq._drivers.sql.watch.engines import watch_of
 from acemq.errors import ConfigurationError, TopologyError
 
@@ -77,7 +77,7 @@ class StoreEngine:
         if self.engine is self._given:
             self.engine = with_own_pool(self._given)
             self._own_file = self._file and PooledFile(self.engine)
-            self._gate = None if self._file else PoolGate()
+            self._gate = None if self._file else PoolGate(partial(keep_one_idle, self.engine))
 
     async def close_own_pool(self) -> None:
         if (own := self.engine) is not self._given:

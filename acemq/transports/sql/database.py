@@ -29,7 +29,7 @@ from acemq._drivers.sql.errors import advice_for, error_text
 from acemq._drivers.sql.home_schema import visible_schema
 from acemq._drivers.sql.isolation import isolation_level
 from acemq._drivers.sql.own_pool import with_own_pool
-from acemq._drivers.sql.pool_gate import PoolGate
+from acemq._drivers.sql.pool_gate import PoolGate, keep_one_idle
 from acemq._drivers.sql.server import ServerInfo, read_server_info
 from acemq._drivers.sql.sqlite_file import FileThread, SqliteFile
 from acemq._drivers.sql.statements import Statements, TableNames
@@ -48,6 +48,8 @@ T = TypeVar("T")
 CONNECT_TIMEOUT_SECONDS = 10.0
 """Time limit of one attempt to connect."""
 CLOSE_TIMEOUT_SECONDS = 1.0
+QUIET_CONNECTIONS = 2
+"""Size of the pool at light load."""
 
 
 class UnstorableValue(MessageRefused):
@@ -200,7 +202,7 @@ class ServerDatabase(Database):
         self._checkouts: set[asyncio.Timeout] = set()
         """The limits of work that waits for a connection. A frozen server accepts a login, and never answers it."""
         self._login = Login(address, options.tls, options.credentials)
-        self.gate = PoolGate()
+        self.gate = PoolGate(self._close_surplus, few=QUIET_CONNECTIONS)
 
     async def connect(self) -> None:
         await self._login.refresh()
@@ -295,6 +297,11 @@ class ServerDatabase(Database):
     def _end_checkouts(self) -> None:
         while self._checkouts:
             self._checkouts.pop().reschedule(0)
+
+    async def _close_surplus(self) -> None:
+        await self._close_idle()
+        if self._engine is not None:
+            await keep_one_idle(self._engine)
 
     async def _close_idle(self) -> None:
         while self._idle:

@@ -15,6 +15,7 @@ import pytest
 import acemq
 from acemq import Message, Topology
 from acemq._drivers.sql import notifications as sql_notifications
+from acemq._drivers.sql.pool_gate import LOAD_CALLS
 from acemq.core.connection import runtime_of
 from acemq.transports.base.events import TimedEvent
 from acemq.transports.sql import cleanup, reconnector, subscription
@@ -40,6 +41,13 @@ def end_sessions(server: Database, database: str) -> None:
         if line.isdecimal():
             with suppress(RuntimeError):  # it has ended by itself meanwhile
                 server.execute(f"KILL {line}")
+
+
+async def load_pool(mq: acemq.AceMQ) -> list[object]:
+    """Make enough calls at once for the pool to log in again, and return their errors."""
+    run = parts_of(mq).reconnector.run_now
+    calls = (run(lambda each: each.exec_driver_sql("SELECT 1")) for _ in range(2 * LOAD_CALLS))
+    return [each for each in await asyncio.gather(*calls, return_exceptions=True) if isinstance(each, Exception)]
 
 
 def listening(parts: SqlParts) -> Any:
@@ -212,7 +220,7 @@ async def test_connections_are_replaced_with_the_password_that_is_valid_now(mari
         await mq.declare(Topology().queue("q"))
         password = "second"
         mariadb.execute(f"ALTER USER {account} IDENTIFIED BY 'second'")
-        await asyncio.gather(*(mq.pull("q", int) for _ in range(10)))  # more than the pool has opened so far
+        assert not await load_pool(mq)
         assert mq.state.generation == 1
 
 

@@ -22,7 +22,7 @@ from acemq._drivers.sql.file_forks import PooledFile
 from acemq._drivers.sql.idle_limit import begin_with_idle_limit
 from acemq._drivers.sql.isolation import isolation_level
 from acemq._drivers.sql.own_pool import with_own_pool
-from acemq._drivers.sql.pool_gate import PoolGate
+from acemq._drivers.sql.pool_gate import PoolGate, keep_one_idle
 from acemq._drivers.sql.sqlite_file import Durability, FileThread, SqliteFile
 from acemq._drivers.sql.watch.engines import watch_of
 from acemq._util.aio import TaskSet
@@ -70,7 +70,7 @@ class JobDatabase:
         self._gate = self._make_gate()
 
     def _make_gate(self) -> PoolGate:
-        return PoolGate()
+        return PoolGate(partial(keep_one_idle, self.engine))
 
     async def run(self, work: Work[R], *, read_only: bool = False) -> R:
         """Run `work` in a transaction and commit it."""
