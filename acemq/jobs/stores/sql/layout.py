@@ -42,7 +42,7 @@ class TableLayout:
         return schema.create(connection, self.latest, self._home.name)
 
     def upgrade(self, connection: sa.Connection, column: Column) -> bool:
-        return schema.upgrade(connection, self.latest, self._home.name, column)
+        return schema.upgrade(connection, self.latest, column, self._home.name)
 
     def tables(self, connection: sa.Connection) -> JobTables:
         """Return the tables as they are."""

@@ -118,7 +118,7 @@ def _parts(connection: sa.Connection, tables: JobTables) -> dict[tuple[str, str]
     return {(decode_text(row[0]), decode_text(row[1])): (decode_text(row[2]), decode_text(row[3])) for row in rows}
 
 
-def upgrade(connection: sa.Connection, tables: JobTables, home: str | None, column: Column) -> bool:
+def upgrade(connection: sa.Connection, tables: JobTables, column: Column, home: str | None = None) -> bool:
     """Add one of `tables.added`, and the indexes of its table. Returns whether the upgrade was incomplete.
 
     On a server each needs its own transaction: one that locks two tables would deadlock with the workers.
