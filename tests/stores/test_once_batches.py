@@ -12,6 +12,7 @@ import acemq
 from acemq import Ack, App, Batch, ConfigurationError, Depends, HandlerTypeError, Message, RetryPolicy, Topology
 from acemq.core.connection import runtime_of
 from acemq.core.consuming.stalls import CHECKS_UNTIL_STALLED, StallDetector
+from acemq.core.transport import LostBy
 from acemq.testing import MessageHarness
 from tests.jobs.databases import DATABASES, async_engine, execute, new_database, sync_engine
 from tests.waiting import NEVER, until
@@ -144,6 +145,44 @@ async def test_a_partition_halts_at_the_bad_message_of_a_batch(url, engine):
         await ledger.send_many([1, 2, 0, 3])
         await h.run_until_idle()
     assert (calls, booked(url)) == ([[1, 2, 0, 3], [1], [2], [0], [0]], [1, 2])
+
+
+async def test_the_rest_of_a_failed_batch_does_not_pass_a_message_that_the_broker_took_back(engine):
+    app, calls = app_on(engine), []
+    ledger = app.ordered("ledger", int).partitions(1).keyed_by(str)
+
+    @ledger.consume_batches()
+    @app.once()
+    async def debit(amounts: list[int], unit):
+        calls.append(amounts)
+        if len(calls) == 1:
+            with h.broker.lock:
+                first, *_ = h.broker.queue("ledger.0").held.values()
+                h.broker.return_held(first, LostBy.CHANNEL)
+            await asyncio.sleep(0)
+            raise OSError("away")
+
+    await app.create_tables()
+    async with MessageHarness(app) as h:
+        await ledger.send_many([1, 2, 3])
+        await h.run_until_idle()
+    assert calls == [[1, 2, 3], [1], [2], [3]]
+
+
+async def test_a_partition_acknowledges_a_batch_and_handles_a_single_message_after_it(engine, caplog):
+    app, calls = app_on(engine), []
+    ledger = app.ordered("ledger", int).partitions(1).keyed_by(str)
+
+    @ledger.consume_batches(most=2)
+    @app.once()
+    async def debit(amounts: list[int], unit):
+        calls.append(amounts)
+
+    await app.create_tables()
+    async with MessageHarness(app) as h:
+        await ledger.send_many([1, 2, 3])
+        await h.advance(0)
+        assert (calls, h.broker.snapshot(), caplog.messages) == ([[1, 2], [3]], [], [])
 
 
 async def test_handlers_that_cannot_share_a_transaction_are_refused(engine):
