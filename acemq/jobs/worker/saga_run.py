@@ -417,7 +417,7 @@ class SagaJobRun:
         span = nullcontext() if self._spans is None else self._spans.span(what, step, self._report)
         enqueueing_once = workflow.steps.enqueueing_once(f"acemq.saga {name}")  # A `job.step` may have the same name.
         try:
-            with within_step(name, function, of_saga=True), span, enqueueing_once:
+            with within_step(name, function, of_saga=True), workflow.turns.within_saga_call(), span, enqueueing_once:
                 async with _limited(self._clock, limit, self._journal):
                     result = await self._run.until_suspended(_begin, function, subject, *results)
         except (KeyboardInterrupt, GeneratorExit):

@@ -17,7 +17,7 @@ import asyncio
 import logging
 from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager
-from contextvars import copy_context
+from contextvars import ContextVar, copy_context
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
 from weakref import WeakSet
@@ -56,6 +56,7 @@ PATIENCE_SECONDS = 5.0
 MOMENT_SECONDS = 0.005
 """The handler has this time to react to an outcome. It is real time, as the clock of a harness stands during a run."""
 _PAUSE_SECONDS = 0.05
+_SAGA_CALL: ContextVar[object] = ContextVar("acemq_saga_call", default=None)
 
 
 class _Caller(NamedTuple):
@@ -82,6 +83,7 @@ class BranchTurns:
         self._patience = min(PATIENCE_SECONDS, run.task.defaults.timeout.total_seconds() / 4)
         self._is_leaving = False
         self._left_behind: WeakSet[AnyTask] = WeakSet()
+        self._ended_saga_calls: set[object] = set()
         self.begin_call(None, run.will_retry)
 
     def begin_call(self, saga_step: str | None, will_retry: Callable[[Exception], bool]) -> None:
@@ -98,6 +100,16 @@ class BranchTurns:
         self._suspension: Suspension | None = None
         self._has_branched = False
 
+    @contextmanager
+    def within_saga_call(self) -> Generator[None]:
+        """Mark the tasks of a saga's step, also those that its branches start after its end."""
+        token = _SAGA_CALL.set(call := object())
+        try:
+            yield
+        finally:
+            self._ended_saga_calls.add(call)
+            _SAGA_CALL.reset(token)
+
     # For steps and waits
 
     @property
@@ -112,7 +124,11 @@ class BranchTurns:
     def is_over_for_caller(self) -> bool:
         """Whether the handler is being left or stopped, or has ended without the caller."""
         is_over = self._is_leaving or self.is_closed or self._run.cancelled is not None
-        return is_over or asyncio.current_task() in self._left_behind
+        return is_over or self._is_caller_left_behind
+
+    @property
+    def _is_caller_left_behind(self) -> bool:
+        return asyncio.current_task() in self._left_behind or _SAGA_CALL.get() in self._ended_saga_calls
 
     @property
     def has_handler_cancelled(self) -> bool:
@@ -208,7 +224,7 @@ class BranchTurns:
 
     def _check_open(self) -> None:
         self._journal.check_not_lost()
-        if asyncio.current_task() in self._left_behind:
+        if self._is_caller_left_behind:
             raise asyncio.CancelledError
         if self._is_leaving:  # The call may come from a `finally` block.
             raise Suspended("a step or wait comes after a wait that has not ended")
