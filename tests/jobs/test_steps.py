@@ -275,6 +275,7 @@ async def test_a_job_that_times_out_while_the_record_of_a_step_hangs_is_retried(
     def plain(job: JobContext):
         job.step_sync("a", bank)
 
+    await sim.advance(60)
     handle = await sim.jobs.task("t", timeout=SECOND)(awaiting if is_async else plain).enqueue()
     sim.link.slow.add("record_step")
     worker = await sim.jobs.work("default", stop_grace=4 * SECOND)

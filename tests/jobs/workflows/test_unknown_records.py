@@ -106,7 +106,11 @@ async def test_an_old_build_does_not_pass_a_wait_after_an_hour_either(deploys):
     assert await deploys.run("reserve ship", 63) == ("dead", "reserve")
 
 
-async def test_unknown_steps_are_left_to_a_younger_worker():
+@pytest.mark.parametrize(
+    ("limit", "expected"),
+    [(28, ("busy", "succeeded", ["check"])), (10, (None, "succeeded", ["check", "ship"]))],
+)
+async def test_unknown_steps_are_left_to_a_younger_worker_until_the_job_would_be_buried(limit, expected):
     async def check(job: JobContext):
         await job.step("check", asyncio.sleep, 0)
         await job.sleep("nap", 3)
@@ -124,7 +128,7 @@ async def test_unknown_steps_are_left_to_a_younger_worker():
     task, block_old, block_new = new.task("t")(check), old.task("old")(block), new.task("new")(block)
     async with old, new:
         blocker = await block_old.enqueue()
-        await old.work("default", concurrency=1)
+        await old.work("default", concurrency=1, unreadable_after=limit)
         await clock.advance(1)
         handle = await task.enqueue()
         await block_new.enqueue()
@@ -136,4 +140,4 @@ async def test_unknown_steps_are_left_to_a_younger_worker():
         is_free.set()
         await clock.advance(MINUTE)
         steps = [each.name for each in await new.read.steps(handle.id)]
-        assert (view, (await handle.get()).state, steps) == ("busy", "succeeded", ["check"])
+        assert (view, (await handle.get()).state, steps) == expected
