@@ -7,6 +7,13 @@ def slow_step(job, seconds, name="check"):
     return asyncio.create_task(job.step(name, asyncio.sleep, seconds))
 
 
+def response_after(seconds):
+    """Unlike a sleep, this gets no note."""
+    response = asyncio.Future()
+    asyncio.get_running_loop().call_later(seconds, response.set_result, "from a server")
+    return response
+
+
 async def by_wait(task, seconds):
     done, _ = await asyncio.wait([task], timeout=seconds)
     return bool(done)

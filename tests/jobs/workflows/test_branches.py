@@ -10,6 +10,7 @@ import anyio
 import pytest
 
 from acemq import JobContext, Jobs, MemoryJobStore, RetryPolicy
+from tests.jobs.workflows.races import response_after
 
 HOUR = timedelta(hours=1)
 
@@ -362,9 +363,10 @@ async def test_the_winner_stays_although_the_loser_ends_before_the_next_call(wor
 
 
 @pytest.mark.skipif(sys.version_info < (3, 12), reason="Eager tasks need Python 3.12.")
-async def test_an_eager_task_factory_hides_no_branch_of_anyio(world, start):
+@pytest.mark.parametrize("detour", [asyncio.sleep, response_after])
+async def test_an_eager_task_factory_hides_no_branch_of_anyio(world, start, detour):
     async def ask(job):
-        await asyncio.sleep(0.1)
+        await detour(0.1)
         await job.step("request", world.do, "request")
 
     async def handler(job: JobContext):

@@ -279,3 +279,21 @@ async def test_a_renamed_wait_that_is_cancelled_at_the_last_moment_suspends_noth
     await world.advance(0)
     world.link.attempts = attempts
     await world.result(handle, 1)
+
+
+async def test_a_wait_stays_open_for_the_next_attempt_of_its_undo(world, jobs):
+    async def refund():
+        await asyncio.sleep(1)
+        if world.calls.count(await world.do("refund")) == 1:
+            raise ConnectionError
+
+    async def undo(order, result):
+        await asyncio.gather(current_job().wait_for("returned", None), current_job().step("refund", refund))
+
+    async def fail(order):
+        raise ConnectionError
+
+    saga = Saga("s", str).step("charge", world.do).undo(undo, attempts=2, delay=0).step("ship", fail)
+    handle = await jobs.saga(saga, retry=RetryPolicy.none()).enqueue("charge")
+    await world.advance(1)
+    assert [each.name for each in await jobs.read.waits(handle.id)] == ["returned"]

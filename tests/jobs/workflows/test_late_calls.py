@@ -6,14 +6,7 @@ from contextlib import suppress
 import pytest
 
 from acemq import JobContext, RetryPolicy
-from tests.jobs.workflows.races import by_looking, by_wait, slow_step
-
-
-def response_after(seconds):
-    """Unlike a sleep, this gets no note."""
-    response = asyncio.Future()
-    asyncio.get_running_loop().call_later(seconds, response.set_result, "from a server")
-    return response
+from tests.jobs.workflows.races import by_looking, by_wait, response_after, slow_step
 
 
 @pytest.fixture
