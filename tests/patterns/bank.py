@@ -14,6 +14,14 @@ from acemq.transports.memory import MemoryBroker, Profile
 from tests.waiting import QUICK
 
 
+async def raise_counts(mq, queue, *, messages, by):
+    """Fetch and return the first messages of a queue, as consumers that crash would."""
+    transport = runtime_of(mq).transport
+    for _ in range(by):
+        fetched = await transport.pull(queue, most=messages, wait=timedelta())
+        await transport.settle([Settlement(each, Verb.REQUEUE) for each in fetched])
+
+
 class Bank:
     """The broker and the handler that all processes share. An entry such as `a1` has its letter as the key."""
 
@@ -36,10 +44,7 @@ class Bank:
         mq, ledger = await self.connect(**options)
         for entry in entries:
             await ledger.send(entry, message_id=entry)
-        transport = runtime_of(mq).transport
-        for _ in range(deliveries):
-            fetched = await transport.pull("ledger.0", most=len(entries), wait=timedelta())
-            await transport.settle([Settlement(each, Verb.REQUEUE) for each in fetched])
+        await raise_counts(mq, "ledger.0", messages=len(entries), by=deliveries)
         return ledger
 
     async def apply(self, message: Message[str]):

@@ -13,6 +13,7 @@ from acemq.core.connection import runtime_of
 from acemq.core.transport import AccessDenied, Settlement, Verb
 from acemq.transports.memory import raises
 from acemq.transports.memory.faults import delay
+from acemq.transports.memory.subscription import Subscription
 from tests.core.consuming.crashing import crash
 from tests.patterns.bank import bank as bank
 
@@ -127,6 +128,26 @@ async def test_messages_of_both_queues_return_in_order_after_the_hold(bank, ledg
     ledger.resume(0)
     await sleep(10)
     assert (bank.done, bank.broker.snapshot()) == (OLD + NEW, [])
+
+
+async def test_a_message_that_arrives_during_a_slow_return_is_handled_after_the_halt(bank, monkeypatch):
+    close = Subscription.close
+
+    async def close_slowly(subscription):
+        await sleep(1)
+        await close(subscription)
+
+    ledger = await bank.ledger_with(OLD, deliveries=12)
+    bank.outcomes["a0"] = [FatalError("closed")]
+    await ledger.consume(bank.apply, prefetch=5, hold=2)
+    with monkeypatch.context() as slow:
+        slow.setattr(Subscription, "close", close_slowly)
+        await sleep(3.5)
+    await ledger.send("a3")
+    await sleep(1)
+    ledger.resume(0)
+    await sleep(10)
+    assert (bank.done, bank.left()) == ([*OLD, "a3"], {})
 
 
 @pytest.mark.parametrize("event", ["cut", "hold", "lease", "takeover"])
@@ -277,6 +298,17 @@ async def test_a_copy_that_may_be_behind_a_gap_waits_until_the_partition_has_a_l
     depth.return_value = replace(empty, consumers=1)
     await sleep(3)
     assert bank.started == [*OLD, "a3"]
+
+
+async def test_the_search_for_a_gap_does_not_wait_for_messages_behind_a_halted_key(bank, half_handled):
+    ledger = await bank.ledger_with(["b0", "b1"])
+    bank.outcomes = {"a3": [OSError("away")], "b0": [FatalError("closed")]}
+    await ledger.consume(bank.apply, concurrency=1, prefetch=1, retry=RetryPolicy.fixed(2, 5))
+    await sleep(3)
+    assert bank.started == [*OLD, "a3", "b0"]
+    bank.broker.expire_leases(HEAD)
+    await sleep(10)
+    assert (bank.done, bank.left()) == ([*OLD, "a3"], {"b0": "ledger.0", "b1": "ledger.0"})
 
 
 async def test_a_stop_ends_the_search_for_a_gap(bank, half_handled):

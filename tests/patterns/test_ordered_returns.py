@@ -4,6 +4,7 @@ import asyncio
 import time
 from asyncio import sleep
 from contextlib import suppress
+from typing import Literal
 from unittest.mock import AsyncMock
 
 import pytest
@@ -17,12 +18,13 @@ from acemq import (
     MemoryIdempotencyStore,
     MemoryPayloadStore,
     RetryPolicy,
+    Topology,
 )
-from acemq.core.transport import Verb
+from acemq.core.transport import Settled, Verb
 from acemq.transports.memory import raises
 from acemq.transports.memory.faults import delay
 from tests.patterns.bank import bank as bank
-from tests.patterns.bank import on
+from tests.patterns.bank import on, raise_counts
 
 pytestmark = pytest.mark.virtual_time
 
@@ -446,6 +448,42 @@ async def test_a_halted_message_can_be_skipped_whether_or_not_its_payload_is_gon
 # High counts
 
 
+@on("FULL")
+async def test_a_lease_that_ends_before_a_return_does_not_count_as_a_crash(bank):
+    ledger = await bank.ledger_with(["a0"], deliveries=14)
+    bank.broker.faults.next("settle", BUG)
+    await ledger.consume(bank.apply)
+    await sleep(1.5)
+    bank.end_lease("a0")
+    await sleep(5)
+    assert (bank.started, bank.left()) == (["a0", "a0"], {})
+
+
+@on("FULL")
+async def test_a_stop_before_the_return_of_a_retried_message_does_not_count_as_a_crash(bank):
+    ledger = await bank.ledger_with(["a0"], deliveries=14)
+    bank.outcomes["a0"] = [Ack.in_progress(1)]
+    bank.broker.faults.next("settle", BUG)
+    async with ledger.consume(bank.apply):
+        await sleep(3.5)
+    assert (bank.done, bank.left()) == (["a0"], {"a0": "ledger.0"})
+    await ledger.consume(bank.apply)
+    await sleep(2)
+    assert (bank.done, bank.left()) == (["a0", "a0"], {})
+
+
+@on("RABBITMQ")
+async def test_a_return_behind_an_undecodable_message_does_not_count_as_a_crash(bank):
+    await bank.ledger_with(["a0", "a1"], deliveries=14)
+    mq, _ = await bank.connect()
+    ledger = await mq.ordered("ledger", Literal["a1"]).partitions(1).declare()
+    await ledger.consume(bank.apply, prefetch=2, hold=1)
+    await sleep(2)
+    await ledger.skip(0)
+    await sleep(2)
+    assert (bank.done, bank.left()) == (["a1"], {"a0": "ledger.0.parked"})
+
+
 @on("RABBITMQ_4", "AWS")
 @pytest.mark.parametrize(("deliveries", "at_once"), [(9, 3), (10, 1)])
 async def test_messages_that_have_returned_many_times_run_alone(bank, deliveries, at_once):
@@ -490,3 +528,62 @@ async def test_after_crashes_a_partition_lets_others_begin_first_until_its_trial
     await ledger.consume(bank.apply, concurrency=2)
     await sleep(wait + 0.5)
     assert (bank.started, bank.done) == (["a0"], [])
+
+
+# A crash must not count for other messages
+
+
+@pytest.fixture
+async def two_suspects(bank):
+    """A process with `a0` in its ordered queue and `m0` in the queue `mail`. The next delivery of each is a trial."""
+    await bank.ledger_with(["a0"], deliveries=12)
+    mq, ledger = await bank.connect()
+    await mq.declare(Topology().queue("mail"))
+    await mq.send("mail", "m0")
+    await raise_counts(mq, "mail", messages=1, by=12)
+    return mq, ledger
+
+
+@on("RABBITMQ_4", "FULL")
+@with_and_without_concurrency
+async def test_a_suspect_of_another_queue_waits_for_the_trial_in_a_partition(bank, two_suspects, concurrency):
+    mq, ledger = two_suspects
+    bank.seconds["a0"] = 3
+    await ledger.consume(bank.apply, concurrency=concurrency)
+    await sleep(1)
+    await mq.consume("mail", str, bank.apply)
+    await sleep(1.5)
+    assert bank.started == ["a0"]
+    await sleep(2)
+    assert (bank.done, bank.left()) == (["a0", "m0"], {})
+
+
+@with_and_without_concurrency
+async def test_the_retry_of_a_suspect_waits_for_the_trial_in_another_queue(bank, two_suspects, concurrency):
+    mq, ledger = two_suspects
+    bank.outcomes["a0"], bank.seconds["m0"] = [OSError("away")], 3
+    await ledger.consume(bank.apply, concurrency=concurrency, retry=RetryPolicy.fixed(2, 2))
+    await sleep(1.5)
+    await mq.consume("mail", str, bank.apply)
+    await sleep(2.5)
+    assert bank.started == ["a0", "m0"]
+    await sleep(2)
+    assert (bank.done, bank.left()) == (["m0", "a0"], {})
+
+
+async def test_with_concurrency_an_acknowledgement_leaves_before_the_next_message_of_its_key_starts(bank, monkeypatch):
+    settle = bank.broker.settle
+    left_by_a_crash = []
+
+    def settle_in_next_turn(batch, link):  # as the driver for RabbitMQ does
+        asyncio.get_running_loop().call_soon(settle, batch, link)
+        return [Settled.DONE] * len(batch)
+
+    async def apply(entry: str):
+        left_by_a_crash.append(sorted(bank.left()))
+
+    ledger = await bank.ledger_with(["a0", "a1", "a2"])
+    monkeypatch.setattr(bank.broker, "settle", settle_in_next_turn)
+    await ledger.consume(apply, concurrency=2)
+    await sleep(1)
+    assert left_by_a_crash == [["a0", "a1", "a2"], ["a1", "a2"], ["a2"]]
