@@ -63,3 +63,15 @@ async def test_create_tables_gives_up_on_a_server_that_stays_full(url, limit, mo
     await limit(0)
     with pytest.raises(Exception, match="too many connections"):
         await app.create_tables()
+
+
+@pytest.mark.parametrize("has_forgotten", [False, True])
+async def test_the_separate_pool_of_a_job_store_goes_on_with_its_open_connection(url, limit, has_forgotten):
+    store = acemq.DbJobStore(create_async_engine(url))
+    store.use_own_pool()
+    if has_forgotten:
+        store.forget_connections()
+    await store.create()
+    await limit(0)
+    await asyncio.gather(*(store.check() for _ in range(5)))
+    await store.close()

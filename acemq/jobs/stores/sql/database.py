@@ -55,7 +55,9 @@ class JobDatabase:
         self._watch = watch_of(self.sync_engine)
         self._tasks = TaskSet(on_error=lambda name, error: None)  # the caller may be gone
         self._is_own = is_own
-        self._gate = self._make_gate() if is_own else None
+        self._gate: PoolGate | None = None
+        if is_own:
+            self.keep_pool_small()
         self._durability: Durability = durability
         self._callers_file = PooledFile(engine) if is_file and not is_own else None
         open_file = partial(_open_file, engine.url.set(drivername=SQLITE.driver), durability)
@@ -67,10 +69,11 @@ class JobDatabase:
     def use_own_pool(self) -> None:
         """Go on in an empty pool with the same settings. The caller disposes of the new `engine`."""
         self.engine = with_own_pool(self.engine)
-        self._gate = self._make_gate()
+        self.keep_pool_small()
 
-    def _make_gate(self) -> PoolGate:
-        return PoolGate(partial(keep_one_idle, self.engine))
+    def keep_pool_small(self) -> None:
+        """Let the calls take turns. This closes idle connections, so the pool must not be the program's."""
+        self._gate = PoolGate(partial(keep_one_idle, self.engine))
 
     async def run(self, work: Work[R], *, read_only: bool = False) -> R:
         """Run `work` in a transaction and commit it."""

@@ -191,7 +191,11 @@ class DbJobStore(SqlOperatorCalls[Runner]):
         """
         engine = self._first_engine
         is_foreign = isinstance(engine, AsyncEngine) or os.getpid() != self._process
-        self._use(with_own_pool(engine) if is_foreign or self._needs_own_pool else engine)
+        if is_foreign or self._needs_own_pool:
+            self._use(with_own_pool(engine))
+            self._runner.database.keep_pool_small()
+        else:
+            self._use(engine)
 
     async def create(self) -> bool:
         """Create the tables that are missing, and upgrade the others. Safe from many processes at once."""
