@@ -74,6 +74,19 @@ async def test_a_cancelled_call_leaves_its_turn_to_the_next(has_its_turn):
     assert pool.open == 1
 
 
+@pytest.mark.virtual_time
+async def test_a_password_that_has_never_worked_is_tried_once():
+    logins = []
+
+    async def log_in():
+        logins.append("refused")
+        raise RuntimeError(1045, "Access denied")
+
+    with pytest.raises(RuntimeError):
+        await Pool().gate.run(log_in)
+    assert logins == ["refused"]
+
+
 @pytest.mark.full
 @pytest.mark.parametrize("server", ["postgres_url", "mariadb_url"])
 async def test_the_transport_fills_its_pool_under_load_and_gives_it_back(server, request, monkeypatch):

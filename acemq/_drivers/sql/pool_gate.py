@@ -13,7 +13,7 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from .database import CLOSE_SECONDS, run_transaction
-from .errors import advice_for, error_text, is_server_full
+from .errors import advice_for, error_text, is_refused_login, is_server_full
 
 T = TypeVar("T")
 
@@ -24,7 +24,7 @@ SHRINK_AFTER_SECONDS = 5.0
 LOAD_CALLS = 100
 LOAD_SECONDS = 2.0
 """A pool is under load while `LOAD_CALLS` calls in this time find its first few connections busy."""
-FULL_SERVER_PAUSE_SECONDS = 5.0
+REFUSAL_PAUSE_SECONDS = 5.0
 _LOG_AGAIN_SECONDS = 60.0
 _LONG_AGO = float("-inf")
 
@@ -41,7 +41,7 @@ class PoolGate:
         self._close_surplus = close_surplus
         self._turns = self._few = few
         self._crowded_at = deque([_LONG_AGO], maxlen=LOAD_CALLS)
-        self._has_grown = False
+        self._has_grown = self._has_connected = False
         self._running = 0
         self._waiting: deque[asyncio.Future[None]] = deque()
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -49,7 +49,7 @@ class PoolGate:
         self._resized_at = self._refused_at = self._logged_at = _LONG_AGO
 
     async def run(self, call: Callable[[], Awaitable[T]]) -> T:
-        """Run a call that takes one connection. It fails at a full server only if it had the pool to itself."""
+        """Run a call that takes one connection. A refused login fails it only if it had the pool to itself."""
         loop = asyncio.get_running_loop()
         self._loop = self._loop or loop
         if loop is not self._loop:  # A synchronous engine can serve several loops, but a future cannot.
@@ -61,14 +61,20 @@ class PoolGate:
             try:
                 if self._has_grown and self._running == 1 and loop.time() >= self._resized_at + SHRINK_AFTER_SECONDS:
                     await self._shrink(loop)
-                return await call()
+                result = await call()
+                self._has_connected = True
+                return result
             except Exception as error:
-                if is_last_try or not is_server_full(error):
+                if is_last_try or not self._is_worth_waiting(error):
                     raise
                 was_refused = True
                 self._note_refusal(error, loop.time())
             finally:
                 self._end_turn(loop)
+
+    def _is_worth_waiting(self, error: Exception) -> bool:
+        """Open connections outlast a change of the password. A password that has never worked has opened none."""
+        return is_server_full(error) or (self._has_connected and is_refused_login(error))
 
     async def _take_turn(self, loop: asyncio.AbstractEventLoop) -> None:
         if self._running >= self._few:
@@ -113,7 +119,7 @@ class PoolGate:
     def _grow(self, loop: asyncio.AbstractEventLoop, *, to: int) -> None:
         self._has_grown = True
         self._resized_at = loop.time()
-        if loop.time() >= self._refused_at + FULL_SERVER_PAUSE_SECONDS:
+        if loop.time() >= self._refused_at + REFUSAL_PAUSE_SECONDS:
             self._turns = max(self._turns, to)
         self._admit(loop)
 

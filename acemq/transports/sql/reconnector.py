@@ -124,7 +124,12 @@ class Reconnector(BaseReconnector):
         async def run() -> T:
             nonlocal generation
             generation = self.generation
-            return await self.database.run(work, autocommit=autocommit, read_only=read_only)
+            try:
+                return await self.database.run(work, autocommit=autocommit, read_only=read_only)
+            except Exception as error:
+                if is_refused_login(error):  # The state shows it, even if the call succeeds on an open connection.
+                    self._report_refused_login(str(self.database.translate(error)))
+                raise
 
         async def attempt() -> T:
             gate = None if room is self._probe_connection else self.database.gate
@@ -137,7 +142,7 @@ class Reconnector(BaseReconnector):
             raise
         except Exception as error:
             translated = self.database.translate(error)
-            if is_refused_login(error) or is_server_full(error):
+            if is_server_full(error):
                 self._report_refused_login(str(translated))
             # A login from before a failover can time out long after the transport has reconnected.
             elif generation == self.generation and self.database.dialect.error_kind(error) in _LOSSES:

@@ -222,7 +222,7 @@ async def test_busy_connections_outlast_refused_logins(postgresql, postgres_url,
     async with acemq.connect(made(with_login(postgres_url, role).replace("postgresql:", f"{scheme}:"))) as mq:
         await mq.declare(Topology().queue("q"))
         await asyncio.to_thread(postgresql.execute, f"ALTER ROLE {role} NOLOGIN")
-        await until_async(partial(load_pool, mq))
+        assert not await load_pool(mq)
         for _ in range(20):
             await asyncio.gather(*(runtime_of(mq).transport.is_claimed("q") for _ in range(4)), return_exceptions=True)
             assert mq.state.phase is Phase.CONNECTED
@@ -236,7 +236,7 @@ async def test_open_connections_outlast_a_change_of_the_password(url, user, mari
         await asyncio.to_thread(mariadb.execute, f"ALTER USER {user} IDENTIFIED BY 'another-one'")
 
         async def is_refused():
-            await load_pool(mq)
+            assert not await load_pool(mq)
             return "Access denied" in (mq.state.last_error or "")
 
         await until_async(is_refused)
