@@ -6,7 +6,7 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import JobContext, Jobs, MemoryJobStore
+from acemq import JobContext, Jobs, MemoryJobStore, RetryPolicy, Saga, current_job
 from tests.jobs.program import AT_ONCE
 from tests.jobs.simulation import Link
 from tests.waiting import until, until_async
@@ -55,6 +55,85 @@ async def test_the_timeout_cancels_or_abandons_a_step_beside_a_failed_one(sim, i
     await sim.advance(1.2)
     assert (await sim.state(handle), (await handle.get()).abandoned) == ((state, 1), in_thread)
     never.set()
+
+
+async def start_order(sim, calls, ship, then):
+    """Start a saga whose second step has ten seconds, and leaves `ship` running."""
+    tasks = []
+
+    async def note(order, *results):
+        calls.append("refund" if results else "next")
+
+    async def deliver(order):
+        tasks.append(asyncio.create_task(current_job().step("ship", ship)))
+        await sim.sleep(4)
+        if then == "fails":
+            raise OSError
+        if then == "hangs":
+            await sim.sleep(99)
+
+    saga = Saga("s", int).step("charge", sim.sleep).undo(note).step("deliver", deliver, timeout=10).step("next", note)
+    handle = await sim.jobs.saga(saga, retry=RetryPolicy.none()).enqueue(0)
+    return handle, await sim.jobs.work("default")
+
+
+@pytest.mark.parametrize(("seconds", "first"), [(6, ["ship", "release"]), (99, ["release"])])
+@pytest.mark.parametrize(
+    ("then", "last", "reason"),
+    [("returns", "next", None), ("fails", "refund", "compensated"), ("hangs", "refund", "unresolved")],
+)
+async def test_a_saga_waits_for_a_running_step_until_the_time_limit(sim, seconds, first, then, last, reason):
+    calls = []
+
+    async def ship():
+        try:
+            await sim.sleep(seconds)
+            calls.append("ship")
+        finally:
+            await sim.sleep(1)
+            calls.append("release")
+
+    handle, _ = await start_order(sim, calls, ship, then)
+    await sim.advance(13)
+    assert (calls, (await handle.get()).reason) == ([*first, last], reason)
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+async def test_a_saga_undoes_nothing_beside_the_thread_of_a_step(sim, is_async):
+    calls, go_on = [], threading.Event()
+
+    async def ship():
+        await asyncio.to_thread(go_on.wait)
+
+    try:
+        await start_order(sim, calls, ship if is_async else go_on.wait, "fails")
+        await sim.advance(13)
+        assert calls == []
+    finally:
+        go_on.set()
+    await until(lambda: calls == ["refund"])
+
+
+async def test_a_stop_cancels_the_step_for_which_a_saga_waits(sim):
+    calls = []
+    handle, worker = await start_order(sim, calls, asyncio.Event().wait, "fails")
+    await sim.advance(5)
+    closing = asyncio.create_task(worker.close(timeout=1))
+    await sim.advance(3)
+    assert (calls, (await handle.get()).state) == ([], "pending")
+    await closing
+
+
+async def test_a_saga_does_not_go_on_if_a_step_that_was_left_running_cannot_be_recorded(sim):
+    calls = []
+
+    async def ship():
+        await sim.sleep(6)
+        return object()
+
+    handle, _ = await start_order(sim, calls, ship, "returns")
+    await sim.advance(13)
+    assert (calls, (await handle.get()).state) == ([], "dead")
 
 
 def end_loop_during(handler, store, has_begun):
@@ -111,6 +190,28 @@ def test_the_end_of_the_event_loop_completes_the_record_of_a_step(is_async):
         job.step_sync("a", int)
 
     assert end_loop_during(awaiting if is_async else plain, SlowOnce(MemoryJobStore()), has_begun) == ("pending", ["a"])
+
+
+def test_the_end_of_the_event_loop_ends_a_wait_in_the_cleanup_of_a_handler():
+    has_begun, is_cleaning, link = asyncio.Event(), asyncio.Event(), Link(MemoryJobStore())
+
+    async def now():
+        del link.now
+        has_begun.set()
+        try:
+            await asyncio.Event().wait()
+        finally:
+            await is_cleaning.wait()
+
+    async def handler(job: JobContext):
+        link.now = now
+        try:
+            await job.sleep("nap", 60)
+        finally:
+            is_cleaning.set()
+            await job.sleep("cool down", 60)
+
+    assert end_loop_during(handler, link, has_begun) == ("pending", [])
 
 
 @pytest.mark.parametrize(("returns", "state"), [(True, ("succeeded", 2)), (False, ("timeout", 1))])

@@ -58,7 +58,7 @@ from acemq.jobs.worker.duplicates import Duplicate
 from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned, GivenUp, decide, is_sure_retry, with_failed_steps
 from acemq.jobs.worker.plain_context import PlainContext
 from acemq.jobs.worker.versions import take_over
-from acemq.jobs.worker.workflow.branches import Branches, Suspended, is_suspension
+from acemq.jobs.worker.workflow.branches import HANDLER_CALL, Branches, Suspended, is_suspension
 from acemq.jobs.worker.workflow.workflow import Workflow
 
 if TYPE_CHECKING:
@@ -118,6 +118,7 @@ class JobRun:
     has_new_attempts = False
     """The run has recorded progress, after which the store counts it as the first attempt."""
     extra_seconds = 0.0
+    ended_calls: tuple[object, ...] = ()
     given_up: tuple[GivenUp, ...] = ()
     failed_steps: Sequence[str] = ()
     """The steps whose failures are final, if the handler has raised an error."""
@@ -373,6 +374,7 @@ class JobRun:
     ) -> object:
         """Call a handler or the step of a saga. Returns its result, or `None` if a wait has ended it."""
         self.branches = branches = Branches(self._worker.loop)
+        HANDLER_CALL.set(call := object())
         try:
             result = await function(*args, **kwargs)
         except GeneratorExit:  # The garbage collector ends a handler that was left behind.
@@ -382,11 +384,16 @@ class JobRun:
             if not (self.is_suspended and is_suspension(error)):
                 raise
             return None
+        else:
+            self.branches = None
+            if self._workflow is not None:
+                await self._end_call(branches, None)
+            return result
         finally:
             self.branches = None
-        if self._workflow is not None:
-            await self._end_call(branches, None)
-        return result
+            self.ended_calls += (call,)
+            if HANDLER_CALL.get() is call:  # The garbage collector runs in any context.
+                HANDLER_CALL.set(None)
 
     async def _end_call(self, branches: Branches, error: BaseException | None) -> None:
         if self._workflow is not None:

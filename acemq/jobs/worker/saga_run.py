@@ -416,8 +416,9 @@ class SagaJobRun:
         workflow.turns.begin_call(name, will_retry)
         span = nullcontext() if self._spans is None else self._spans.span(what, step, self._report)
         enqueueing_once = workflow.steps.enqueueing_once(f"acemq.saga {name}")  # A `job.step` may have the same name.
+        ends_at = self._time_outside_store() + limit
         try:
-            with within_step(name, function, of_saga=True), workflow.turns.within_saga_call(), span, enqueueing_once:
+            with within_step(name, function, of_saga=True), span, enqueueing_once:
                 async with _limited(self._clock, limit, self._journal):
                     result = await self._run.until_suspended(_begin, function, subject, *results)
         except (KeyboardInterrupt, GeneratorExit):
@@ -426,15 +427,18 @@ class SagaJobRun:
             if self._run.fault is not None and not workflow.turns.is_retrying:
                 raise  # It is no failure of the step, so nothing is undone.
             if isinstance(error, HandlerTimeoutError):
+                workflow.steps.cancel_running()
                 await self._run.wait_for_threads()
             if self._run.cancelled is not None:  # The cancellation counts even if the function has caught it.
                 raise JobStoppedError(self._run.cancelled) from error
             if isinstance(error, asyncio.CancelledError) and (task := asyncio.current_task()) and task.cancelling():
                 raise
+            await self._finish_running_steps(ends_at)
             workflow.turns.take_snooze()
             workflow.names.go_back_to(reached)
             await workflow.turns.reopen_failures(error)
             return error
+        await self._finish_running_steps(ends_at)
         if (wait := workflow.turns.take_snooze()) is not None:
             return replace(wait, note=cut(_about(name, wait.note), ERROR_LIMIT))
         if not isinstance(result, Ack) or result.verdict is Verdict.ACCEPT:
@@ -443,6 +447,27 @@ class SagaJobRun:
         if isinstance(snooze := decide(self._job, result, self._plan.rules, 0, None), Snooze):
             return replace(snooze, note=_about(name, "has put the job off"))
         return error_of(result)
+
+    async def _finish_running_steps(self, ends_at: timedelta) -> None:
+        """A `job.step` that outlasts its function gets the rest of that one's time. It must not run beside an undo."""
+        if not self._workflow.turns.running or self._run.cancelled is not None:
+            return
+        steps = self._workflow.steps
+        try:
+            async with _limited(self._clock, max(ends_at - self._time_outside_store(), timedelta()), self._journal):
+                await steps.until_none_runs()
+        except HandlerTimeoutError:
+            steps.cancel_running()
+            await steps.until_none_runs()
+            await self._run.wait_for_threads()
+        except asyncio.CancelledError:
+            steps.cancel_running()
+            raise
+        if self._run.fault is not None and not self._workflow.turns.is_retrying:
+            raise self._run.fault
+
+    def _time_outside_store(self) -> timedelta:
+        return timedelta(seconds=self._clock.monotonic() - self._journal.seconds_in_store())
 
     def _dead(self, reason: DeadReason, why: str) -> Bury:
         return Bury(job=self._job, reason=reason, failure=describe(self._plan.rules, reason, why))

@@ -136,7 +136,8 @@ async def test_a_branch_that_is_left_behind_begins_nothing(world, jobs, start, i
     assert (job.state, world.calls) == ("succeeded", ["inner"])
 
 
-async def test_a_failed_step_of_a_saga_begins_nothing_beside_the_undoing(world, jobs):
+@pytest.mark.parametrize("is_nested", [False, True])
+async def test_a_failed_step_of_a_saga_begins_nothing_beside_the_undoing(world, jobs, is_nested):
     async def refuse():
         raise ConnectionError
 
@@ -144,8 +145,12 @@ async def test_a_failed_step_of_a_saga_begins_nothing_beside_the_undoing(world, 
         await job.step("pack", asyncio.sleep, 1)
         await asyncio.create_task(job.step("ship", world.do, "ship"))
 
+    async def both(job):
+        await asyncio.gather(ship(job), job.step("insure", refuse))
+
     async def deliver(order):
-        await asyncio.gather(ship(current_job()), current_job().step("insure", refuse))
+        job = current_job()
+        await (job.step("both", both, job) if is_nested else both(job))
 
     async def refund(order, result):
         await world.do("refund")
@@ -154,6 +159,50 @@ async def test_a_failed_step_of_a_saga_begins_nothing_beside_the_undoing(world, 
     saga = Saga("s", str).step("charge", world.do).undo(refund).step("deliver", deliver)
     job = await world.run(await jobs.saga(saga, retry=RetryPolicy.none()).enqueue("charge"), 1)
     assert (job.reason, world.calls) == ("compensated", ["charge", "refund"])
+
+
+@pytest.mark.parametrize("turns", range(8))
+async def test_a_step_that_is_about_to_begin_does_not_slip_into_the_next_step_of_its_saga(world, jobs, turns):
+    tasks = []
+
+    async def ship():
+        await asyncio.sleep(1)
+        await world.do("ship")
+
+    async def leave(order):
+        tasks.append(asyncio.create_task(current_job().step("ship", ship)))
+        for _ in range(turns):
+            await asyncio.sleep(0)
+
+    async def bill(order):
+        await world.do("bill")
+        await asyncio.sleep(2)
+
+    await world.run(await jobs.saga(Saga("s", int).step("leave", leave).step("bill", bill)).enqueue(1), 1)
+    assert world.calls[-1] == "bill"
+
+
+async def test_a_slow_store_call_for_an_ended_step_of_a_saga_is_cancelled_and_leaves_the_next_alone(world, jobs):
+    async def now():
+        del world.link.now
+        try:
+            await asyncio.Event().wait()
+        finally:
+            await asyncio.sleep(1)
+            await world.do("hang up")
+
+    async def give_up(order):
+        world.link.now = now
+        with suppress(TimeoutError):
+            async with asyncio.timeout(1):
+                await current_job().sleep("nap", 60)
+
+    async def pack(order):
+        await asyncio.gather(current_job().sleep("dry", 1), current_job().step("box", asyncio.sleep, 2))
+
+    saga = Saga("s", int).step("give up", give_up).step("pack", pack)
+    job = await world.run(await jobs.saga(saga, retry=RetryPolicy.none()).enqueue(1), 9)
+    assert (job.state, world.calls) == ("succeeded", ["hang up"])
 
 
 async def test_the_end_of_a_step_of_a_saga_ends_its_open_waits(world, jobs):
@@ -172,23 +221,28 @@ async def test_the_end_of_a_step_of_a_saga_ends_its_open_waits(world, jobs):
     assert [each.name for each in await jobs.read.waits(handle.id)] == ["nap"]
 
 
-async def test_a_branch_begins_nothing_during_the_cleanup_of_a_dependency(world, start):
+@pytest.mark.parametrize("steps", [[], ["ship"]])
+@pytest.mark.parametrize("in_new_task", [False, True])
+async def test_a_branch_begins_nothing_during_the_cleanup_of_a_dependency(world, start, steps, in_new_task):
     tasks = []
 
     async def session():
         yield
         await asyncio.sleep(2)
+        await current_job().step("close", world.do, "close")
 
     async def late(job):
         await asyncio.sleep(1)
-        await job.step("late", world.do, "late")
+        call = job.step("late", world.do, "late")
+        await (asyncio.create_task(call) if in_new_task else call)
 
     async def handler(job: JobContext, session=Depends(session)):
         tasks.append(asyncio.create_task(late(job)))
-        await job.step("ship", world.do, "ship")
+        for name in steps:
+            await job.step(name, world.do, name)
 
     await world.result(await start(handler), 1)
-    assert world.calls == ["ship"]
+    assert world.calls == [*steps, "close"]
 
 
 async def test_an_undo_can_make_steps_after_a_wait_has_used_up_the_time_of_its_saga(world, jobs):

@@ -1,6 +1,7 @@
 """The sleeps and timeouts of asyncio keep their places among the outcomes of steps."""
 
 import asyncio
+import sys
 import time
 from contextlib import suppress
 
@@ -50,6 +51,18 @@ async def test_a_step_that_ends_together_with_its_timeout_keeps_its_place(replay
 
     first, *others = await replayed(code)
     assert (set(first), others) == ({False, True}, [first] * 2)
+
+
+@pytest.mark.skipif(sys.version_info < (3, 12), reason="Eager tasks need Python 3.12.")
+async def test_an_eager_branch_gets_no_recorded_outcome_in_the_midst_of_the_handler(replayed):
+    async def code(job):
+        task = slow_step(job, 1)
+        was_done = task.done()
+        await task
+        return was_done
+
+    asyncio.get_running_loop().set_task_factory(asyncio.eager_task_factory)
+    assert await replayed(code) == [False] * 3
 
 
 async def test_a_sleep_that_has_outlasted_all_branches_does_not_hide_the_next_race(replayed):

@@ -27,6 +27,8 @@ AnyTask: TypeAlias = asyncio.Task[Any]
 
 IS_IN_CALL = ContextVar("acemq_is_in_call", default=False)
 """A task that is started within a step or wait is no branch."""
+HANDLER_CALL: ContextVar[object] = ContextVar("acemq_handler_call", default=None)
+"""Marks the tasks of one call of a handler, also those that its branches start after its end."""
 _CANCEL_MESSAGE = "the job is being suspended"
 
 

@@ -74,6 +74,7 @@ class Step(WorkflowCall):
     """The failures of those steps that are not final yet."""
     failed_at: datetime | None = None
     """The time of its last failure in this run, if it is to run again."""
+    is_running: bool = False
     codec: StepCodec = field(init=False)
 
 
@@ -192,6 +193,8 @@ class Steps:
             if self._turns.fault is not None or self._turns.is_retrying:
                 raise Suspended(str(self._turns.fault))
             self._journal.check_may_begin()
+            if not step.outer.is_running:
+                self._turns.check_open()
             return
         if retries := await self._retries_of(step):
             pause = StoredWait(retries[-1].failed_at, await self._next_attempt(step, retries[-1]))
@@ -201,10 +204,12 @@ class Steps:
     @contextmanager
     def within(self, step: Step) -> Generator[None]:
         token = RUNNING_STEP.set(step)
+        step.is_running = True
         try:
             with self.enqueueing_once(step.name):
                 yield
         finally:
+            step.is_running = False
             RUNNING_STEP.reset(token)
 
     def enqueueing_once(self, step: str) -> AbstractContextManager[None]:
@@ -375,14 +380,13 @@ class Steps:
 
     async def until_none_runs(self) -> None:
         """Wait for the steps that outlast the handler, as after an error in `gather`. A retry would repeat them."""
-        running = self._turns.running
-        while running and not self._run.is_over:
-            try:
-                await self._end_of(next(iter(running)))
-            except asyncio.CancelledError:  # The run has the reason, and its handler's outcome still counts.
-                for task in running.values():
-                    if task is not None and not task.cancelling():
-                        task.cancel()
+        while self._turns.running and not self._run.is_over:
+            await self._end_of(next(iter(self._turns.running)))
+
+    def cancel_running(self) -> None:
+        for task in self._turns.running.values():
+            if task is not None and not task.cancelling():
+                task.cancel()
 
     def abandon(self) -> None:
         """Stop waiting for steps, as the run is over."""

@@ -17,7 +17,7 @@ import asyncio
 import logging
 from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager
-from contextvars import ContextVar, copy_context
+from contextvars import copy_context
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
 from weakref import WeakSet
@@ -31,6 +31,7 @@ from acemq.jobs.values import Snooze
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.failures import GivenUp
 from acemq.jobs.worker.workflow.branches import (
+    HANDLER_CALL,
     IS_IN_CALL,
     AnyTask,
     Branch,
@@ -56,7 +57,6 @@ PATIENCE_SECONDS = 5.0
 MOMENT_SECONDS = 0.005
 """The handler has this time to react to an outcome. It is real time, as the clock of a harness stands during a run."""
 _PAUSE_SECONDS = 0.05
-_SAGA_CALL: ContextVar[object] = ContextVar("acemq_saga_call", default=None)
 
 
 class _Caller(NamedTuple):
@@ -83,7 +83,6 @@ class BranchTurns:
         self._patience = min(PATIENCE_SECONDS, run.task.defaults.timeout.total_seconds() / 4)
         self._is_leaving = False
         self._left_behind: WeakSet[AnyTask] = WeakSet()
-        self._ended_saga_calls: set[object] = set()
         self.begin_call(None, run.will_retry)
 
     def begin_call(self, saga_step: str | None, will_retry: Callable[[Exception], bool]) -> None:
@@ -99,16 +98,6 @@ class BranchTurns:
         self._replay: HandlerReplay | None = None
         self._suspension: Suspension | None = None
         self._has_branched = False
-
-    @contextmanager
-    def within_saga_call(self) -> Generator[None]:
-        """Mark the tasks of a saga's step, also those that its branches start after its end."""
-        token = _SAGA_CALL.set(call := object())
-        try:
-            yield
-        finally:
-            self._ended_saga_calls.add(call)
-            _SAGA_CALL.reset(token)
 
     # For steps and waits
 
@@ -128,7 +117,7 @@ class BranchTurns:
 
     @property
     def _is_caller_left_behind(self) -> bool:
-        return asyncio.current_task() in self._left_behind or _SAGA_CALL.get() in self._ended_saga_calls
+        return asyncio.current_task() in self._left_behind or HANDLER_CALL.get() in self._run.ended_calls
 
     @property
     def has_handler_cancelled(self) -> bool:
@@ -172,12 +161,13 @@ class BranchTurns:
 
     async def for_start(self, call: WorkflowCall) -> None:
         """Return when a step without a record may begin."""
-        self._check_open()
+        self.check_open()
         if self.fault is not None or self._has_branched or not self.replay.is_complete:
             await self._block(self._starting, call, None)
         else:
             await self._journal.flush()
         self._journal.check_may_begin()
+        self.check_open()  # The handler may have ended meanwhile.
 
     async def for_outcome(self, call: WorkflowCall) -> None:
         """Return when the caller may have its outcome."""
@@ -185,7 +175,7 @@ class BranchTurns:
             await self._block(self._finished, call, None)
 
     async def for_end_of(self, call: WorkflowCall, wait: Wait) -> WaitEnd:
-        self._check_open()
+        self.check_open()
         end: WaitEnd = await self._block(self._waiting, call, wait)
         return end
 
@@ -222,7 +212,7 @@ class BranchTurns:
         finally:
             self.end_work(work)
 
-    def _check_open(self) -> None:
+    def check_open(self) -> None:
         self._journal.check_not_lost()
         if self._is_caller_left_behind:
             raise asyncio.CancelledError

@@ -169,7 +169,11 @@ class Workflow:
     async def close(self, result: object) -> object:
         """Return the result of the run. `result` is what the handler has returned or raised."""
         self.turns.close()
-        await self.steps.until_none_runs()
+        while self.turns.running and not self._run.is_over:
+            try:
+                await self.steps.until_none_runs()
+            except asyncio.CancelledError:  # The run has the reason, and its handler's outcome still counts.
+                self.steps.cancel_running()
         try:
             return await self._conclude(result)
         except (Exception, JobStoppedError, asyncio.CancelledError) as error:
