@@ -99,7 +99,10 @@ def _timer_hook(origin: Callable[[], float]) -> Callable[..., asyncio.TimerHandl
             return schedule(*args, **options)
         context = options.get("context") or copy_context()
         timer = BranchTimer(branches, branch, partial(callback, *arguments), when - origin(), context)
-        timer.handle = schedule(when, timer.elapse, **options)
+        if isinstance(loop := branch.task.get_loop(), asyncio.BaseEventLoop):
+            timer.handle = schedule(when, timer.elapse, **options)
+        else:  # In uvloop, a timer could overtake the first turn of the branch that it limits, and get no note.
+            timer.handle = schedule(when, loop.call_soon, timer.elapse, **options)
         branch.timers = [*(each for each in branch.timers if each.is_pending), timer][-MAX_TIMERS_PER_BRANCH:]
         if branches.timer_order is not None:
             branches.timer_order.note_new(timer)
