@@ -10,7 +10,7 @@ from sqlalchemy.ext.asyncio import create_async_engine
 import acemq
 from tests.services.databases import with_login
 from tests.transports.sql.test_living import parts_of
-from tests.waiting import until
+from tests.waiting import until, until_async
 
 pytestmark = pytest.mark.full
 
@@ -75,3 +75,25 @@ async def test_the_separate_pool_of_a_job_store_goes_on_with_its_open_connection
     await limit(0)
     await asyncio.gather(*(store.check() for _ in range(5)))
     await store.close()
+
+
+async def test_enqueues_a_worker_and_other_calls_share_the_only_connection(url, limit):
+    store = acemq.DbJobStore(url, listen=False)
+    await store.create()
+    jobs = acemq.Jobs(store)
+
+    @jobs.task("check")
+    async def check() -> None:
+        await store.check()
+
+    async with jobs:
+        await limit(0)
+        handles = [await check.enqueue() for _ in range(5)]
+        await store.check()
+        async with jobs.work("default"):
+            await until_async(lambda: all_have_succeeded(store, handles))
+    await store.close()
+
+
+async def all_have_succeeded(store, handles):
+    return all([(await store.get(each.id)).state == "succeeded" for each in handles])

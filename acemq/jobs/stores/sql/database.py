@@ -6,7 +6,7 @@ A transaction is never interrupted: a cancelled caller only stops waiting for it
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Coroutine, Generator
+from collections.abc import Awaitable, Callable, Coroutine, Generator
 from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
@@ -18,6 +18,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 from acemq._drivers.sql.borrowed_connection import borrow, connection_behind
 from acemq._drivers.sql.database import CLOSE_SECONDS, Work, drop_idle, run_transaction
 from acemq._drivers.sql.dialects import SQLITE, find_dialect
+from acemq._drivers.sql.errors import is_server_full
 from acemq._drivers.sql.file_forks import PooledFile
 from acemq._drivers.sql.idle_limit import begin_with_idle_limit
 from acemq._drivers.sql.isolation import isolation_level
@@ -55,6 +56,8 @@ class JobDatabase:
         self._watch = watch_of(self.sync_engine)
         self._tasks = TaskSet(on_error=lambda name, error: None)  # the caller may be gone
         self._is_own = is_own
+        self.give_backs: list[Callable[[], Awaitable[bool]]] = []
+        """Each returns a kept connection to the pool, and says whether it had one."""
         self._gate: PoolGate | None = None
         if is_own:
             self.keep_pool_small()
@@ -87,6 +90,19 @@ class JobDatabase:
         finally:
             await apart.close()
             await drop_idle(apart.engine)
+
+    async def in_turn(self, call: Callable[[], Awaitable[R]]) -> R:
+        """Run a call that takes a connection from the pool."""
+        return await (call() if self._gate is None else self._gate.run(partial(self._with_any_connection, call)))
+
+    async def _with_any_connection(self, call: Callable[[], Awaitable[R]]) -> R:
+        """At a full server, kept connections must not leave the heartbeats without one."""
+        try:
+            return await call()
+        except Exception as error:
+            if not (is_server_full(error) and any([await give_back() for give_back in self.give_backs])):
+                raise
+        return await call()
 
     async def to_end(self, call: Coroutine[Any, Any, R]) -> R:
         """Run the call in a task of its own, which a cancelled caller leaves to end."""
@@ -133,7 +149,7 @@ class JobDatabase:
             return await thread.call(lambda file: file.run(work, read_only))
         run = partial(run_transaction, self.engine, partial(self._begin, read_only), work)
         async with asyncio.timeout(CALL_SECONDS):
-            return await (run() if self._gate is None else self._gate.run(run))
+            return await self.in_turn(run)
 
     @contextmanager
     def _begin(self, read_only: bool, connection: sa.Connection) -> Generator[None]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
@@ -16,9 +17,9 @@ from acemq.jobs.stores.sql.frozen import LIMITS
 _PLANNING = ("enable_seqscan = off", "enable_bitmapscan = off", "plan_cache_mode = force_generic_plan", "jit = off")
 """Makes plans independent of statistics. One that was made for an empty table would read all of it after a burst."""
 
-_FOR_SESSION = "; ".join(
-    f"SET {each}" for each in (*_PLANNING, *LIMITS, "default_transaction_isolation = 'read committed'")
-)
+_OF_SESSION = (*_PLANNING, *LIMITS, "default_transaction_isolation = 'read committed'")
+_FOR_SESSION = "; ".join(f"SET {each}" for each in _OF_SESSION)
+_RESET = "; ".join(f"RESET {each.split()[0]}" for each in _OF_SESSION)
 _FOR_TRANSACTION = "; SET LOCAL ".join(("BEGIN ISOLATION LEVEL READ COMMITTED", *_PLANNING, *LIMITS))
 
 
@@ -31,6 +32,7 @@ class KeptConnection:
         self._lock = asyncio.Lock()
         self._connection: AsyncConnection | None = None
         self._driver: Any = None
+        database.give_backs.append(self._give_back)
 
     async def fetch(self, statement: str, *values: Any) -> list[Any]:
         """Return the rows of a statement, once it is committed."""
@@ -41,16 +43,27 @@ class KeptConnection:
         await self._drop()
 
     async def _fetch(self, statement: str, values: Sequence[Any]) -> Any:
-        async with asyncio.timeout(CALL_SECONDS), self._lock:
-            try:
-                while self._driver is None or self._driver.is_closed():
-                    await self._connect()
-                if self._keeps:
-                    return await self._driver.fetch(statement, *values)
-                return await self._fetch_and_return(statement, values)
-            except BaseException:
-                await self._drop()
-                raise
+        async with asyncio.timeout(CALL_SECONDS):
+            async with self._lock:
+                if self._driver is not None:
+                    return await self._run(statement, values)
+            # A call that has the turn may need the lock, to take the connection back.
+            return await self._database.in_turn(partial(self._run_locked, statement, values))
+
+    async def _run_locked(self, statement: str, values: Sequence[Any]) -> Any:
+        async with self._lock:
+            return await self._run(statement, values)
+
+    async def _run(self, statement: str, values: Sequence[Any]) -> Any:
+        try:
+            while self._driver is None or self._driver.is_closed():
+                await self._connect()
+            if self._keeps:
+                return await self._driver.fetch(statement, *values)
+            return await self._fetch_and_return(statement, values)
+        except BaseException:
+            await self._drop()
+            raise
 
     async def _fetch_and_return(self, statement: str, values: Sequence[Any]) -> Any:
         connection = self._connection
@@ -62,6 +75,19 @@ class KeptConnection:
         self._connection = self._driver = None
         await connection.close()
         return rows
+
+    async def _give_back(self) -> bool:
+        async with self._lock:
+            if (connection := self._connection) is None:
+                return False
+            try:
+                await self._driver.execute(_RESET)
+            except BaseException:
+                await self._drop()
+                raise
+            self._connection = self._driver = None
+            await connection.close()
+            return True
 
     async def _connect(self) -> None:
         await self._drop()
