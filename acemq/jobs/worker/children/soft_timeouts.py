@@ -22,10 +22,13 @@ _SIGNAL: int | None = getattr(signal, "SIGVTALRM", None)
 _PROTECTED_PACKAGES = ("acemq", "logging")
 """An exception in their code could leave half a message in the pipe, or a lock held."""
 _WRAPPING_MODULES = (
+    "acemq._drivers.sql.watch.calls",
+    "acemq._drivers.sql.watch.connections",
     "acemq.jobs.task",
     "acemq.contrib.django.children",
     "acemq.contrib.django.old_connections",
     "acemq.contrib.django.task_copies",
+    "acemq.contrib.django.watch",
 )
 """Their frames only pass on a call of the program, such as a query or the direct call of another task."""
 
