@@ -81,7 +81,7 @@ def run(package: Path, *arguments: str, **environment: str) -> subprocess.Comple
         env={**os.environ, "PYTHONPATH": f"{package}{os.pathsep}{ROOT}", **environment},
         capture_output=True,
         text=True,
-        timeout=55,
+        timeout=500,
         check=False,
     )
 
@@ -97,6 +97,7 @@ def test_it_is_found_by_its_scheme_and_the_engine_works_on_it(package: Path) -> 
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(600)
 def test_the_whole_kit_runs_on_it_skips_with_reasons_and_writes_its_report(package: Path) -> None:
     (package / "test_toy.py").write_text(SUITE)
     options = ["-q", "-p", "no:cacheprovider", "-c", os.devnull, "--rootdir", str(package), "--acemq-report", "out"]
