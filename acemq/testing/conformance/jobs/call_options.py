@@ -167,13 +167,14 @@ class CallOptionScenarios(JobStoreHooks):
     async def test_j228_other_lock(self, bench: Bench) -> None:
         await bench.add(lock="b")
         running = await bench.run_one()
+        inserted: list[Inserted] = []
         for number, lock in enumerate((None, "a", "b")):
-            (last,) = await bench.insert(_call(bench, number, lock=lock))
-            assert last.was_new
+            inserted += await bench.insert(_call(bench, number, lock=lock))
+        assert [each.was_new for each in inserted] == [True] * 3
         free = await bench.fetch(10)
         assert sorted(each.payload for each in free) == ["0", "1"]
         assert await bench.start(*(each.job for each in free)) == [True, True]
-        assert await bench.insert(_call(bench, 3)) == [Inserted(last.id, was_new=False)]
+        assert await bench.insert(_call(bench, 3)) == [Inserted(inserted[-1].id, was_new=False)]
         assert await bench.fetch() == []
         await bench.succeed(running)
         assert [each.payload for each in await bench.fetch(10)] == ["3"]
