@@ -335,6 +335,7 @@ async def test_a_stop_with_an_endless_request_settles_each_message_once_or_leave
             assert not left & set(ended)
             assert len(ended) == len(recorder.ids("began"))
         assert "Task was destroyed" not in server.output
-        assert "acemq" not in server.output.partition("Waiting for connections to close")[2].replace("acemq: shop", "")
+        output = server.output.replace(sys.prefix, "").replace(sys.base_prefix, "")  # Python's path may name acemq.
+        assert "acemq" not in output.partition("Waiting for connections to close")[2].replace("acemq: shop", "")
         for suffix in ("", ".dlq", ".parked", ".blocking", ".gone"):
             await mq.delete(f"{name}{suffix}")
