@@ -86,8 +86,13 @@ def own():
 def sleeps():
     time.sleep(600)
 
+import acemq
+
+@acemq.App("memory://", database=connection).once()  # This wraps each query of the process.
+def book(cents: int) -> None: ...
+
 @task
-@task_options(process=True, soft_timeout=1)
+@task_options(process=True, soft_timeout=1, timeout=10)
 def queries():
     try:
         connection.cursor().execute("SELECT pg_sleep(600)")
