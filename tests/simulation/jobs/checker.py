@@ -360,7 +360,7 @@ def one_job_of_a_key_does_the_work(scenario, history):
             if task.is_idempotent:
                 yield from _repeated_work(scenario, history, labels)
             if task.dedupe:
-                yield from _wrong_duplicates(history, task.dedupe, labels)
+                yield from _wrong_duplicates(scenario, history, task.dedupe, labels)
 
 
 def _repeated_work(scenario, history, labels):
@@ -400,14 +400,16 @@ def _twins_of_uninspected(scenario, history, labels):
                     yield f"{twin.label} runs at {twin.began:.3f}, while {run.label} keeps its key for an inspection"
 
 
-def _wrong_duplicates(history, until, labels):
+def _wrong_duplicates(scenario, history, until, labels):
     stored = [label for label in history.labels() if label in labels]
     for holder, label in combinations(stored, 2):
         first, insert = history.changes_of(holder)[0], history.changes_of(label)[0]
         states = [each.state for each in history.changes_of(holder) if each.at < insert.at]
+        locks = [scenario.source_of(each).lock for each in stored[stored.index(holder) : stored.index(label) + 1]]
+        has_lost_key = any(lock and lock != locks[0] for lock in locks)
         is_held = {
             "started": states == ["pending"],
-            "debounce": states == ["pending"],
+            "debounce": states == ["pending"] and not has_lost_key,
             "done": states[-1] in ACTIVE,
             "window": _elapsed(history, first.at, insert.at) < times.DEDUPE_SECONDS,
         }[until]
@@ -570,8 +572,8 @@ def stops_are_orderly(scenario, history):
 def calls_keep_their_options(scenario, history):
     """A job runs with its last call, and not after the expiry of that. Debounce loses no call.
 
-    jobs.md: "the waiting job gets the new arguments, headers, due time, expiry and timeout"
-    jobs.md: "A running job is left alone, and a new job is stored"
+    jobs.md: "the waiting job gets the new arguments, headers, group, due time, expiry and timeout"
+    jobs.md: "If it has started or lacks the call's lock, both jobs run."
     jobs.md: "No run begins after `expires_at`, or later than `expires_in` after the enqueue"
     jobs.md: "A slow response of the store can delay a run beyond that."
     jobs.md: "A requeue removes the expiry."
@@ -580,6 +582,8 @@ def calls_keep_their_options(scenario, history):
         is_stored = any((call.label, call.call) == (each.job, each.label) for call in history.calls)
         if scenario.task_of(each.label).dedupe == "debounce" and not is_stored:
             yield f"the call of {each.label} has not reached {each.job}"
+        if is_stored and (lock := scenario.source_of(each.label).lock) and lock != scenario.source_of(each.job).lock:
+            yield f"the call of {each.label} has reached {each.job}, which lacks its lock"
     for call in history.calls:
         if any(each.label == call.label and each.at < call.at for each in history.starts()):
             yield f"{call.label} gets the call of {call.call} at {call.at:.3f}, after its start"

@@ -15,7 +15,7 @@ def each_death_gets_one_hook(scenario, history):
     """A job that stays dead gets a hook. No job gets more hooks than it has had deaths.
 
     jobs.md: "Workers enqueue the `on_death` task once for each dead job"
-    jobs.md: "no matter which process has recorded the death"
+    jobs.md: "whichever process has recorded it"
     jobs.md: "may not run if an operator requeues or deletes the dead job before a worker has noticed it."
     """
     for label in dict.fromkeys([*history.labels(), *(hook.label for hook in history.hooks)]):
