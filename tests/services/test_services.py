@@ -182,6 +182,7 @@ def test_kill_and_restart_keep_persistent_messages_and_stop_leaves_no_process(
     connection = pika.BlockingConnection(pika.URLParameters(server.url))
     channel = connection.channel()
     channel.queue_declare(name, durable=True)
+    server.ctl("eval", "catch mnesia:sync_log().")  # RabbitMQ 3 can answer before the declaration is on the disk.
     channel.confirm_delivery()
     for number in range(20):
         channel.basic_publish("", name, str(number).encode(), pika.BasicProperties(delivery_mode=2), mandatory=True)
