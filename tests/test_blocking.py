@@ -357,11 +357,11 @@ def test_what_is_wrong_is_refused_before_anything_is_opened() -> None:
 
 
 def test_a_broker_that_is_not_there_leaves_no_thread_behind() -> None:
-    before = threading.active_count()
+    before = set(threading.enumerate())
     ops = acemq.blocking.connect("amqp://127.0.0.1:1", connect_timeout=SECOND / 5)
     with pytest.raises(ConnectionFailedError):
         ops.open()
-    assert threading.active_count() == before
+    assert not set(threading.enumerate()) - before
     assert ops.close().finished
 
 
