@@ -77,7 +77,8 @@ async def test_the_separate_pool_of_a_job_store_goes_on_with_its_open_connection
     await store.close()
 
 
-async def test_enqueues_a_worker_and_other_calls_share_the_only_connection(url, limit):
+@pytest.mark.parametrize("refusal", ["CONNECTION LIMIT 0", "NOLOGIN"])
+async def test_enqueues_a_worker_and_other_calls_share_the_only_connection(url, postgresql, refusal):
     store = acemq.DbJobStore(url, listen=False)
     await store.create()
     jobs = acemq.Jobs(store)
@@ -87,7 +88,7 @@ async def test_enqueues_a_worker_and_other_calls_share_the_only_connection(url, 
         await store.check()
 
     async with jobs:
-        await limit(0)
+        await asyncio.to_thread(postgresql.execute, f"ALTER ROLE {url.rpartition('/')[2]} {refusal}")
         handles = [await check.enqueue() for _ in range(5)]
         await store.check()
         async with jobs.work("default"):

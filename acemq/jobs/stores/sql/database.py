@@ -18,7 +18,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 from acemq._drivers.sql.borrowed_connection import borrow, connection_behind
 from acemq._drivers.sql.database import CLOSE_SECONDS, Work, drop_idle, run_transaction
 from acemq._drivers.sql.dialects import SQLITE, find_dialect
-from acemq._drivers.sql.errors import is_server_full
+from acemq._drivers.sql.errors import is_refused_login, is_server_full
 from acemq._drivers.sql.file_forks import PooledFile
 from acemq._drivers.sql.idle_limit import begin_with_idle_limit
 from acemq._drivers.sql.isolation import isolation_level
@@ -96,11 +96,12 @@ class JobDatabase:
         return await (call() if self._gate is None else self._gate.run(partial(self._with_any_connection, call)))
 
     async def _with_any_connection(self, call: Callable[[], Awaitable[R]]) -> R:
-        """At a full server, kept connections must not leave the heartbeats without one."""
+        """While the server refuses new connections, the kept ones must serve the heartbeats, too."""
         try:
             return await call()
         except Exception as error:
-            if not (is_server_full(error) and any([await give_back() for give_back in self.give_backs])):
+            is_refused = is_server_full(error) or is_refused_login(error)
+            if not (is_refused and any([await give_back() for give_back in self.give_backs])):
                 raise
         return await call()
 
