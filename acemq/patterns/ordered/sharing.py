@@ -88,7 +88,11 @@ class Balancer:
         self._served = served
         self._sharing = sharing
         self.take_over_seconds = sharing.take_over_after.total_seconds() + 2 * CHECK_SECONDS[1]
-        """Time within which a process takes a free partition, even above its share."""
+        """Time within which a process takes a free partition, even above its share.
+
+        Just after a reconnect, a process that counts can need about `LOST_AFTER_SECONDS` more. It may then miss one
+        offer of a `BuildWatch`, which repeats its offers.
+        """
         self._members = Members(runtime, served.name, self.wake) if sharing.at_most is None else None
         self._taking: set[int] = set()
         self._free_since: dict[int, float] = {}
