@@ -2,11 +2,12 @@
 
 import asyncio
 import threading
+from contextlib import suppress
 from datetime import timedelta
 
 import pytest
 
-from acemq import JobContext, Jobs, MemoryJobStore, RetryPolicy, Saga, current_job
+from acemq import Depends, FatalError, JobContext, Jobs, MemoryJobStore, RetryPolicy, Saga, current_job
 from tests.jobs.program import AT_ONCE
 from tests.jobs.simulation import Link
 from tests.waiting import until, until_async
@@ -55,6 +56,84 @@ async def test_the_timeout_cancels_or_abandons_a_step_beside_a_failed_one(sim, i
     await sim.advance(1.2)
     assert (await sim.state(handle), (await handle.get()).abandoned) == ((state, 1), in_thread)
     never.set()
+
+
+async def start_with_session(sim, calls, ship, then):
+    """Start a task that has a dependency and ten seconds, and leaves `ship` running."""
+    tasks = []
+
+    async def session():
+        try:
+            yield
+        except BaseException:
+            calls.append("rollback")
+            raise
+        calls.append("commit")
+
+    async def deliver(job):
+        with suppress(FatalError):
+            await job.step("ship", ship)
+        await job.step("late", calls.append, "late")
+
+    @sim.jobs.task("t", timeout=10, retry=RetryPolicy.none())
+    async def task(job: JobContext, session=Depends(session)):
+        tasks.append(asyncio.create_task(deliver(job)))
+        await sim.sleep(4)
+        if then == "fails":
+            raise OSError
+
+    handle = await task.enqueue()
+    await sim.jobs.work("default", stop_grace=5)
+    return handle
+
+
+@pytest.mark.parametrize(("seconds", "first"), [(6, ["ship", "release"]), (99, ["release"])])
+@pytest.mark.parametrize(("then", "last", "state"), [("returns", "commit", "succeeded"), ("fails", "rollback", "dead")])
+async def test_dependencies_wait_for_a_running_step_until_the_time_limit(sim, seconds, first, then, last, state):
+    calls = []
+
+    async def ship():
+        try:
+            await sim.sleep(seconds)
+            calls.append("ship")
+        finally:
+            await sim.sleep(1)
+            calls.append("release")
+
+    handle = await start_with_session(sim, calls, ship, then)
+    await sim.advance(13)
+    assert (calls, (await handle.get()).state) == ([*first, last], state)
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+@pytest.mark.parametrize("is_abandoned", [False, True])
+async def test_no_dependency_commits_beside_the_thread_of_a_step(sim, is_async, is_abandoned):
+    calls, go_on = [], threading.Event()
+
+    async def ship():
+        await asyncio.to_thread(go_on.wait)
+
+    try:
+        await start_with_session(sim, calls, ship if is_async else go_on.wait, "returns")
+        await sim.advance(13)
+        assert calls == []
+        if is_abandoned:
+            await sim.advance(3)
+    finally:
+        go_on.set()
+    await until(lambda: calls == ["rollback" if is_abandoned else "commit"])
+
+
+async def test_the_result_of_a_task_counts_if_a_step_that_was_left_running_cannot_be_recorded(sim):
+    calls = []
+
+    async def ship():
+        await sim.sleep(6)
+        return object()
+
+    handle = await start_with_session(sim, calls, ship, "returns")
+    await sim.advance(13)
+    assert (calls, (await handle.get()).state) == (["commit"], "succeeded")
 
 
 async def start_order(sim, calls, ship, then):

@@ -366,8 +366,27 @@ class JobRun:
 
     # For dependencies and middlewares, a wait is no failure. A rollback would lose the writes of recorded steps.
 
-    def _call_async(self, /, *first: object, **dependencies: object) -> Awaitable[object]:
-        return self.until_suspended(self.task.function, *first, **self.arguments, **dependencies)
+    async def _call_async(self, /, *first: object, **dependencies: object) -> object:
+        try:
+            result = await self.until_suspended(self.task.function, *first, **self.arguments, **dependencies)
+        except GeneratorExit:  # The garbage collector ends a handler that was left behind.
+            raise
+        except BaseException:
+            await self._finish_running_steps()
+            raise
+        await self._finish_running_steps()
+        return result
+
+    async def _finish_running_steps(self) -> None:
+        """A step that outlasts the handler may use its dependencies, so their cleanup waits.
+
+        After `finish_in` it cannot: the record of a step may wait for the lock that the cleanup releases.
+        """
+        if self._workflow is not None and self._workflow.turns.running and not self.is_finishing:
+            await self._workflow.steps.finish_running()
+            if self.cancelled not in (None, CancelReason.SHUTDOWN):
+                await self.wait_for_threads()
+            self._raise_fault()
 
     async def until_suspended(
         self, function: Callable[..., Awaitable[object]], /, *args: object, **kwargs: object

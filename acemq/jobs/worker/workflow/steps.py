@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 import msgspec
 from msgspec.structs import replace
 
-from acemq._util.aio import wait_until_done
+from acemq._util.aio import shield_from_anyio, wait_until_done
 from acemq._util.inspection import is_async
 from acemq.core.reasons import is_unanswered
 from acemq.core.retry import RetryPolicy
@@ -382,6 +382,15 @@ class Steps:
         """Wait for the steps that outlast the handler, as after an error in `gather`. A retry would repeat them."""
         while self._turns.running and not self._run.is_over:
             await self._end_of(next(iter(self._turns.running)))
+
+    async def finish_running(self) -> None:
+        """Wait until no step runs, and pass a cancellation on to the steps."""
+        while self._turns.running and not self._run.is_over:
+            try:
+                with shield_from_anyio():
+                    await self.until_none_runs()
+            except asyncio.CancelledError:  # The run has the reason, and its handler's outcome still counts.
+                self.cancel_running()
 
     def cancel_running(self) -> None:
         for task in self._turns.running.values():

@@ -116,6 +116,11 @@ class BranchTurns:
         return is_over or self._is_caller_left_behind
 
     @property
+    def is_decided_without_caller(self) -> bool:
+        """Whether the handler has ended, and its outcome stands. A saga goes on after each of its functions."""
+        return self.is_closed or (self._is_caller_left_behind and not self._run.task.defaults.is_saga)
+
+    @property
     def _is_caller_left_behind(self) -> bool:
         return asyncio.current_task() in self._left_behind or HANDLER_CALL.get() in self._run.ended_calls
 

@@ -68,7 +68,7 @@ class Workflow:
         except LeaseLostError:
             raise
         except Exception as error:
-            if self.turns.is_closed:
+            if self.turns.is_decided_without_caller:
                 raise
             self.turns.fail(error)
         finally:
@@ -169,11 +169,7 @@ class Workflow:
     async def close(self, result: object) -> object:
         """Return the result of the run. `result` is what the handler has returned or raised."""
         self.turns.close()
-        while self.turns.running and not self._run.is_over:
-            try:
-                await self.steps.until_none_runs()
-            except asyncio.CancelledError:  # The run has the reason, and its handler's outcome still counts.
-                self.steps.cancel_running()
+        await self.steps.finish_running()
         try:
             return await self._conclude(result)
         except (Exception, JobStoppedError, asyncio.CancelledError) as error:
