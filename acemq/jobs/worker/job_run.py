@@ -13,7 +13,6 @@ from contextlib import contextmanager, suppress
 from contextvars import Context
 from datetime import datetime, timedelta
 from functools import partial
-from hashlib import sha256
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, cast
 
@@ -21,21 +20,16 @@ from msgspec import UNSET
 
 from acemq._util.aio import shield_from_anyio, shielded, start_eagerly
 from acemq._util.aio.run_scope import run_scope
-from acemq._util.inspection import implements
 from acemq.core.ack import Ack
-from acemq.core.clock import Timer, check_duration, sleep
+from acemq.core.clock import Timer, sleep
 from acemq.core.dependencies import is_success
 from acemq.core.telemetry import JOB_RETRYING, JOB_SIGNAL_UNREAD, Diagnostic, within_span
 from acemq.errors import CapabilityError, FatalError, LeaseLostError, StoreError
 from acemq.jobs.context import CURRENT_JOB, CancelReason, JobContext
-from acemq.jobs.limits import KEY_LIMIT
-from acemq.jobs.saga_log import has_begun
 from acemq.jobs.signals import describe_unread
 from acemq.jobs.store_calls import try_again
 from acemq.jobs.stores import TransactionalJobWriter
-from acemq.jobs.stores.port import AliasClaims
-from acemq.jobs.stores.rules import storable
-from acemq.jobs.task import JobIdempotency, Task
+from acemq.jobs.task import Task
 from acemq.jobs.values import (
     Bury,
     CompletedKey,
@@ -54,8 +48,8 @@ from acemq.jobs.worker.children.context import refuse_finish_in, refuse_steps
 from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.dependency_results import read_dependency_results
-from acemq.jobs.worker.duplicates import Duplicate
 from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned, GivenUp, decide, is_sure_retry, with_failed_steps
+from acemq.jobs.worker.idempotency_claim import IdempotencyClaim
 from acemq.jobs.worker.plain_context import PlainContext
 from acemq.jobs.worker.versions import take_over
 from acemq.jobs.worker.workflow.branches import HANDLER_CALL, Branches, Suspended, is_suspension
@@ -333,7 +327,8 @@ class JobRun:
             if refusal := await take_over(self._worker.store, self.job, task, self.first_entries):
                 self.is_repeatable = self.is_above_version = True
                 return refusal
-        if task.defaults.idempotency is not None and (instead := await self._claim(task.defaults.idempotency)):
+        idempotency = task.defaults.idempotency
+        if idempotency is not None and (instead := await IdempotencyClaim(self, self._worker).make(idempotency)):
             return instead
         first = (context,) if task.arguments.takes_context else ()
         dependencies = task.arguments.dependencies
@@ -484,51 +479,6 @@ class JobRun:
             return await self.until_suspended(lambda: result)
         return result
 
-    async def _claim(self, idempotency: JobIdempotency) -> Succeed | Snooze | None:
-        """Claim the idempotency key. Returns the outcome if the handler is not to run."""
-        job = self.job.job
-        given = self.task.arguments.with_defaults(self.arguments)
-        key = _storable_key(idempotency.key(**{name: given[name] for name in self.task.key_parameters}))
-        if not key:
-            return None
-        try:
-            self.claim = await try_again(partial(self._claim_in_store, key), self._worker.clock)
-            if self.claim.answer == "claimed":
-                self.completed = CompletedKey(key, check_duration("retention", idempotency.retention))
-                return None
-            return await self._as_duplicate(self.claim)
-        except StoreError:  # A failure of the store is not a failure of the job.
-            return Snooze(job=job, delay=BUSY_DELAY)
-
-    async def _as_duplicate(self, claim: JobClaim) -> Succeed | Snooze | None:
-        if claim.answer == "duplicate" and await self._is_begun_saga():
-            self.is_cancel_requested = True
-            return None
-        duplicate = Duplicate(self._worker.store, self.job, claim.job_id)
-        refused = await duplicate.pass_on_signals()
-        if claim.answer == "in_progress":
-            return await duplicate.wait_for_original()
-        if claim.job_id is not None:
-            await self._share_result_of(claim.job_id)
-        self.report_unread(refused)
-        return Succeed(job=self.job.job, duplicate_of=claim.job_id)
-
-    async def _is_begun_saga(self) -> bool:
-        return self.task.defaults.is_saga and has_begun(await self._worker.store.attempts(self.job.job.id))
-
-    async def _claim_in_store(self, key: str) -> JobClaim:
-        store = self._worker.store
-        job = self.job
-        aliases = [name for name in (self.task.name, *self.task.defaults.aliases) if name != job.task]
-        if aliases and implements(store, AliasClaims):
-            return await store.claim_with_aliases(job.task, aliases, key, job.job)
-        return await store.claim(job.task, key, job.job)
-
-    async def _share_result_of(self, other: str) -> None:
-        keep = self.task.defaults.keep_result
-        if keep is not None and (found := await self._worker.store.results([other])):
-            self.result = KeptResult(found[other].value, keep)
-
     # Methods for the context and the heartbeats
 
     @property
@@ -658,12 +608,3 @@ def _has_sqlalchemy() -> bool:
 def _transaction_of(within: Any) -> _Transaction | None:
     session: Any = within() if callable(within) else within  # a scoped session gives its current one
     return cast("_Transaction | None", session.get_transaction())
-
-
-def _storable_key(key: object) -> str:
-    """Return the key, or its digest if a database could not keep it."""
-    if not isinstance(key, str):
-        raise FatalError(f"the idempotency key is {type(key).__name__}; return a text, or '' for no key")
-    if len(key) <= KEY_LIMIT and storable(key) == key:
-        return key
-    return f"sha256:{sha256(key.encode(errors='surrogatepass')).hexdigest()}"
