@@ -157,7 +157,7 @@ def _field_names(kinds: Iterable[object], seen: set[type]) -> Iterator[str]:
 
 
 def read_untyped(codecs: Codecs, payload: str, content_type: str) -> dict[str, Any]:
-    """Return stored arguments as plain data, whatever the parameters of their task are."""
+    """Return stored arguments as plain data, without checking them against the parameters of their task."""
     reader: Reader[dict[str, Any]] = Reader(codecs, dict[str, Any])
     return reader.read(*from_stored(payload, content_type))
 

@@ -1,4 +1,4 @@
-"""Messages with high counts move to the head queue of their partition. They keep their order, whatever fails."""
+"""Messages with high counts move to the head queue of their partition. They keep their order in each failure."""
 
 from asyncio import sleep
 from datetime import timedelta

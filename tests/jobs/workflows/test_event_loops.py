@@ -23,6 +23,11 @@ def eager_loop():
     return loop
 
 
+async def run_as_job(handler):
+    async with open_world() as world:
+        await world.result(await world.jobs.task("t", keep_result=60)(handler).enqueue())
+
+
 @pytest.mark.parametrize("new_loop", [asyncio.new_event_loop, uvloop, eager_loop])
 def test_a_late_step_is_late_again_and_the_loop_is_restored(new_loop):
     async def handler(job: JobContext):
@@ -34,13 +39,9 @@ def test_a_late_step_is_late_again_and_the_loop_is_restored(new_loop):
             await task
         await job.sleep("nap", 60)
 
-    async def main():
-        async with open_world() as world:
-            await world.result(await world.jobs.task("t", keep_result=60)(handler).enqueue())
-
     results = []
     with asyncio.Runner(loop_factory=new_loop) as runner:
-        runner.run(main())
+        runner.run(run_as_job(handler))
         assert not {"call_at", "call_later"} & vars(runner.get_loop()).keys()
     assert results == [False] * 4 * len(RACES)
 
@@ -62,11 +63,7 @@ def test_a_timeout_that_passes_before_the_first_turn_of_its_branch_comes_again(n
         await task
         await job.sleep("nap", 60)
 
-    async def main():
-        async with open_world() as world:
-            await world.result(await world.jobs.task("t", keep_result=60)(handler).enqueue())
-
     results = []
     with asyncio.Runner(loop_factory=new_loop) as runner:
-        runner.run(main())
+        runner.run(run_as_job(handler))
     assert results == [False] * 4

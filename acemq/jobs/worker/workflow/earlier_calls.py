@@ -76,7 +76,7 @@ class EarlierCalls:
         self._unread = list(self.left)
         self._of_other_version = {call.id for call in self.left.values() if call.workflow_version != version}
         self._with_other_fields: defaultdict[str | None, _SimilarCalls] = defaultdict(_SimilarCalls)
-        """By the name of their task. `None`: this build lacks it, as after the rollback of a rename."""
+        """The key is the name of their task, or `None` if this build lacks it, as after the rollback of a rename."""
 
     def describe(self, job: NewJob) -> EnqueuedCall:
         task = self._tasks.get(job.task)
