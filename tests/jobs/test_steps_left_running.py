@@ -8,6 +8,7 @@ from datetime import timedelta
 import pytest
 
 from acemq import Depends, FatalError, JobContext, Jobs, MemoryJobStore, RetryPolicy, Saga, current_job
+from acemq.jobs.worker.workflow.journal import Journal
 from tests.jobs.program import AT_ONCE
 from tests.jobs.simulation import Link
 from tests.waiting import until, until_async
@@ -134,6 +135,25 @@ async def test_the_result_of_a_task_counts_if_a_step_that_was_left_running_canno
     handle = await start_with_session(sim, calls, ship, "returns")
     await sim.advance(13)
     assert (calls, (await handle.get()).state) == (["commit"], "succeeded")
+
+
+async def test_dependencies_do_not_wait_for_a_record_that_needs_their_lock(sim, monkeypatch):
+    calls, write = [], Journal.write
+
+    async def ship():
+        await sim.sleep(6)
+
+    async def write_after_commit(journal, name, entry):
+        if name == "ship":
+            while "commit" not in calls:
+                await sim.sleep(1)
+            calls.append("record")
+        await write(journal, name, entry)
+
+    monkeypatch.setattr(Journal, "write", write_after_commit)
+    handle = await start_with_session(sim, calls, ship, "returns")
+    await sim.advance(9)
+    assert (calls, (await handle.get()).state) == (["commit", "record"], "succeeded")
 
 
 async def start_order(sim, calls, ship, then):

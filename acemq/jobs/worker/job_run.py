@@ -375,10 +375,10 @@ class JobRun:
     async def _finish_running_steps(self) -> None:
         """A step that outlasts the handler may use its dependencies, so their cleanup waits.
 
-        After `finish_in` it cannot: the record of a step may wait for the lock that the cleanup releases.
+        After `finish_in` it cannot: the record of an inner step may wait for the lock that the cleanup releases.
         """
         if self._workflow is not None and self._workflow.turns.running and not self.is_finishing:
-            await self._workflow.steps.finish_running()
+            await self._workflow.steps.finish_functions()
             if self.cancelled not in (None, CancelReason.SHUTDOWN):
                 await self.wait_for_threads()
             self._raise_fault()

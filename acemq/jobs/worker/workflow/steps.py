@@ -6,6 +6,7 @@ import asyncio
 import copy
 import inspect
 from collections.abc import Callable, Generator
+from concurrent.futures import Future
 from contextlib import AbstractContextManager, contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field
@@ -85,6 +86,8 @@ class Steps:
         self._run, self._worker, self._journal, self._names, self._turns = run, worker, journal, names, turns
         self._threads: set[asyncio.Future[object]] = set()
         self._waits: set[asyncio.Future[None]] = set()
+        self._returns: set[Future[None]] = set()
+        """Each ends when the function of a running step does, in any thread."""
 
     async def run(self, step: Step) -> CallOutcome:
         if (failure := await self.reach(step)) is not None:
@@ -205,11 +208,15 @@ class Steps:
     def within(self, step: Step) -> Generator[None]:
         token = RUNNING_STEP.set(step)
         step.is_running = True
+        returned: Future[None] = Future()
+        self._returns.add(returned)
         try:
             with self.enqueueing_once(step.name):
                 yield
         finally:
             step.is_running = False
+            self._returns.discard(returned)
+            returned.set_result(None)
             RUNNING_STEP.reset(token)
 
     def enqueueing_once(self, step: str) -> AbstractContextManager[None]:
@@ -386,11 +393,19 @@ class Steps:
     async def finish_running(self) -> None:
         """Wait until no step runs, and pass a cancellation on to the steps."""
         while self._turns.running and not self._run.is_over:
-            try:
-                with shield_from_anyio():
-                    await self.until_none_runs()
-            except asyncio.CancelledError:  # The run has the reason, and its handler's outcome still counts.
-                self.cancel_running()
+            await self._finish(next(iter(self._turns.running)))
+
+    async def finish_functions(self) -> None:
+        """Wait as `finish_running` does, but not for the records, which may need a lock of the handler's session."""
+        while (returns := self._returns.copy()) and not self._run.is_over:
+            await self._finish(asyncio.wrap_future(returns.pop()))
+
+    async def _finish(self, work: asyncio.Future[None]) -> None:
+        try:
+            with shield_from_anyio():
+                await self._end_of(work)
+        except asyncio.CancelledError:  # The run has the reason, and its handler's outcome still counts.
+            self.cancel_running()
 
     def cancel_running(self) -> None:
         for task in self._turns.running.values():
