@@ -4,8 +4,11 @@ import asyncio
 import threading
 from contextlib import suppress
 from datetime import timedelta
+from inspect import iscoroutinefunction
 
 import pytest
+from sqlalchemy import create_engine, insert, select
+from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
 
 from acemq import Depends, FatalError, JobContext, Jobs, MemoryJobStore, RetryPolicy, Saga, current_job
 from acemq.jobs.worker.workflow.journal import Journal
@@ -61,30 +64,38 @@ async def test_the_timeout_cancels_or_abandons_a_step_beside_a_failed_one(sim, i
 
 async def start_with_session(sim, calls, ship, then):
     """Start a task that has a dependency and ten seconds, and leaves `ship` running."""
-    tasks = []
+    tasks, transactions = [], []
 
     async def session():
         try:
-            yield
+            yield Session()
         except BaseException:
             calls.append("rollback")
             raise
         calls.append("commit")
 
-    async def deliver(job):
+    def ship_in(session):
+        transactions.append(session.begin())
+        return ship()
+
+    async def ship_async_in(session):
+        return await ship_in(session)
+
+    async def deliver(job, session):
         with suppress(FatalError):
-            await job.step("ship", ship)
+            await job.step("ship", ship_async_in if iscoroutinefunction(ship) else ship_in, session)
         await job.step("late", calls.append, "late")
 
     @sim.jobs.task("t", timeout=10, retry=RetryPolicy.none())
     async def task(job: JobContext, session=Depends(session)):
-        tasks.append(asyncio.create_task(deliver(job)))
+        tasks.append(asyncio.create_task(deliver(job, session)))
         await sim.sleep(4)
         if then == "fails":
             raise OSError
 
     handle = await task.enqueue()
     await sim.jobs.work("default", stop_grace=5)
+    await until(lambda: transactions)
     return handle
 
 
@@ -154,6 +165,75 @@ async def test_dependencies_do_not_wait_for_a_record_that_needs_their_lock(sim, 
     handle = await start_with_session(sim, calls, ship, "returns")
     await sim.advance(9)
     assert (calls, (await handle.get()).state) == (["commit", "record"], "succeeded")
+
+
+@pytest.mark.parametrize(("then", "state"), [("returns", "succeeded"), ("fails", "dead")])
+async def test_a_step_that_was_left_running_gets_the_lock_of_a_dependency(sim, then, state):
+    calls, tasks, lock = [], [], asyncio.Lock()
+
+    async def session():
+        async with lock:
+            yield
+
+    async def ship():
+        async with lock:
+            calls.append("ship")
+
+    @sim.jobs.task("t", timeout=10, retry=RetryPolicy.none())
+    async def task(job: JobContext, session=Depends(session)):
+        tasks.append(asyncio.create_task(job.step("ship", ship)))
+        await sim.sleep(4)
+        if then == "fails":
+            raise OSError
+
+    handle = await task.enqueue()
+    await sim.jobs.work("default")
+    await sim.advance(6)
+    assert (calls, (await handle.get()).state) == (["ship"], state)
+
+
+class Base(DeclarativeBase):
+    pass
+
+
+class Entry(Base):
+    __tablename__ = "entries"
+    cents: Mapped[int] = mapped_column(primary_key=True)
+
+
+@pytest.mark.parametrize("first_use", ["add", "execute"])
+async def test_a_failed_step_does_not_cut_the_transaction_of_another_in_two(sim, first_use):
+    engine = create_engine("sqlite://")
+    Base.metadata.create_all(engine)
+
+    async def session():
+        with Session(engine) as session:
+            yield session
+
+    async def book(session):
+        if first_use == "add":
+            session.add(Entry(cents=-5))
+        else:
+            session.execute(insert(Entry).values(cents=-5))
+        await sim.sleep(6)
+        session.add(Entry(cents=5))
+        session.commit()
+
+    async def mail():
+        await sim.sleep(2)
+        raise OSError
+
+    @sim.jobs.task("t", retry=RetryPolicy.none())
+    async def task(job: JobContext, session=Depends(session)):
+        session.execute(select(Entry))
+        await asyncio.gather(job.step("book", book, session), job.step("mail", mail))
+
+    await task.enqueue()
+    await sim.jobs.work("default")
+    await sim.advance(9)
+    with engine.connect() as connection:
+        assert sorted(connection.scalars(select(Entry.cents))) == [-5, 5]
+    engine.dispose()
 
 
 async def start_order(sim, calls, ship, then):

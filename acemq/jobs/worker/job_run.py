@@ -373,12 +373,12 @@ class JobRun:
         return result
 
     async def _finish_running_steps(self) -> None:
-        """A step that outlasts the handler may use its dependencies, so their cleanup waits.
+        """A step may outlast the handler. The cleanup of a session waits for it, or would cut its work in two.
 
         After `finish_in` it cannot: the record of an inner step may wait for the lock that the cleanup releases.
         """
-        if self._workflow is not None and self._workflow.turns.running and not self.is_finishing:
-            await self._workflow.steps.finish_functions()
+        if self._workflow is not None and self._workflow.steps.session_users and not self.is_finishing:
+            await self._workflow.steps.finish_session_users()
             if self.cancelled not in (None, CancelReason.SHUTDOWN):
                 await self.wait_for_threads()
             self._raise_fault()

@@ -12,6 +12,7 @@ from sqlalchemy.orm import ORMExecuteState, Session
 
 from acemq._drivers.sql.caller_transaction import is_outside_transaction
 from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
+from acemq.jobs.worker.workflow.steps import RUNNING_STEP
 
 _WRITE = re.compile(r"(^|[\n();/])[ \t]*(INSERT|UPDATE|DELETE|MERGE|REPLACE INTO|CALL)\s", re.IGNORECASE)
 """A verb that begins a statement, also after a comment or within `WITH`."""
@@ -40,13 +41,18 @@ def _note_decision(session: Session) -> None:
 
 
 def guard_writes(dependencies: Iterable[object]) -> None:
-    """Make the commit of each session or connection raise if a caught error has rolled back its writes."""
+    """Make the commit of each session or connection raise if a caught error has rolled back its writes.
+
+    This also notes the steps that use them.
+    """
     for each in dependencies:
         if isinstance(connection := _sync_part(each, "sync_connection"), Connection):
             _guard(connection)
         elif (session := _session_of(each)) and session not in _GUARDED:
             _GUARDED.add(session)
             event.listen(session, "after_begin", _after_begin)
+            event.listen(session, "after_transaction_create", _note_use)
+            event.listen(session, "after_attach", _note_use)
             if session.bind is not None and session.in_transaction():  # It may have its connection already.
                 event.listen(session, "do_orm_execute", _before_execute)
 
@@ -62,7 +68,15 @@ def _before_execute(state: ORMExecuteState) -> None:
 def _guard(connection: Connection) -> None:
     if connection not in _GUARDED:
         _GUARDED.add(connection)
+        event.listen(connection, "before_cursor_execute", _note_use)
         event.listen(connection, "after_cursor_execute", _after_statement)
+
+
+def _note_use(*_: object) -> None:
+    step = RUNNING_STEP.get()
+    while step is not None:
+        step.has_used_session = True
+        step = step.outer
 
 
 def _after_statement(connection: Connection, cursor: object, statement: str, *_: object) -> None:

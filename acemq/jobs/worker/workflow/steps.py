@@ -76,6 +76,8 @@ class Step(WorkflowCall):
     failed_at: datetime | None = None
     """The time of its last failure in this run, if it is to run again."""
     is_running: bool = False
+    has_used_session: bool = False
+    """Whether it has used a session or connection that is a dependency of the handler."""
     codec: StepCodec = field(init=False)
 
 
@@ -86,8 +88,8 @@ class Steps:
         self._run, self._worker, self._journal, self._names, self._turns = run, worker, journal, names, turns
         self._threads: set[asyncio.Future[object]] = set()
         self._waits: set[asyncio.Future[None]] = set()
-        self._returns: set[Future[None]] = set()
-        """Each ends when the function of a running step does, in any thread."""
+        self._returns: dict[Step, Future[None]] = {}
+        """Each future ends when the function of a running step does, in any thread."""
 
     async def run(self, step: Step) -> CallOutcome:
         if (failure := await self.reach(step)) is not None:
@@ -208,15 +210,13 @@ class Steps:
     def within(self, step: Step) -> Generator[None]:
         token = RUNNING_STEP.set(step)
         step.is_running = True
-        returned: Future[None] = Future()
-        self._returns.add(returned)
+        self._returns[step] = Future()
         try:
             with self.enqueueing_once(step.name):
                 yield
         finally:
             step.is_running = False
-            self._returns.discard(returned)
-            returned.set_result(None)
+            self._returns.pop(step).set_result(None)
             RUNNING_STEP.reset(token)
 
     def enqueueing_once(self, step: str) -> AbstractContextManager[None]:
@@ -395,9 +395,13 @@ class Steps:
         while self._turns.running and not self._run.is_over:
             await self._finish(next(iter(self._turns.running)))
 
-    async def finish_functions(self) -> None:
-        """Wait as `finish_running` does, but not for the records, which may need a lock of the handler's session."""
-        while (returns := self._returns.copy()) and not self._run.is_over:
+    @property
+    def session_users(self) -> list[Future[None]]:
+        return [end for step, end in self._returns.copy().items() if step.has_used_session]
+
+    async def finish_session_users(self) -> None:
+        """Wait only for the functions that use the handler's session. Records and other steps may need its locks."""
+        while (returns := self.session_users) and not self._run.is_over:
             await self._finish(asyncio.wrap_future(returns.pop()))
 
     async def _finish(self, work: asyncio.Future[None]) -> None:
