@@ -201,7 +201,7 @@ class Entry(Base):
     cents: Mapped[int] = mapped_column(primary_key=True)
 
 
-@pytest.mark.parametrize("first_use", ["add", "execute"])
+@pytest.mark.parametrize("first_use", ["add", "execute", "change"])
 async def test_a_failed_step_does_not_cut_the_transaction_of_another_in_two(sim, first_use):
     engine = create_engine("sqlite://")
     Base.metadata.create_all(engine)
@@ -210,9 +210,11 @@ async def test_a_failed_step_does_not_cut_the_transaction_of_another_in_two(sim,
         with Session(engine) as session:
             yield session
 
-    async def book(session):
+    async def book(session, entry):
         if first_use == "add":
             session.add(Entry(cents=-5))
+        elif first_use == "change":
+            entry.cents = -5
         else:
             session.execute(insert(Entry).values(cents=-5))
         await sim.sleep(6)
@@ -225,8 +227,11 @@ async def test_a_failed_step_does_not_cut_the_transaction_of_another_in_two(sim,
 
     @sim.jobs.task("t", retry=RetryPolicy.none())
     async def task(job: JobContext, session=Depends(session)):
-        session.execute(select(Entry))
-        await asyncio.gather(job.step("book", book, session), job.step("mail", mail))
+        if first_use == "change":
+            session.execute(insert(Entry).values(cents=0))
+            session.commit()
+        entry = session.scalar(select(Entry))
+        await asyncio.gather(job.step("book", book, session, entry), job.step("mail", mail))
 
     await task.enqueue()
     await sim.jobs.work("default")

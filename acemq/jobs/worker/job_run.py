@@ -377,7 +377,13 @@ class JobRun:
 
         After `finish_in` it cannot: the record of an inner step may wait for the lock that the cleanup releases.
         """
-        if self._workflow is not None and self._workflow.steps.session_users and not self.is_finishing:
+        if self._workflow is None or self.is_finishing:
+            return
+        if _has_sqlalchemy():
+            from acemq.jobs.worker.sessions import note_session_arguments
+
+            note_session_arguments(self._workflow.steps.running)
+        if self._workflow.steps.session_users:
             await self._workflow.steps.finish_session_users()
             if self.cancelled not in (None, CancelReason.SHUTDOWN):
                 await self.wait_for_threads()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Iterable
+from functools import partial
 from weakref import WeakSet
 
 from sqlalchemy import Connection, event
@@ -12,7 +13,7 @@ from sqlalchemy.orm import ORMExecuteState, Session
 
 from acemq._drivers.sql.caller_transaction import is_outside_transaction
 from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
-from acemq.jobs.worker.workflow.steps import RUNNING_STEP
+from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
 
 _WRITE = re.compile(r"(^|[\n();/])[ \t]*(INSERT|UPDATE|DELETE|MERGE|REPLACE INTO|CALL)\s", re.IGNORECASE)
 """A verb that begins a statement, also after a comment or within `WITH`."""
@@ -72,8 +73,20 @@ def _guard(connection: Connection) -> None:
         event.listen(connection, "after_cursor_execute", _after_statement)
 
 
+def note_session_arguments(steps: Iterable[Step]) -> None:
+    """A step that was given a session may change the objects in it, and the session has no event for that."""
+    for step in steps:
+        if isinstance(call := step.call, partial):
+            sessions = filter(None, map(_session_of, (*call.args, *call.keywords.values())))
+            if any(session in _GUARDED and session.identity_map for session in sessions):
+                _note_user(step)
+
+
 def _note_use(*_: object) -> None:
-    step = RUNNING_STEP.get()
+    _note_user(RUNNING_STEP.get())
+
+
+def _note_user(step: Step | None) -> None:
     while step is not None:
         step.has_used_session = True
         step = step.outer

@@ -396,6 +396,10 @@ class Steps:
             await self._finish(next(iter(self._turns.running)))
 
     @property
+    def running(self) -> list[Step]:
+        return list(self._returns)
+
+    @property
     def session_users(self) -> list[Future[None]]:
         return [end for step, end in self._returns.copy().items() if step.has_used_session]
 
