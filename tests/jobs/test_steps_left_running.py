@@ -3,6 +3,7 @@
 import asyncio
 import threading
 from contextlib import suppress
+from dataclasses import dataclass
 from datetime import timedelta
 from inspect import iscoroutinefunction
 
@@ -202,7 +203,8 @@ class Entry(Base):
 
 
 @pytest.mark.parametrize("first_use", ["add", "execute", "change"])
-async def test_a_failed_step_does_not_cut_the_transaction_of_another_in_two(sim, first_use):
+@pytest.mark.parametrize("way", ["argument", "closure", "method"])
+async def test_a_failed_step_does_not_cut_the_transaction_of_another_in_two(sim, first_use, way):
     engine = create_engine("sqlite://")
     Base.metadata.create_all(engine)
 
@@ -221,6 +223,13 @@ async def test_a_failed_step_does_not_cut_the_transaction_of_another_in_two(sim,
         session.add(Entry(cents=5))
         session.commit()
 
+    @dataclass
+    class Ledger:
+        session: Session
+
+        async def book(self, entry):
+            await book(self.session, entry)
+
     async def mail():
         await sim.sleep(2)
         raise OSError
@@ -231,7 +240,12 @@ async def test_a_failed_step_does_not_cut_the_transaction_of_another_in_two(sim,
             session.execute(insert(Entry).values(cents=0))
             session.commit()
         entry = session.scalar(select(Entry))
-        await asyncio.gather(job.step("book", book, session, entry), job.step("mail", mail))
+
+        async def closure():
+            await book(session, entry)
+
+        calls = {"argument": (book, session, entry), "closure": (closure,), "method": (Ledger(session).book, entry)}
+        await asyncio.gather(job.step("book", *calls[way]), job.step("mail", mail))
 
     await task.enqueue()
     await sim.jobs.work("default")

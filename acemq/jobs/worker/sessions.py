@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import inspect
 import re
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from functools import partial
+from typing import cast
 from weakref import WeakSet
 
 from sqlalchemy import Connection, event
@@ -20,6 +23,8 @@ _WRITE = re.compile(r"(^|[\n();/])[ \t]*(INSERT|UPDATE|DELETE|MERGE|REPLACE INTO
 _GUARDED: WeakSet[Session | Connection] = WeakSet()
 _FINISH = "acemq.finish"
 """Key in the `info` of a session."""
+_SEARCH_DEPTH = 3
+"""This leads from the call of a step through its function and a repository to the session."""
 
 
 class FinishInSession:
@@ -76,10 +81,28 @@ def _guard(connection: Connection) -> None:
 def note_session_arguments(steps: Iterable[Step]) -> None:
     """A step that was given a session may change the objects in it, and the session has no event for that."""
     for step in steps:
-        if isinstance(call := step.call, partial):
-            sessions = filter(None, map(_session_of, (*call.args, *call.keywords.values())))
-            if any(session in _GUARDED and session.identity_map for session in sessions):
-                _note_user(step)
+        sessions = filter(None, map(_session_of, _values_within(step.call, _SEARCH_DEPTH)))
+        if any(session in _GUARDED and session.identity_map for session in sessions):
+            _note_user(step)
+
+
+def _values_within(value: object, depth: int) -> Iterator[object]:
+    yield value
+    if depth:
+        with suppress(Exception):  # An object may have slots, or be a proxy without a target.
+            for part in _parts_of(value):
+                yield from _values_within(part, depth - 1)
+
+
+def _parts_of(value: object) -> list[object]:
+    """Return the arguments, enclosed variables or attributes."""
+    if isinstance(value, partial):
+        call = cast("partial[object]", value)
+        return [call.func, *call.args, *call.keywords.values()]
+    if inspect.ismethod(value):
+        return [value.__self__]
+    named = inspect.getclosurevars(value).nonlocals if inspect.isfunction(value) else vars(value)
+    return list(named.values())
 
 
 def _note_use(*_: object) -> None:
