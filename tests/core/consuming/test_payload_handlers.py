@@ -6,6 +6,7 @@ import threading
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Annotated, Any, NewType, Protocol, TypedDict
+from uuid import uuid4
 
 import pytest
 
@@ -89,8 +90,9 @@ async def test_a_local_payload_class_is_known_by_its_name(mq: AceMQ, queue: str)
 
 
 async def test_an_unknown_name_gets_the_message_as_released_and_a_warning(mq: AceMQ, queue: str, caplog) -> None:
-    assert isinstance(await received(mq, queue, Order, Order(1), "OrderMessage"), Message)
-    assert "'handle' is given the Message, as the name 'OrderMessage'" in caplog.text
+    unknown = f"OrderMessage{uuid4().hex}"  # A process warns only once of each name.
+    assert isinstance(await received(mq, queue, Order, Order(1), unknown), Message)
+    assert f"'handle' is given the Message, as the name {unknown!r}" in caplog.text
 
 
 @pytest.mark.parametrize("annotation", [RushOrder, list[Order], dict[str, int], "int | None"])
