@@ -12,9 +12,10 @@ from typing import Any
 import msgspec
 from msgspec.structs import replace
 
+from acemq._util.inspection import implements
 from acemq.core.connection import runtime_of
 from acemq.core.topology.names import DEAD_LETTER_SUFFIXES, dead_letter_queue_of, parked_queue_of
-from acemq.core.transport import QueueUnavailable, TimedOut, TransportError
+from acemq.core.transport import KnowsBindings, QueueUnavailable, TimedOut, TransportError
 from acemq.errors import AcemqError, AuthenticationError, ClosedError, ConnectionFailedError
 from acemq.jobs.lag import LATE_AFTER
 from acemq.mq import AceMQ
@@ -30,6 +31,8 @@ _SHARE_FOR_PROCESSES = 0.7
 """Share of the broker's time in which processes may answer. The rest is for asking them, and for the second counts."""
 _LEAST_SHARE = 1 / 3
 """Share of the time that processes get even if no consumer is missing."""
+_MAX_ANSWER_WAITS = 3
+"""Longest wait for a known listener, as a multiple of the usual one. It may have died."""
 _LOCKED = 405
 """RabbitMQ's code for a queue that is private to another connection."""
 
@@ -83,7 +86,7 @@ async def survey_broker(
     least_wait: timedelta | None = None,
     within: timedelta | None = None,
 ) -> BrokerSurvey:
-    """`wait`: the time that processes have to answer, if that is less than 2 s.
+    """`wait`: the time that processes have to answer, if that is less than `_longest_wait`.
 
     RabbitMQ does not tell how many processes listen. There, the wait ends after `least_wait` if no consumer is missing.
 
@@ -91,6 +94,7 @@ async def survey_broker(
     The time begins anew when the processes are asked, as a database needs dozens of round trips up to then.
     """
     survey = _Survey(mq, sources, least_wait)
+    longest = sources.answer_wait or _longest_wait(mq, least_wait)
     try:
         async with asyncio.timeout(None) as limit:
 
@@ -99,11 +103,21 @@ async def survey_broker(
                     limit.reschedule(asyncio.get_running_loop().time() + within.total_seconds() + extra_seconds_of(mq))
 
             set_limit()
-            await survey.read(min(max(wait, timedelta.resolution), sources.answer_wait or ANSWER_WAIT), set_limit)
+            await survey.read(min(max(wait, timedelta.resolution), longest), set_limit)
     except TimeoutError:
         if not survey.has_answer:
             raise
     return survey.result()
+
+
+def _longest_wait(mq: AceMQ, least_wait: timedelta | None) -> timedelta:
+    """A database that is polled can use up half of the usual wait before a process sees the request.
+
+    So a long limit extends the wait where the broker knows its listeners, as the last answer ends it there.
+    """
+    if least_wait is None or not implements(runtime_of(mq).transport, KnowsBindings):
+        return ANSWER_WAIT
+    return min(max(least_wait, ANSWER_WAIT), ANSWER_WAIT * _MAX_ANSWER_WAITS)
 
 
 def dead_letter_depths(survey: BrokerSurvey, sources: Sources) -> dict[str, int | None]:

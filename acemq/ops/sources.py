@@ -58,7 +58,7 @@ class Sources(msgspec.Struct, frozen=True, kw_only=True):
     unread: tuple[tuple[SourceName, str], ...] = ()
     """The stores of an `App` that a search leaves out, each with a sentence that says how to read it."""
     answer_wait: timedelta | None = None
-    """The time that processes have to answer. Default: 2 s, or less if the limit of the broker is short."""
+    """The time that processes have to answer. Default: 2 s; less with a short limit, up to 6 s with a long one."""
 
     def __post_init__(self) -> None:
         convert_durations(self, "answer_wait", zero=True, optional=True)

@@ -185,3 +185,22 @@ async def test_rabbitmq_waits_for_a_counted_consumer_and_no_longer(url, mq, name
         survey = await survey_broker(mq, sources, wait=HOUR, least_wait=SECOND / 100)
     assert len(survey.processes.answers) == 2
     assert survey.notes == ()
+
+
+@pytest.mark.virtual_time
+@pytest.mark.parametrize(
+    ("limit", "answer_wait", "delay", "answers"),
+    [(30, None, 4, 1), (30, None, 7, 0), (3, None, 2.8, 0), (30, SECOND, 4, 0)],
+)
+async def test_a_long_limit_gives_a_known_listener_more_time(url, mq, monkeypatch, limit, answer_wait, delay, answers):
+    sources = Sources(broker=(await declared(mq, "orders")).broker, answer_wait=answer_wait)
+    report = Listener._report
+
+    async def late(self, request):
+        await asyncio.sleep(delay)
+        await report(self, request)
+
+    monkeypatch.setattr(Listener, "_report", late)
+    async with acemq.connect(url, control="resume"):
+        reading = await broker_survey.read_broker(sources, limit * SECOND, waits_in_full=False)
+    assert len(reading.value.processes.answers) == answers
