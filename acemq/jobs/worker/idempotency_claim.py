@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from acemq.jobs.worker.job_run import JobRun
 
 
-class IdempotencyClaim:
+class ClaimOfJob:
     """Asks the store for the key of one run, and notes the answer in that run."""
 
     def __init__(self, run: JobRun, worker: WorkerContext) -> None:

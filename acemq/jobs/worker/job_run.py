@@ -49,7 +49,7 @@ from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.dependency_results import read_dependency_results
 from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned, GivenUp, decide, is_sure_retry, with_failed_steps
-from acemq.jobs.worker.idempotency_claim import IdempotencyClaim
+from acemq.jobs.worker.idempotency_claim import ClaimOfJob
 from acemq.jobs.worker.plain_context import PlainContext
 from acemq.jobs.worker.versions import take_over
 from acemq.jobs.worker.workflow.branches import HANDLER_CALL, Branches, Suspended, is_suspension
@@ -328,7 +328,7 @@ class JobRun:
                 self.is_repeatable = self.is_above_version = True
                 return refusal
         idempotency = task.defaults.idempotency
-        if idempotency is not None and (instead := await IdempotencyClaim(self, self._worker).make(idempotency)):
+        if idempotency is not None and (instead := await ClaimOfJob(self, self._worker).make(idempotency)):
             return instead
         first = (context,) if task.arguments.takes_context else ()
         dependencies = task.arguments.dependencies
