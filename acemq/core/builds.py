@@ -8,6 +8,8 @@ UNREADABLE_AFTER = timedelta(hours=1)
 """How long such work waits. A roll-out, and a rollback with its fix, usually fit into this time."""
 LONGEST_PAUSE = timedelta(seconds=20)
 _SHORTEST_PAUSE = timedelta(seconds=1)
+HEAD_START = timedelta(milliseconds=250)
+"""How late a process that has left work wakes for due work. The one nearest to the server would else always win."""
 
 REPORT_SECONDS = 30.0
 """Shortest time between two reports on one task or queue."""

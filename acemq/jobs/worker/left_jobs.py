@@ -17,7 +17,7 @@ from math import inf
 import msgspec
 
 from acemq._util.inspection import implements
-from acemq.core.builds import AWAITS_BUILD, FORGET_SECONDS, LONGEST_PAUSE, REPORT_SECONDS, pause_after
+from acemq.core.builds import AWAITS_BUILD, FORGET_SECONDS, HEAD_START, LONGEST_PAUSE, REPORT_SECONDS, pause_after
 from acemq.errors import StoreError, UnreadableResultError
 from acemq.jobs.builds import LEFT_JOBS, BuildWait
 from acemq.jobs.limits import ERROR_LIMIT, cut
@@ -28,8 +28,6 @@ from acemq.jobs.worker.dependency_results import DependencyResults
 from acemq.jobs.worker.failures import BUSY_DELAY, describe
 from acemq.jobs.worker.job_run import JobRun
 from acemq.jobs.worker.reporter import JobReporter
-
-_HEAD_START = timedelta(milliseconds=250)
 
 
 class _LeftTask(msgspec.Struct):
@@ -109,9 +107,9 @@ class LeftJobs:
 
     @property
     def head_start(self) -> timedelta:
-        """How late this worker wakes for a due job. The nearest one to the store would otherwise win each time."""
+        """How late this worker wakes for a due job."""
         since = self._clock.monotonic() - self._worker.settings.unreadable_after.total_seconds()
-        return _HEAD_START if any(task.left_at > since for task in self._tasks.values()) else timedelta()
+        return HEAD_START if any(task.left_at > since for task in self._tasks.values()) else timedelta()
 
     @property
     def problem(self) -> str:

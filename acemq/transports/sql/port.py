@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from acemq._drivers.sql.address import Address
 from acemq._drivers.sql.asyncmy_driver import sendable_bytes
 from acemq._util.aio import shielded
+from acemq.core.headers import UNREADABLE_SINCE
 from acemq.core.security.exposure import exposure_notes
 from acemq.core.topology import Topology
 from acemq.core.transport import (
@@ -420,6 +421,8 @@ class SqlTransport(LifeCycle[SqlParts]):
             log.warning("settling %r of %r: %s", item.delivery.message_id, item.delivery.queue, error)
             return Settled.FAILED
         handle.is_released = True
+        if item.headers and UNREADABLE_SINCE in item.headers and isinstance(handle.holder, Subscription):
+            handle.holder.give_head_start()
         return handle, command
 
     async def _settle(self, parts: SqlParts, commands: list[SettleCommand]) -> Sequence[Settled]:

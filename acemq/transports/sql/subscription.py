@@ -7,6 +7,7 @@ import logging
 from typing import TYPE_CHECKING
 
 from acemq._util.aio import shielded
+from acemq.core.builds import HEAD_START, UNREADABLE_AFTER
 from acemq.core.transport import LostBy, NotConnected, QueueMissing, Sink, SubscriptionPhase, TransportError
 from acemq.transports.base.subscription import LeasedSubscription
 
@@ -46,6 +47,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         self._fetch_done.set()
         self._idle_poll_seconds = FIRST_POLL_SECONDS
         self._next_due_at: float | None = None
+        self._head_start_until = float("-inf")
         self._unanswered_fetch_id: str | None = None
         """Id of a fetch that has had no answer. The next fetch uses it again."""
         self._is_fetch_outdated = False
@@ -84,6 +86,10 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         """Give up an exclusive queue, so that a standby consumer can take over."""
         if self.exclusive is not None and self.queue_id is not None:
             await self.exclusive.release(self.queue_id)
+
+    def give_head_start(self) -> None:
+        """Let other consumers fetch due messages first, as this one has left a message for another build."""
+        self._head_start_until = self._clock.monotonic() + UNREADABLE_AFTER.total_seconds()
 
     def discard(self) -> None:
         """End without notifying the sink and without returning messages."""
@@ -249,10 +255,14 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
             wait = self._parts.wake_ups.poll_seconds
         else:
             wait = self._idle_poll_seconds
+        if self._next_due_at is not None:
+            now = self._clock.monotonic()
+            due_in = max(self._next_due_at - now, 0.001)
+            head_start = HEAD_START.total_seconds() if now < self._head_start_until else 0
+            if due_in < wait + head_start:  # A poll around that time would take the head start away.
+                wait = due_in + head_start
         if self.exclusive is not None:
             wait = min(wait, self.exclusive.seconds_to_renewal())
-        if self._next_due_at is not None:
-            wait = min(wait, max(self._next_due_at - self._clock.monotonic(), 0.001))
         return wait
 
     def _standby_seconds(self) -> float | None:
