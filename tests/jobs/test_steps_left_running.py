@@ -12,6 +12,7 @@ from sqlalchemy import create_engine, insert, select
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
 
 from acemq import Depends, FatalError, JobContext, Jobs, MemoryJobStore, RetryPolicy, Saga, current_job
+from acemq.errors import JobError
 from acemq.jobs.worker.workflow.journal import Journal
 from tests.jobs.program import AT_ONCE
 from tests.jobs.simulation import Link
@@ -100,9 +101,16 @@ async def start_with_session(sim, calls, ship, then):
     return handle
 
 
-@pytest.mark.parametrize(("seconds", "first"), [(6, ["ship", "release"]), (99, ["release"])])
-@pytest.mark.parametrize(("then", "last", "state"), [("returns", "commit", "succeeded"), ("fails", "rollback", "dead")])
-async def test_dependencies_wait_for_a_running_step_until_the_time_limit(sim, seconds, first, then, last, state):
+@pytest.mark.parametrize(
+    ("seconds", "then", "expected", "state"),
+    [
+        (6, "returns", ["ship", "release", "commit"], "succeeded"),
+        (6, "fails", ["ship", "release", "rollback"], "dead"),
+        (99, "returns", ["release", "rollback"], "dead"),
+        (99, "fails", ["release", "rollback"], "dead"),
+    ],
+)
+async def test_dependencies_wait_for_a_running_step_until_the_time_limit(sim, seconds, then, expected, state):
     calls = []
 
     async def ship():
@@ -115,7 +123,7 @@ async def test_dependencies_wait_for_a_running_step_until_the_time_limit(sim, se
 
     handle = await start_with_session(sim, calls, ship, then)
     await sim.advance(13)
-    assert (calls, (await handle.get()).state) == ([*first, last], state)
+    assert (calls, (await handle.get()).state) == (expected, state)
 
 
 @pytest.mark.parametrize("is_async", [False, True])
@@ -134,7 +142,7 @@ async def test_no_dependency_commits_beside_the_thread_of_a_step(sim, is_async, 
             await sim.advance(3)
     finally:
         go_on.set()
-    await until(lambda: calls == ["rollback" if is_abandoned else "commit"])
+    await until(lambda: calls == ["rollback" if is_abandoned or is_async else "commit"])
 
 
 async def test_the_result_of_a_task_counts_if_a_step_that_was_left_running_cannot_be_recorded(sim):
@@ -252,6 +260,40 @@ async def test_a_failed_step_does_not_cut_the_transaction_of_another_in_two(sim,
     await sim.advance(9)
     with engine.connect() as connection:
         assert sorted(connection.scalars(select(Entry.cents))) == [-5, 5]
+    engine.dispose()
+
+
+async def test_a_step_that_was_not_known_to_use_the_session_commits_nothing_and_runs_again(sim):
+    engine, refusals = create_engine("sqlite://"), []
+    Base.metadata.create_all(engine)
+    with engine.begin() as connection:
+        connection.execute(insert(Entry).values(cents=0))
+
+    async def session():
+        with Session(engine) as session:
+            yield session
+
+    async def book(parts):
+        parts["entry"].cents = -5
+        await sim.sleep(6)
+        parts["session"].add(Entry(cents=5))
+        try:
+            parts["session"].commit()
+        except JobError as error:
+            refusals.append(str(error).partition(";")[0])
+            raise
+
+    @sim.jobs.task("t", retry=AT_ONCE)
+    async def task(job: JobContext, session=Depends(session)):
+        parts = {"session": session, "entry": session.scalar(select(Entry))}
+        await asyncio.gather(job.step("book", book, parts), job.step("mail", fail_once, job))
+
+    await task.enqueue()
+    await sim.jobs.work("default")
+    await sim.advance(20)
+    with engine.connect() as connection:
+        assert sorted(connection.scalars(select(Entry.cents))) == [-5, 5]
+    assert refusals == ["step 'book' uses the session of a handler that has ended"]
     engine.dispose()
 
 

@@ -122,6 +122,7 @@ class JobRun:
     """The records of the job, if the check of its version has read them."""
     branches: Branches | None = None
     _workflow: Workflow | None = None
+    _dependencies: Sequence[object] = ()
     transaction: _Transaction | None = None
     """The handler's own transaction, in which it has recorded the end of the job."""
     _finish: FinishInSession | None = None
@@ -190,6 +191,7 @@ class JobRun:
         self.is_over = True
         self._stop_timer()
         self._task = None  # its context refers to the run, and would keep the arguments in memory
+        self._dependencies = ()
         if self._workflow is not None:
             self._workflow.turns.close()
             self._workflow.steps.abandon()
@@ -336,6 +338,7 @@ class JobRun:
             value = await self.until_suspended(task.function, *first, **self.arguments)
         elif task.is_async and dependencies is not None:
             values: list[object] = [context]
+            self._dependencies = values
             value = await dependencies.run(partial(_guarded, values, self._call_async), first, values, self._succeeded)
         elif task.defaults.process and self._worker.children is not None:
             try:
@@ -346,7 +349,7 @@ class JobRun:
         elif dependencies is None:
             value = await self._call_in_thread(partial(self._call_plain, context, *first))
         else:
-            values = [context]
+            self._dependencies = values = [context]
             call = partial(_guarded, values, self._call_plain, context)
             loop = self._worker.loop
             run = partial(dependencies.run_in_thread, call, first, values, self._succeeded, loop)
@@ -369,7 +372,10 @@ class JobRun:
         except BaseException:
             await self._finish_running_steps()
             raise
+        late_steps = () if self._workflow is None else self._workflow.steps.running
         await self._finish_running_steps()
+        if late_steps and any(step.has_used_session and step.was_cut_short for step in late_steps):
+            raise asyncio.CancelledError  # The session must not commit half of a step.
         return result
 
     async def _finish_running_steps(self) -> None:
@@ -377,17 +383,25 @@ class JobRun:
 
         After `finish_in` it cannot: the record of an inner step may wait for the lock that the cleanup releases.
         """
-        if self._workflow is None or self.is_finishing:
+        if self._workflow is None or not _has_sqlalchemy():
             return
-        if _has_sqlalchemy():
-            from acemq.jobs.worker.sessions import note_session_arguments
+        from acemq.jobs.worker.late_steps import mark_session_users
 
-            note_session_arguments(self._workflow.steps.running)
-        if self._workflow.steps.session_users:
-            await self._workflow.steps.finish_session_users()
+        steps = self._workflow.steps
+        mark_session_users(steps.running, self._dependencies)
+        if must_wait := steps.session_users and not self.is_finishing:
+            await steps.finish_session_users()
             if self.cancelled not in (None, CancelReason.SHUTDOWN):
                 await self.wait_for_threads()
+        self._close_sessions_to_steps()
+        if must_wait:
             self._raise_fault()
+
+    def _close_sessions_to_steps(self) -> None:
+        if (workflow := self._workflow) is not None and workflow.steps.running and _has_sqlalchemy():
+            from acemq.jobs.worker.late_steps import close_sessions_to
+
+            close_sessions_to(workflow.steps.running, self._dependencies)
 
     async def until_suspended(
         self, function: Callable[..., Awaitable[object]], /, *args: object, **kwargs: object
@@ -432,6 +446,7 @@ class JobRun:
             return None
         finally:
             context.close()
+            self._close_sessions_to_steps()
             self._raise_fault()
 
     def _raise_fault(self) -> None:

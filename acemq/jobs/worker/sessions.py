@@ -2,13 +2,9 @@
 
 from __future__ import annotations
 
-import inspect
 import re
 import sys
-from collections.abc import Iterable, Iterator
-from contextlib import suppress
-from functools import partial
-from typing import cast
+from collections.abc import Iterable
 from weakref import WeakSet
 
 from sqlalchemy import Connection, event
@@ -16,15 +12,13 @@ from sqlalchemy.orm import ORMExecuteState, Session
 
 from acemq._drivers.sql.caller_transaction import is_outside_transaction
 from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
-from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
+from acemq.jobs.worker.workflow.steps import RUNNING_STEP
 
 _WRITE = re.compile(r"(^|[\n();/])[ \t]*(INSERT|UPDATE|DELETE|MERGE|REPLACE INTO|CALL)\s", re.IGNORECASE)
 """A verb that begins a statement, also after a comment or within `WITH`."""
 _GUARDED: WeakSet[Session | Connection] = WeakSet()
 _FINISH = "acemq.finish"
 """Key in the `info` of a session."""
-_SEARCH_DEPTH = 3
-"""This leads from the call of a step through its function and a repository to the session."""
 
 
 class FinishInSession:
@@ -32,7 +26,7 @@ class FinishInSession:
 
     def __init__(self, within: object) -> None:
         self.is_undecided = False
-        session = _session_of(within() if callable(within) else within)  # A scoped session gives its current one.
+        session = session_of(within() if callable(within) else within)  # A scoped session gives its current one.
         if session is not None and not isinstance(session.bind, Connection):  # The connection's owner may commit.
             self.is_undecided = True
             if _FINISH not in session.info:
@@ -54,7 +48,7 @@ def guard_writes(dependencies: Iterable[object]) -> None:
     for each in dependencies:
         if isinstance(connection := _sync_part(each, "sync_connection"), Connection):
             _guard(connection)
-        elif (session := _session_of(each)) and session not in _GUARDED:
+        elif (session := session_of(each)) and session not in _GUARDED:
             _GUARDED.add(session)
             event.listen(session, "after_begin", _after_begin)
             event.listen(session, "after_transaction_create", _note_use)
@@ -78,41 +72,9 @@ def _guard(connection: Connection) -> None:
         event.listen(connection, "after_cursor_execute", _after_statement)
 
 
-def note_session_arguments(steps: Iterable[Step]) -> None:
-    """A step that was given a session may change the objects in it, and the session has no event for that."""
-    for step in steps:
-        sessions = filter(None, map(_session_of, _values_within(step.call, _SEARCH_DEPTH)))
-        if any(session in _GUARDED and session.identity_map for session in sessions):
-            _note_user(step)
-
-
-def _values_within(value: object, depth: int) -> Iterator[object]:
-    yield value
-    if depth:
-        with suppress(Exception):  # An object may have slots, or be a proxy without a target.
-            for part in _parts_of(value):
-                yield from _values_within(part, depth - 1)
-
-
-def _parts_of(value: object) -> list[object]:
-    """Return the arguments, enclosed variables or attributes."""
-    if isinstance(value, partial):
-        call = cast("partial[object]", value)
-        return [call.func, *call.args, *call.keywords.values()]
-    if inspect.ismethod(value):
-        return [value.__self__]
-    named = inspect.getclosurevars(value).nonlocals if inspect.isfunction(value) else vars(value)
-    return list(named.values())
-
-
 def _note_use(*_: object) -> None:
-    _note_user(RUNNING_STEP.get())
-
-
-def _note_user(step: Step | None) -> None:
-    while step is not None:
-        step.has_used_session = True
-        step = step.outer
+    if (step := RUNNING_STEP.get()) is not None:
+        step.mark_as_session_user()
 
 
 def _after_statement(connection: Connection, cursor: object, statement: str, *_: object) -> None:
@@ -127,7 +89,7 @@ def _may_roll_back(connection: Connection) -> bool:
     return connection.dialect.name == "postgresql" or not is_outside_transaction(driver)
 
 
-def _session_of(value: object) -> Session | None:
+def session_of(value: object) -> Session | None:
     return session if isinstance(session := _sync_part(value, "sync_session"), Session) else None
 
 

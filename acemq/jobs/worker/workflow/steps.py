@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import copy
 import inspect
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Sequence
 from concurrent.futures import Future
 from contextlib import AbstractContextManager, contextmanager, suppress
 from contextvars import ContextVar
@@ -76,9 +76,18 @@ class Step(WorkflowCall):
     failed_at: datetime | None = None
     """The time of its last failure in this run, if it is to run again."""
     is_running: bool = False
+    was_cut_short: bool = False
+    """The cancellation of the run has ended it without a result."""
     has_used_session: bool = False
     """Whether it has used a session or connection that is a dependency of the handler."""
+    closed_sessions: Sequence[object] = ()
+    """The handler's sessions that were cleaned up while it ran, and may have held a part of its work."""
     codec: StepCodec = field(init=False)
+
+    def mark_as_session_user(self) -> None:
+        self.has_used_session = True
+        if self.outer is not None:
+            self.outer.mark_as_session_user()
 
 
 class Steps:
@@ -214,6 +223,9 @@ class Steps:
         try:
             with self.enqueueing_once(step.name):
                 yield
+        except BaseException:
+            step.was_cut_short = self._run.cancelled is not None and step.name not in self._journal.entries
+            raise
         finally:
             step.is_running = False
             self._returns.pop(step).set_result(None)
