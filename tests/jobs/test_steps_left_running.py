@@ -3,6 +3,7 @@
 import asyncio
 import threading
 from contextlib import suppress
+from contextvars import ContextVar
 from dataclasses import dataclass
 from datetime import timedelta
 from inspect import iscoroutinefunction
@@ -211,7 +212,7 @@ class Entry(Base):
 
 
 @pytest.mark.parametrize("first_use", ["add", "execute", "change"])
-@pytest.mark.parametrize("way", ["argument", "closure", "method"])
+@pytest.mark.parametrize("way", ["argument", "closure", "method", "dict"])
 async def test_a_failed_step_does_not_cut_the_transaction_of_another_in_two(sim, first_use, way):
     engine = create_engine("sqlite://")
     Base.metadata.create_all(engine)
@@ -230,6 +231,9 @@ async def test_a_failed_step_does_not_cut_the_transaction_of_another_in_two(sim,
         await sim.sleep(6)
         session.add(Entry(cents=5))
         session.commit()
+
+    async def book_from(parts):
+        await book(**parts)
 
     @dataclass
     class Ledger:
@@ -253,6 +257,7 @@ async def test_a_failed_step_does_not_cut_the_transaction_of_another_in_two(sim,
             await book(session, entry)
 
         calls = {"argument": (book, session, entry), "closure": (closure,), "method": (Ledger(session).book, entry)}
+        calls["dict"] = (book_from, {"session": session, "entry": entry})
         await asyncio.gather(job.step("book", *calls[way]), job.step("mail", mail))
 
     await task.enqueue()
@@ -264,7 +269,7 @@ async def test_a_failed_step_does_not_cut_the_transaction_of_another_in_two(sim,
 
 
 async def test_a_step_that_was_not_known_to_use_the_session_commits_nothing_and_runs_again(sim):
-    engine, refusals = create_engine("sqlite://"), []
+    engine, refusals, hidden = create_engine("sqlite://"), [], ContextVar("hidden")
     Base.metadata.create_all(engine)
     with engine.begin() as connection:
         connection.execute(insert(Entry).values(cents=0))
@@ -273,11 +278,12 @@ async def test_a_step_that_was_not_known_to_use_the_session_commits_nothing_and_
         with Session(engine) as session:
             yield session
 
-    async def book(parts):
+    async def book():
+        parts = hidden.get()
         parts["entry"].cents = -5
         await sim.sleep(6)
-        parts["session"].add(Entry(cents=5))
         try:
+            parts["session"].add(Entry(cents=5))
             parts["session"].commit()
         except JobError as error:
             refusals.append(str(error).partition(";")[0])
@@ -285,8 +291,8 @@ async def test_a_step_that_was_not_known_to_use_the_session_commits_nothing_and_
 
     @sim.jobs.task("t", retry=AT_ONCE)
     async def task(job: JobContext, session=Depends(session)):
-        parts = {"session": session, "entry": session.scalar(select(Entry))}
-        await asyncio.gather(job.step("book", book, parts), job.step("mail", fail_once, job))
+        hidden.set({"session": session, "entry": session.scalar(select(Entry))})
+        await asyncio.gather(job.step("book", book), job.step("mail", fail_once, job))
 
     await task.enqueue()
     await sim.jobs.work("default")
@@ -295,6 +301,31 @@ async def test_a_step_that_was_not_known_to_use_the_session_commits_nothing_and_
         assert sorted(connection.scalars(select(Entry.cents))) == [-5, 5]
     assert refusals == ["step 'book' uses the session of a handler that has ended"]
     engine.dispose()
+
+
+async def test_the_session_of_a_plain_task_waits_for_a_step_in_another_thread(sim):
+    calls, has_begun, go_on = [], threading.Event(), threading.Event()
+
+    def session():
+        yield Session()
+        calls.append("commit")
+
+    def ship(session):
+        session.begin()
+        has_begun.set()
+        go_on.wait()
+        calls.append("ship")
+
+    @sim.jobs.task("t")
+    def task(job: JobContext, session=Depends(session)):
+        threading.Thread(target=job.step_sync, args=("ship", ship, session)).start()
+        has_begun.wait()
+        threading.Timer(0.1, go_on.set).start()
+
+    await task.enqueue()
+    await sim.jobs.work("default")
+    await until(lambda: len(calls) == 2)
+    assert calls == ["ship", "commit"]
 
 
 async def start_order(sim, calls, ship, then):

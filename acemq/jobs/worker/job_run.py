@@ -61,6 +61,7 @@ if TYPE_CHECKING:
     from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
     from sqlalchemy.orm import Session
 
+    from acemq.jobs.worker.late_steps import LateSteps
     from acemq.jobs.worker.left_jobs import LeftJobs
     from acemq.jobs.worker.sessions import FinishInSession
 
@@ -370,38 +371,22 @@ class JobRun:
         except GeneratorExit:  # The garbage collector ends a handler that was left behind.
             raise
         except BaseException:
-            await self._finish_running_steps()
+            if late_steps := self._late_steps():
+                await late_steps.finish(will_commit=False)
+                self._raise_fault()
             raise
-        late_steps = () if self._workflow is None else self._workflow.steps.running
-        await self._finish_running_steps()
-        if late_steps and any(step.has_used_session and step.was_cut_short for step in late_steps):
-            raise asyncio.CancelledError  # The session must not commit half of a step.
+        if late_steps := self._late_steps():
+            await late_steps.finish(will_commit=is_success(result))
+            self._raise_fault()
         return result
 
-    async def _finish_running_steps(self) -> None:
-        """A step may outlast the handler. The cleanup of a session waits for it, or would cut its work in two.
+    def _late_steps(self) -> LateSteps | None:
+        """Return the steps that have outlasted the handler, if they could use a session of it."""
+        if (workflow := self._workflow) is None or not (workflow.steps.running and _has_sqlalchemy()):
+            return None
+        from acemq.jobs.worker.late_steps import LateSteps
 
-        After `finish_in` it cannot: the record of an inner step may wait for the lock that the cleanup releases.
-        """
-        if self._workflow is None or not _has_sqlalchemy():
-            return
-        from acemq.jobs.worker.late_steps import mark_session_users
-
-        steps = self._workflow.steps
-        mark_session_users(steps.running, self._dependencies)
-        if must_wait := steps.session_users and not self.is_finishing:
-            await steps.finish_session_users()
-            if self.cancelled not in (None, CancelReason.SHUTDOWN):
-                await self.wait_for_threads()
-        self._close_sessions_to_steps()
-        if must_wait:
-            self._raise_fault()
-
-    def _close_sessions_to_steps(self) -> None:
-        if (workflow := self._workflow) is not None and workflow.steps.running and _has_sqlalchemy():
-            from acemq.jobs.worker.late_steps import close_sessions_to
-
-            close_sessions_to(workflow.steps.running, self._dependencies)
+        return LateSteps(self, workflow.steps, self._dependencies)
 
     async def until_suspended(
         self, function: Callable[..., Awaitable[object]], /, *args: object, **kwargs: object
@@ -436,6 +421,7 @@ class JobRun:
 
     def _call_plain(self, context: JobContext, /, *first: object, **dependencies: object) -> object:
         assert isinstance(context, PlainContext)
+        result, has_failed = None, False
         try:
             result = self.task.function(*first, **self.arguments, **dependencies)
             if context.coroutines and inspect.isawaitable(result):
@@ -444,9 +430,13 @@ class JobRun:
             return result
         except Suspended:
             return None
+        except BaseException:
+            has_failed = True
+            raise
         finally:
             context.close()
-            self._close_sessions_to_steps()
+            if self._dependencies and (late_steps := self._late_steps()):
+                late_steps.finish_sync(will_commit=not has_failed and is_success(result))
             self._raise_fault()
 
     def _raise_fault(self) -> None:

@@ -1,46 +1,92 @@
 """Keeps the cleanup of a handler's session from cutting the work of a step that still runs in two.
 
 The cleanup cannot wait for every step, as one may need the locks that it releases. It waits for the steps that are
-known to use the session. Any other step fails if it turns to a session whose state the cleanup has dropped.
+known to use the session. After a failure, any other step is refused a session whose objects the cleanup has dropped,
+and runs again with the retry.
 """
 
 from __future__ import annotations
 
+import asyncio
 import inspect
 from collections.abc import Iterable, Iterator
+from concurrent import futures
 from contextlib import suppress
 from functools import partial
-from typing import cast
+from typing import TYPE_CHECKING, cast
 
 from sqlalchemy import event
-from sqlalchemy.orm import Session
+from sqlalchemy.orm import ORMExecuteState, Session
 
-from acemq.errors import JobError
+from acemq.errors import JobError, JobStoppedError
+from acemq.jobs.context import CancelReason, JobContext
 from acemq.jobs.worker.sessions import session_of
-from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
+from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Steps
+
+if TYPE_CHECKING:
+    from acemq.jobs.worker.job_run import JobRun
 
 _SEARCH_DEPTH = 3
 """This leads from the call of a step through its function and a repository to the session."""
 
 
-def mark_session_users(steps: Iterable[Step], dependencies: Iterable[object]) -> None:
-    """A step that was given a session may change the objects in it, and the session has no event for that."""
-    loaded = [session for session in _sessions_among(dependencies) if session.identity_map]
-    for step in steps:
-        if any(session in loaded for session in _sessions_among(_values_within(step.call, _SEARCH_DEPTH))):
-            step.mark_as_session_user()
+class LateSteps:
+    """The steps that still run when their handler has ended."""
+
+    def __init__(self, run: JobRun, steps: Steps, dependencies: Iterable[object]) -> None:
+        self._run = run
+        self._steps = steps
+        self._late = steps.running
+        self._sessions = _sessions_among(dependencies)
+
+    async def finish(self, *, will_commit: bool) -> None:
+        """Return when the sessions may be cleaned up."""
+        if self._must_wait():
+            await self._steps.finish_session_users()
+            if self._run.cancelled not in (None, CancelReason.SHUTDOWN):
+                await self._run.wait_for_threads()
+        if not will_commit:
+            self._close_sessions()
+        elif self._has_half_step:
+            raise asyncio.CancelledError
+
+    def finish_sync(self, *, will_commit: bool) -> None:
+        while self._must_wait():
+            futures.wait(self._steps.session_users)
+        if not will_commit:
+            self._close_sessions()
+        elif self._has_half_step:
+            raise JobStoppedError(self._run.cancelled or CancelReason.SHUTDOWN)
+
+    def _must_wait(self) -> bool:
+        """After `finish_in`, the record of an inner step may wait for the lock that the cleanup releases."""
+        self._mark_session_users()
+        return bool(self._steps.session_users) and not self._run.is_finishing
+
+    def _mark_session_users(self) -> None:
+        """A step that was given a session may change the objects in it, and the session has no event for that."""
+        if loaded := {session for session in self._sessions if session.identity_map}:
+            for step in self._late:
+                if loaded.intersection(_sessions_among(_values_within(step.call, _SEARCH_DEPTH))):
+                    step.mark_as_session_user()
+
+    @property
+    def _has_half_step(self) -> bool:
+        return any(step.has_used_session and step.was_cut_short for step in self._late)
+
+    def _close_sessions(self) -> None:
+        """SQLAlchemy lets a closed session begin anew, and a step would then commit only the rest of its work."""
+        with_objects = [session for session in self._sessions if session.identity_map or session.new]
+        for step in self._steps.running:
+            step.closed_sessions = self._sessions if step.has_used_session else with_objects
+        for session in self._sessions:
+            event.listen(session, "do_orm_execute", _before_execute)
+            for name in ("before_attach", "before_flush", "before_commit"):
+                event.listen(session, name, _refuse_if_closed)
 
 
-def close_sessions_to(steps: Iterable[Step], dependencies: Iterable[object]) -> None:
-    """SQLAlchemy lets a closed session begin anew, and a step would then commit only the rest of its work."""
-    sessions = _sessions_among(dependencies)
-    for step in steps:
-        step.closed_sessions = [each for each in sessions if each.identity_map or each.new or step.has_used_session]
-    for session in sessions:
-        if not event.contains(session, "before_commit", _refuse_if_closed):
-            event.listen(session, "before_commit", _refuse_if_closed)
-            event.listen(session, "before_flush", _refuse_if_closed)
-            event.listen(session, "do_orm_execute", lambda state: _refuse_if_closed(state.session))
+def _before_execute(state: ORMExecuteState) -> None:
+    _refuse_if_closed(state.session)
 
 
 def _refuse_if_closed(session: Session, *_: object) -> None:
@@ -60,18 +106,22 @@ def _sessions_among(values: Iterable[object]) -> list[Session]:
 
 def _values_within(value: object, depth: int) -> Iterator[object]:
     yield value
-    if depth:
+    if depth and not isinstance(value, JobContext):  # The context leads to every dependency.
         with suppress(Exception):  # An object may have slots, or be a proxy without a target.
             for part in _parts_of(value):
                 yield from _values_within(part, depth - 1)
 
 
 def _parts_of(value: object) -> list[object]:
-    """Return the arguments, enclosed variables or attributes."""
+    """Return the arguments, enclosed variables, items or attributes."""
     if isinstance(value, partial):
         call = cast("partial[object]", value)
         return [call.func, *call.args, *call.keywords.values()]
     if inspect.ismethod(value):
         return [value.__self__]
+    if isinstance(value, dict):
+        return list(cast("dict[object, object]", value).values())
+    if isinstance(value, list | tuple):
+        return list(cast("Iterable[object]", value))
     named = inspect.getclosurevars(value).nonlocals if inspect.isfunction(value) else vars(value)
     return list(named.values())
