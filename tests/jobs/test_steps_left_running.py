@@ -328,6 +328,34 @@ async def test_the_session_of_a_plain_task_waits_for_a_step_in_another_thread(si
     assert calls == ["ship", "commit"]
 
 
+@pytest.mark.parametrize(("last_call", "warnings"), [("connection", 1), ("flush", 1), ("commit", 0)])
+async def test_a_step_that_leaves_its_writes_uncommitted_is_warned_of_once(
+    sim, caplog, monkeypatch, last_call, warnings
+):
+    monkeypatch.setattr("acemq.jobs.worker.sessions._WARNED", set())
+    engine = create_engine("sqlite://")
+    Base.metadata.create_all(engine)
+
+    async def session():
+        with Session(engine) as session:
+            yield session
+
+    async def book(session, cents):
+        session.add(Entry(cents=cents))
+        getattr(session, last_call)()
+
+    @sim.jobs.task("t")
+    async def task(job: JobContext, session=Depends(session)):
+        await job.step("debit", book, session, -5)
+        await job.step("credit", book, session, 5)
+
+    handle = await task.enqueue()
+    await sim.jobs.work("default")
+    await sim.advance(1)
+    assert (await sim.state(handle), caplog.text.count("uncommitted changes")) == (("succeeded", 1), warnings)
+    engine.dispose()
+
+
 async def start_order(sim, calls, ship, then):
     """Start a saga whose second step has ten seconds, and leaves `ship` running."""
     tasks = []

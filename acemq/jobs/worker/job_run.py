@@ -123,7 +123,7 @@ class JobRun:
     """The records of the job, if the check of its version has read them."""
     branches: Branches | None = None
     _workflow: Workflow | None = None
-    _dependencies: Sequence[object] = ()
+    dependencies: Sequence[object] = ()
     transaction: _Transaction | None = None
     """The handler's own transaction, in which it has recorded the end of the job."""
     _finish: FinishInSession | None = None
@@ -192,7 +192,7 @@ class JobRun:
         self.is_over = True
         self._stop_timer()
         self._task = None  # its context refers to the run, and would keep the arguments in memory
-        self._dependencies = ()
+        self.dependencies = ()
         if self._workflow is not None:
             self._workflow.turns.close()
             self._workflow.steps.abandon()
@@ -339,7 +339,7 @@ class JobRun:
             value = await self.until_suspended(task.function, *first, **self.arguments)
         elif task.is_async and dependencies is not None:
             values: list[object] = [context]
-            self._dependencies = values
+            self.dependencies = values
             value = await dependencies.run(partial(_guarded, values, self._call_async), first, values, self._succeeded)
         elif task.defaults.process and self._worker.children is not None:
             try:
@@ -350,7 +350,7 @@ class JobRun:
         elif dependencies is None:
             value = await self._call_in_thread(partial(self._call_plain, context, *first))
         else:
-            self._dependencies = values = [context]
+            self.dependencies = values = [context]
             call = partial(_guarded, values, self._call_plain, context)
             loop = self._worker.loop
             run = partial(dependencies.run_in_thread, call, first, values, self._succeeded, loop)
@@ -386,7 +386,7 @@ class JobRun:
             return None
         from acemq.jobs.worker.late_steps import LateSteps
 
-        return LateSteps(self, workflow.steps, self._dependencies)
+        return LateSteps(self, workflow.steps, self.dependencies)
 
     async def until_suspended(
         self, function: Callable[..., Awaitable[object]], /, *args: object, **kwargs: object
@@ -435,7 +435,7 @@ class JobRun:
             raise
         finally:
             context.close()
-            if self._dependencies and (late_steps := self._late_steps()):
+            if self.dependencies and (late_steps := self._late_steps()):
                 late_steps.finish_sync(will_commit=not has_failed and is_success(result))
             self._raise_fault()
 

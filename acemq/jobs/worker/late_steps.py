@@ -20,7 +20,7 @@ from sqlalchemy.orm import ORMExecuteState, Session
 
 from acemq.errors import JobError, JobStoppedError
 from acemq.jobs.context import CancelReason, JobContext
-from acemq.jobs.worker.sessions import session_of
+from acemq.jobs.worker.sessions import sessions_among
 from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Steps
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ class LateSteps:
         self._run = run
         self._steps = steps
         self._late = steps.running
-        self._sessions = _sessions_among(dependencies)
+        self._sessions = sessions_among(dependencies)
 
     async def finish(self, *, will_commit: bool) -> None:
         """Return when the sessions may be cleaned up."""
@@ -67,7 +67,7 @@ class LateSteps:
         """A step that was given a session may change the objects in it, and the session has no event for that."""
         if loaded := {session for session in self._sessions if session.identity_map}:
             for step in self._late:
-                if loaded.intersection(_sessions_among(_values_within(step.call, _SEARCH_DEPTH))):
+                if loaded.intersection(sessions_among(_values_within(step.call, _SEARCH_DEPTH))):
                     step.mark_as_session_user()
 
     @property
@@ -98,10 +98,6 @@ def _refuse_if_closed(session: Session, *_: object) -> None:
                 "let the handler wait for the step, or give the step a session of its own"
             )
         step = step.outer
-
-
-def _sessions_among(values: Iterable[object]) -> list[Session]:
-    return [session for each in values if (session := session_of(each)) is not None]
 
 
 def _values_within(value: object, depth: int) -> Iterator[object]:

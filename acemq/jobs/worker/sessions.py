@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import logging
 import re
 import sys
 from collections.abc import Iterable
+from contextlib import suppress
 from weakref import WeakSet
 
 from sqlalchemy import Connection, event
@@ -12,11 +14,15 @@ from sqlalchemy.orm import ORMExecuteState, Session
 
 from acemq._drivers.sql.caller_transaction import is_outside_transaction
 from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
-from acemq.jobs.worker.workflow.steps import RUNNING_STEP
+from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
+
+log = logging.getLogger("acemq")
 
 _WRITE = re.compile(r"(^|[\n();/])[ \t]*(INSERT|UPDATE|DELETE|MERGE|REPLACE INTO|CALL)\s", re.IGNORECASE)
 """A verb that begins a statement, also after a comment or within `WITH`."""
 _GUARDED: WeakSet[Session | Connection] = WeakSet()
+_WARNED: set[str] = set()
+"""Each task gets one warning of open writes."""
 _FINISH = "acemq.finish"
 """Key in the `info` of a session."""
 
@@ -26,7 +32,7 @@ class FinishInSession:
 
     def __init__(self, within: object) -> None:
         self.is_undecided = False
-        session = session_of(within() if callable(within) else within)  # A scoped session gives its current one.
+        session = _session_of(within() if callable(within) else within)  # A scoped session gives its current one.
         if session is not None and not isinstance(session.bind, Connection):  # The connection's owner may commit.
             self.is_undecided = True
             if _FINISH not in session.info:
@@ -48,7 +54,7 @@ def guard_writes(dependencies: Iterable[object]) -> None:
     for each in dependencies:
         if isinstance(connection := _sync_part(each, "sync_connection"), Connection):
             _guard(connection)
-        elif (session := session_of(each)) and session not in _GUARDED:
+        elif (session := _session_of(each)) and session not in _GUARDED:
             _GUARDED.add(session)
             event.listen(session, "after_begin", _after_begin)
             event.listen(session, "after_transaction_create", _note_use)
@@ -81,6 +87,29 @@ def _after_statement(connection: Connection, cursor: object, statement: str, *_:
     """Before the first write, a rollback loses nothing. A handler may well catch the error of a duplicate there."""
     if _WRITE.search(statement) and _may_roll_back(connection):
         refuse_commit_after_rollback(connection)
+        if (step := RUNNING_STEP.get()) is not None and not is_outside_transaction(
+            connection.connection.driver_connection
+        ):
+            step.written_in = connection.get_transaction()
+
+
+def warn_of_open_writes(task: str, step: Step, dependencies: Iterable[object]) -> None:
+    """The step is about to be recorded, so no retry will repeat what a rollback drops."""
+    is_unflushed = False
+    with suppress(RuntimeError):  # A step in another thread changes its session meanwhile.
+        is_unflushed = any(each.new or each.dirty or each.deleted for each in sessions_among(dependencies))
+    if task not in _WARNED and (is_unflushed or (step.written_in is not None and step.written_in.is_active)):
+        _WARNED.add(task)
+        log.warning(
+            "step %r of task %r has ended with uncommitted changes in its session. If the run fails later, they are "
+            "lost, as the retry skips the step. Commit inside the step",
+            step.name,
+            task,
+        )
+
+
+def sessions_among(values: Iterable[object]) -> list[Session]:
+    return [session for each in values if (session := _session_of(each)) is not None]
 
 
 def _may_roll_back(connection: Connection) -> bool:
@@ -89,7 +118,7 @@ def _may_roll_back(connection: Connection) -> bool:
     return connection.dialect.name == "postgresql" or not is_outside_transaction(driver)
 
 
-def session_of(value: object) -> Session | None:
+def _session_of(value: object) -> Session | None:
     return session if isinstance(session := _sync_part(value, "sync_session"), Session) else None
 
 

@@ -39,6 +39,8 @@ from acemq.jobs.worker.workflow.turns import MOMENT_SECONDS, PATIENCE_SECONDS, B
 from acemq.jobs.worker.workflow.waits import Wait
 
 if TYPE_CHECKING:
+    from sqlalchemy import Transaction
+
     from acemq.jobs.worker.job_run import JobRun
 
 MAX_EQUAL_RETRY_NOTES = 20
@@ -80,6 +82,8 @@ class Step(WorkflowCall):
     """The cancellation of the run has ended it without a result."""
     has_used_session: bool = False
     """Whether it has used a session or connection that is a dependency of the handler."""
+    written_in: Transaction | None = None
+    """The transaction of its last write through such a dependency."""
     closed_sessions: Sequence[object] = ()
     """The handler's sessions that were cleaned up while it ran, and may have held a part of its work."""
     codec: StepCodec = field(init=False)
@@ -263,6 +267,10 @@ class Steps:
     async def conclude(self, step: Step, outcome: CallOutcome) -> CallOutcome | None:
         """Record how an attempt has ended. Returns `None` if the step is to run again."""
         if outcome.error is None:
+            if step.has_used_session and self._run.transaction is None:
+                from acemq.jobs.worker.sessions import warn_of_open_writes
+
+                warn_of_open_writes(self._run.task.name, step, self._run.dependencies)
             return CallOutcome(await self.record(step.name, outcome.value, step.codec))
         for name in step.inner:
             self._names.free(name)
