@@ -53,7 +53,7 @@ class SqlTopology:
         on_change: Callable[[bool], None],
         request_cleanup: Callable[[], None],
     ) -> None:
-        """`on_change` is called when the routes have changed, with whether the database had lost declarations."""
+        """`on_change` is called when the routes have changed, with whether the database had lost shared declarations."""
         self._reconnector = reconnector
         self._database = reconnector.database
         self._loop = asyncio.get_running_loop()
@@ -123,7 +123,7 @@ class SqlTopology:
 
     async def _read_topology(self) -> tuple[RoutingTable, bool]:
         """Load the topology, and declare again what the database has lost. Also returns whether it had lost
-        something."""
+        more than private queues, whose consumers notice their new ids."""
 
         known = self._known_routes
 
@@ -136,7 +136,8 @@ class SqlTopology:
         if is_intact:
             return routes, False
         where = self._database.address.endpoint
-        if has_marker and not self.is_being_restored:
+        is_only_private = has_marker and not self.is_being_restored
+        if is_only_private:
             log.warning(
                 "another program has removed a private queue of this one from %s, as happens after a minute in which "
                 "a program is frozen or cut off; it is declared again, and other queues are not affected",
@@ -161,7 +162,7 @@ class SqlTopology:
                     "%s does not accept all declarations yet; trying again after its next change: %s", where, error
                 )
         self._wake_ups.notify_topology_changed()
-        return routes, True
+        return routes, not is_only_private
 
     def _is_intact(self, connection: Any, routes: RoutingTable) -> bool:
         """Whether the database still has what this transport declared."""

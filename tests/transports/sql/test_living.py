@@ -302,6 +302,7 @@ async def test_a_private_queue_comes_back_after_its_owner_was_away_for_long(
 ) -> None:
     monkeypatch.setattr(topology, "OWNER_LEASE", timedelta(seconds=1))
     monkeypatch.setattr(cleanup, "OWNER_LEASE", timedelta(seconds=1))
+    caplog.set_level("INFO", "acemq")
     proxy = proxied.proxy
     got: list[int] = []
 
@@ -309,8 +310,8 @@ async def test_a_private_queue_comes_back_after_its_owner_was_away_for_long(
         got.append(message.payload)
 
     async with acemq.connect(proxied.direct) as beside, acemq.connect(proxied.url, reconnect=QUICK) as mq:
-        await mq.declare(Topology().queue("mine", auto_delete=True))
-        async with mq.consume("mine", int, take):
+        await mq.declare(Topology().queue("mine", auto_delete=True).queue("shared"))
+        async with mq.consume("mine", int, take), mq.consume("shared", int, take):
             proxy.refuse()
             proxy.cut()
 
@@ -323,6 +324,8 @@ async def test_a_private_queue_comes_back_after_its_owner_was_away_for_long(
             await beside.send("mine", 1)
             await until(lambda: got == [1])
     assert "has removed a private queue" in caplog.text
+    assert "may have been missed [queue=mine]" in caplog.text
+    assert "may have been missed [queue=shared]" not in caplog.text
     assert "restored" not in caplog.text
 
 
