@@ -53,7 +53,7 @@ class SqlTopology:
         on_change: Callable[[bool], None],
         request_cleanup: Callable[[], None],
     ) -> None:
-        """`on_change` is called when the routes have changed, with whether the database had lost shared declarations."""
+        """`on_change` is called when the routes have changed, with whether the database had lost declarations."""
         self._reconnector = reconnector
         self._database = reconnector.database
         self._loop = asyncio.get_running_loop()
