@@ -1,4 +1,4 @@
-"""A login ends with its cancellation, also if the driver drops that."""
+"""Logins that are cancelled, or whose connection ends at once."""
 
 import asyncio
 from contextlib import suppress
@@ -7,6 +7,7 @@ from unittest.mock import Mock
 import pytest
 from sqlalchemy.util import await_only
 
+import acemq
 from acemq._drivers.sql.watch.logins import log_in_on_loop
 
 
@@ -27,3 +28,15 @@ async def test_a_cancellation_that_the_driver_drops_is_raised(is_refused):
     with pytest.raises(asyncio.CancelledError):
         await login
     assert (connection.close.called, pending) == (not is_refused, set())
+
+
+async def test_a_pool_that_loses_its_new_connection_too_has_failed_transiently(mariadb_url, monkeypatch):
+    store = acemq.DbJobStore(mariadb_url, create_schema=True)
+    await store.open()
+    try:
+        monkeypatch.setattr("acemq._drivers.sql.engines.is_ended_by_server", lambda connection: True)
+        with pytest.raises(acemq.StoreUnavailableError) as raised:
+            await store.get("any")
+        assert raised.value.transient
+    finally:
+        await store.close()

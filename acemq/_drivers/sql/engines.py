@@ -200,6 +200,10 @@ def connecting() -> Generator[None]:
     try:
         with own_lookups(), unwatched():
             yield
+    except exc.InvalidRequestError as error:
+        if str(error) != "This connection is closed":  # The pool says this after two lost connections in a row.
+            raise
+        raise ConnectionError("the server has ended a new connection") from error
     except (ValueError, OverflowError) as error:
         if isinstance(error, OSError | AcemqError):  # a refused certificate is both
             raise
