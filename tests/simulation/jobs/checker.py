@@ -320,7 +320,7 @@ def steps_are_not_repeated(scenario, history):
 
     jobs.md: "calls the function, and returns after the store has committed its result"
     jobs.md: "Recorded steps outlast retries, stops, lost workers and requeues."
-    jobs.md: "**A step can run twice** if its worker is lost between the effect and the record."
+    jobs.md: "**A step can run twice** if a crash or timeout comes between effect and record."
     jobs.md: "A cancelled run records the steps that have returned, and begins no others."
     jobs.md: "tries again each second, until the job is cancelled or times out"
     """
