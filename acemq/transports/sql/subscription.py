@@ -120,6 +120,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
             queue_id = self._parts.topology.queue_id_of(self.queue)
         except QueueMissing as error:
             self._lose(self.held, LostBy.QUEUE)
+            self._has_gap = self._has_gap or self.queue_id is not None
             self._follow_queue(None)
             self._enter_phase(SubscriptionPhase.RECOVERING, f"{error}; consuming continues once it is declared")
             return
