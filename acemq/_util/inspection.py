@@ -127,3 +127,8 @@ def _members(protocol: Any) -> tuple[tuple[str, bool], ...]:
     bases: tuple[type, ...] = protocol.__mro__
     names = {name for base in bases for name in (*base.__dict__, *_written(base)) if not name.startswith("_")}
     return tuple((name, callable(getattr(protocol, name, None))) for name in sorted(names))
+
+
+def has_sqlalchemy() -> bool:
+    """Whether version 2 or later is imported. A program without our SQL stores may use version 1."""
+    return hasattr(sys.modules.get("sqlalchemy"), "Connection")

@@ -212,7 +212,7 @@ class Entry(Base):
 
 
 @pytest.mark.parametrize("first_use", ["add", "execute", "change"])
-@pytest.mark.parametrize("way", ["argument", "closure", "method", "dict"])
+@pytest.mark.parametrize("way", ["argument", "closure", "method", "slots", "dict"])
 async def test_a_failed_step_does_not_cut_the_transaction_of_another_in_two(sim, first_use, way):
     engine = create_engine("sqlite://")
     Base.metadata.create_all(engine)
@@ -235,7 +235,7 @@ async def test_a_failed_step_does_not_cut_the_transaction_of_another_in_two(sim,
     async def book_from(parts):
         await book(**parts)
 
-    @dataclass
+    @dataclass(slots=way == "slots")
     class Ledger:
         session: Session
 
@@ -257,6 +257,7 @@ async def test_a_failed_step_does_not_cut_the_transaction_of_another_in_two(sim,
             await book(session, entry)
 
         calls = {"argument": (book, session, entry), "closure": (closure,), "method": (Ledger(session).book, entry)}
+        calls["slots"] = calls["method"]
         calls["dict"] = (book_from, {"session": session, "entry": entry})
         await asyncio.gather(job.step("book", *calls[way]), job.step("mail", mail))
 
@@ -326,34 +327,6 @@ async def test_the_session_of_a_plain_task_waits_for_a_step_in_another_thread(si
     await sim.jobs.work("default")
     await until(lambda: len(calls) == 2)
     assert calls == ["ship", "commit"]
-
-
-@pytest.mark.parametrize(("last_call", "warnings"), [("connection", 1), ("flush", 1), ("commit", 0)])
-async def test_a_step_that_leaves_its_writes_uncommitted_is_warned_of_once(
-    sim, caplog, monkeypatch, last_call, warnings
-):
-    monkeypatch.setattr("acemq.jobs.worker.sessions._WARNED", set())
-    engine = create_engine("sqlite://")
-    Base.metadata.create_all(engine)
-
-    async def session():
-        with Session(engine) as session:
-            yield session
-
-    async def book(session, cents):
-        session.add(Entry(cents=cents))
-        getattr(session, last_call)()
-
-    @sim.jobs.task("t")
-    async def task(job: JobContext, session=Depends(session)):
-        await job.step("debit", book, session, -5)
-        await job.step("credit", book, session, 5)
-
-    handle = await task.enqueue()
-    await sim.jobs.work("default")
-    await sim.advance(1)
-    assert (await sim.state(handle), caplog.text.count("uncommitted changes")) == (("succeeded", 1), warnings)
-    engine.dispose()
 
 
 async def start_order(sim, calls, ship, then):

@@ -22,6 +22,8 @@ _IN_ABORTED_TRANSACTION = "25P02"
 _LOCK_TABLE_FULL = "1206"
 
 _WATCHED: WeakSet[RootTransaction] = WeakSet()
+_FOLLOWED: WeakSet[Connection] = WeakSet()
+_COMMITTED: WeakSet[RootTransaction] = WeakSet()
 _CAUGHT = "acemq.caught_error"
 """Key in the `info` of a connection: a watched transaction, and the error that may have ended it, if one was seen."""
 
@@ -40,6 +42,26 @@ def refuse_commit_after_rollback(connection: Connection) -> None:
             _check_before_commit(connection, transaction, None)
 
 
+def follow_commit(connection: Connection) -> None:
+    """Watch the open transaction, so that `is_committed` knows of it."""
+    refuse_commit_after_rollback(connection)
+    if connection not in _FOLLOWED:
+        _FOLLOWED.add(connection)
+        event.listen(connection, "commit", _note_commit)
+        event.listen(connection, "commit_twophase", _note_commit)
+
+
+def is_committed(transaction: RootTransaction) -> bool:
+    return transaction in _COMMITTED
+
+
+def _note_commit(connection: Connection, *_: object) -> None:
+    """The event comes before the commit, so an error takes the note back."""
+    _check_commit(connection)
+    if (transaction := connection.get_transaction()) is not None and not connection.invalidated:
+        _COMMITTED.add(transaction)
+
+
 def _check_before_commit(connection: Connection, transaction: RootTransaction, error: DBAPIError | None) -> None:
     connection.info[_CAUGHT] = transaction, error
     event.listen(connection, "commit", _check_commit)
@@ -48,10 +70,12 @@ def _check_before_commit(connection: Connection, transaction: RootTransaction, e
 def _note_error(context: ExceptionContext) -> None:
     connection = context.connection
     error = context.sqlalchemy_exception
-    if connection is None or context.is_disconnect or connection.invalidated:
+    if connection is None or (transaction := connection.get_transaction()) is None:
+        return
+    _COMMITTED.discard(transaction)
+    if context.is_disconnect or connection.invalidated:
         return  # after a disconnect, SQLAlchemy refuses the commit
-    transaction = connection.get_transaction()
-    if transaction is None or transaction not in _WATCHED:
+    if transaction not in _WATCHED:
         return
     if not isinstance(error, DBAPIError):
         if connection.dialect.name == "postgresql":  # a cursor of asyncpg raises the driver's own errors

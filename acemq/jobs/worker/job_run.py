@@ -5,30 +5,27 @@ from __future__ import annotations
 import asyncio
 import inspect
 import logging
-import sys
 import threading
-from collections.abc import Awaitable, Callable, Generator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Container, Mapping, Sequence
 from concurrent.futures import Future
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from contextvars import Context
 from datetime import datetime, timedelta
 from functools import partial
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, cast
 
-from msgspec import UNSET
-
 from acemq._util.aio import shield_from_anyio, shielded, start_eagerly
 from acemq._util.aio.run_scope import run_scope
+from acemq._util.inspection import has_sqlalchemy
 from acemq.core.ack import Ack
 from acemq.core.clock import Timer, sleep
 from acemq.core.dependencies import is_success
 from acemq.core.telemetry import JOB_RETRYING, JOB_SIGNAL_UNREAD, Diagnostic, within_span
-from acemq.errors import CapabilityError, FatalError, LeaseLostError, StoreError
+from acemq.errors import FatalError, LeaseLostError, StoreError
 from acemq.jobs.context import CURRENT_JOB, CancelReason, JobContext
 from acemq.jobs.signals import describe_unread
 from acemq.jobs.store_calls import try_again
-from acemq.jobs.stores import TransactionalJobWriter
 from acemq.jobs.task import Task
 from acemq.jobs.values import (
     Bury,
@@ -41,13 +38,13 @@ from acemq.jobs.values import (
     Progress,
     Retry,
     Snooze,
-    Succeed,
 )
 from acemq.jobs.worker.children.child import NotStartedError
-from acemq.jobs.worker.children.context import refuse_finish_in, refuse_steps
+from acemq.jobs.worker.children.context import refuse_steps
 from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.dependency_results import read_dependency_results
+from acemq.jobs.worker.end_in_transaction import EndInTransaction
 from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned, GivenUp, decide, is_sure_retry, with_failed_steps
 from acemq.jobs.worker.idempotency_claim import ClaimOfJob
 from acemq.jobs.worker.plain_context import PlainContext
@@ -63,6 +60,7 @@ if TYPE_CHECKING:
 
     from acemq.jobs.worker.late_steps import LateSteps
     from acemq.jobs.worker.left_jobs import LeftJobs
+    from acemq.jobs.worker.open_writes import OpenWrites
     from acemq.jobs.worker.sessions import FinishInSession
 
 log = logging.getLogger("acemq")
@@ -124,11 +122,13 @@ class JobRun:
     branches: Branches | None = None
     _workflow: Workflow | None = None
     dependencies: Sequence[object] = ()
+    open_writes: OpenWrites | None = None
     transaction: _Transaction | None = None
     """The handler's own transaction, in which it has recorded the end of the job."""
-    _finish: FinishInSession | None = None
+    finish_in_session: FinishInSession | None = None
     span: Span | None = None
-    _is_writing_end = _has_entered = _waits_for_child = False
+    is_writing_end = False
+    _has_entered = _waits_for_child = False
     _task: asyncio.Task[None] | None = None
     _thread: asyncio.Future[object] | None = None
     _left: asyncio.Future[object] | None = None
@@ -355,7 +355,7 @@ class JobRun:
             loop = self._worker.loop
             run = partial(dependencies.run_in_thread, call, first, values, self._succeeded, loop)
             value = await self._call_in_thread(run)
-        if self._finish is not None and self._finish.is_undecided and not self.is_finishing and is_success(value):
+        if (finish := self.finish_in_session) and finish.is_undecided and not self.is_finishing and is_success(value):
             raise FatalError("the session of finish_in was closed without a commit, so its work is lost; commit it")
         if task.result_codec is not None and not (
             isinstance(value, Ack | BaseException | JobOutcome) or self.is_suspended
@@ -382,11 +382,21 @@ class JobRun:
 
     def _late_steps(self) -> LateSteps | None:
         """Return the steps that have outlasted the handler, if they could use a session of it."""
-        if (workflow := self._workflow) is None or not (workflow.steps.running and _has_sqlalchemy()):
+        if (workflow := self._workflow) is None or not (workflow.steps.running and has_sqlalchemy()):
             return None
         from acemq.jobs.worker.late_steps import LateSteps
 
         return LateSteps(self, workflow.steps, self.dependencies)
+
+    def watch_writes(self, recorded: Container[str]) -> OpenWrites | None:
+        """Return the watch on the writes of steps, if the handler could have a session."""
+        if self.open_writes is None and self.dependencies and has_sqlalchemy():
+            from acemq.jobs.worker.open_writes import OpenWrites
+            from acemq.jobs.worker.sessions import sessions_among
+
+            writes = OpenWrites(self.task.name, sessions_among(self.dependencies), recorded)
+            vars(self).setdefault("open_writes", writes)  # Atomic, as two threads of a handler may ask at once.
+        return self.open_writes
 
     async def until_suspended(
         self, function: Callable[..., Awaitable[object]], /, *args: object, **kwargs: object
@@ -450,7 +460,7 @@ class JobRun:
     def _succeeded(self, _: JobContext, result: object) -> bool:
         """Whether dependencies may commit. A result counts after a cancel, but not when another run may have begun."""
         if self.is_over or self.cancelled is CancelReason.LEASE_LOST:
-            raise self._lost()
+            raise self.lease_lost_error()
         return is_success(result)
 
     async def _call_in_child(self, children: ChildPool) -> object:
@@ -499,7 +509,7 @@ class JobRun:
         # Atomic, as two threads of a handler may ask at once.
         steps = self._workflow or vars(self).setdefault("_workflow", Workflow(self, self._worker))
         if steps is None:
-            raise self._lost()
+            raise self.lease_lost_error()
         return steps
 
     @property
@@ -549,73 +559,22 @@ class JobRun:
     @property
     def is_finishing(self) -> bool:
         """Whether the handler's transaction locks the job: a heartbeat would wait for it, and recovery skips it."""
-        return self._is_writing_end or (self.transaction is not None and self.transaction.is_active)
+        return self.is_writing_end or (self.transaction is not None and self.transaction.is_active)
 
     async def finish_in(self, within: AsyncSession | AsyncConnection, result: object) -> None:
-        with self._writing_end("finish_in") as store:
-            if not await store.finish_in(within, self._success(result)):
-                raise self._lost()
-            self._follow_transaction(within)
+        await EndInTransaction(self, self._worker).write(within, result)
 
     def finish_in_sync(self, within: Session | Connection, result: object) -> None:
-        with self._writing_end("finish_in_sync") as store:
-            if not store.finish_in_sync(within, self._success(result)):
-                raise self._lost()
-            self._follow_transaction(within)
+        EndInTransaction(self, self._worker).write_sync(within, result)
 
-    def _follow_transaction(self, within: object) -> None:
-        self.transaction = _transaction_of(within)
-        if _has_sqlalchemy():
-            from acemq.jobs.worker.sessions import FinishInSession
-
-            self._finish = FinishInSession(within)
-
-    def _success(self, result: object) -> Succeed:
-        name = self.task.name
-        keeps = self.task.result_codec is not None
-        if keeps and result is UNSET:
-            raise FatalError(f"task {name!r} keeps its result, which must commit with its end; give finish_in result=")
-        if not keeps and result is not UNSET:
-            raise FatalError(f"task {name!r} keeps no result; give it keep_result=, or call finish_in without result=")
-        return Succeed(job=self.job.job, completed=self.completed, result=self.task.kept(result) if keeps else None)
-
-    @contextmanager
-    def _writing_end(self, call: str) -> Generator[TransactionalJobWriter]:
-        store = self._worker.store
-        if self.task.defaults.process:
-            refuse_finish_in(self.task.name)
-        if self.task.defaults.is_saga:
-            raise FatalError(f"{call}() would end the job in the middle of its saga; commit without it")
-        if not store.capabilities.transactional:
-            raise CapabilityError(f"the {store.name} job store", "transactions of the caller", call)
-        if self.is_over:
-            raise self._lost()
-        if self.is_suspended or self.fault is not None:
-            raise Suspended(f"{call}() comes after a wait that has not ended")
-        self._is_writing_end = True
-        try:
-            yield cast("TransactionalJobWriter", store)
-        finally:
-            self._is_writing_end = False
-
-    def _lost(self) -> LeaseLostError:
+    def lease_lost_error(self) -> LeaseLostError:
         return LeaseLostError(f"job {self.job.job.id}", self.job.job.fence)
 
 
 def _guarded(values: list[object], call: Callable[..., object], /, *first: object, **dependencies: object) -> object:
     """Call a handler. By now, `values` has all of its dependencies, and theirs."""
-    if _has_sqlalchemy():
+    if has_sqlalchemy():
         from acemq.jobs.worker.sessions import guard_writes
 
         guard_writes(values)
     return call(*first, **dependencies)
-
-
-def _has_sqlalchemy() -> bool:
-    """Whether version 2 or later is imported. A program without our SQL stores may use version 1."""
-    return hasattr(sys.modules.get("sqlalchemy"), "Connection")
-
-
-def _transaction_of(within: Any) -> _Transaction | None:
-    session: Any = within() if callable(within) else within  # a scoped session gives its current one
-    return cast("_Transaction | None", session.get_transaction())

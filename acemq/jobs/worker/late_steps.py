@@ -8,26 +8,21 @@ and runs again with the retry.
 from __future__ import annotations
 
 import asyncio
-import inspect
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from concurrent import futures
-from contextlib import suppress
-from functools import partial
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING
 
 from sqlalchemy import event
 from sqlalchemy.orm import ORMExecuteState, Session
 
 from acemq.errors import JobError, JobStoppedError
-from acemq.jobs.context import CancelReason, JobContext
+from acemq.jobs.context import CancelReason
 from acemq.jobs.worker.sessions import sessions_among
+from acemq.jobs.worker.workflow.step_inputs import inputs_of
 from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Steps
 
 if TYPE_CHECKING:
     from acemq.jobs.worker.job_run import JobRun
-
-_SEARCH_DEPTH = 3
-"""This leads from the call of a step through its function and a repository to the session."""
 
 
 class LateSteps:
@@ -67,7 +62,7 @@ class LateSteps:
         """A step that was given a session may change the objects in it, and the session has no event for that."""
         if loaded := {session for session in self._sessions if session.identity_map}:
             for step in self._late:
-                if loaded.intersection(sessions_among(_values_within(step.call, _SEARCH_DEPTH))):
+                if loaded.intersection(sessions_among(inputs_of(step.call))):
                     step.mark_as_session_user()
 
     @property
@@ -98,26 +93,3 @@ def _refuse_if_closed(session: Session, *_: object) -> None:
                 "let the handler wait for the step, or give the step a session of its own"
             )
         step = step.outer
-
-
-def _values_within(value: object, depth: int) -> Iterator[object]:
-    yield value
-    if depth and not isinstance(value, JobContext):  # The context leads to every dependency.
-        with suppress(Exception):  # An object may have slots, or be a proxy without a target.
-            for part in _parts_of(value):
-                yield from _values_within(part, depth - 1)
-
-
-def _parts_of(value: object) -> list[object]:
-    """Return the arguments, enclosed variables, items or attributes."""
-    if isinstance(value, partial):
-        call = cast("partial[object]", value)
-        return [call.func, *call.args, *call.keywords.values()]
-    if inspect.ismethod(value):
-        return [value.__self__]
-    if isinstance(value, dict):
-        return list(cast("dict[object, object]", value).values())
-    if isinstance(value, list | tuple):
-        return list(cast("Iterable[object]", value))
-    named = inspect.getclosurevars(value).nonlocals if inspect.isfunction(value) else vars(value)
-    return list(named.values())

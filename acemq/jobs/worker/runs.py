@@ -37,7 +37,7 @@ from acemq.jobs.values import (
 )
 from acemq.jobs.worker.breakers import BreakerReports, counts_as_failure
 from acemq.jobs.worker.context import WorkerContext
-from acemq.jobs.worker.failures import Abandoned, describe, is_unreadable, timeout_error
+from acemq.jobs.worker.failures import Abandoned, after_lost_writes, describe, is_unreadable, timeout_error
 from acemq.jobs.worker.job_run import JobRun, OnEnd
 from acemq.jobs.worker.left_jobs import LeftJobs
 from acemq.jobs.worker.reporter import JobReporter
@@ -223,6 +223,8 @@ class Runs:
             return _dead(run, DeadReason.FATAL, error)
         if isinstance(outcome, Succeed):
             return replace(outcome, completed=run.completed, result=run.result)
+        if outcome is not None and run.open_writes is not None and (step := run.open_writes.lost_step):
+            return after_lost_writes(outcome, step, run.task, result)
         return outcome
 
     def _settle(self, run: JobRun, outcome: JobOutcome) -> None:

@@ -2,27 +2,23 @@
 
 from __future__ import annotations
 
-import logging
 import re
 import sys
 from collections.abc import Iterable
-from contextlib import suppress
 from weakref import WeakSet
 
 from sqlalchemy import Connection, event
+from sqlalchemy.engine.interfaces import DBAPICursor
 from sqlalchemy.orm import ORMExecuteState, Session
 
 from acemq._drivers.sql.caller_transaction import is_outside_transaction
 from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
-from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
-
-log = logging.getLogger("acemq")
+from acemq.jobs.worker.open_writes import writes_of_running_step
+from acemq.jobs.worker.workflow.steps import RUNNING_STEP
 
 _WRITE = re.compile(r"(^|[\n();/])[ \t]*(INSERT|UPDATE|DELETE|MERGE|REPLACE INTO|CALL)\s", re.IGNORECASE)
 """A verb that begins a statement, also after a comment or within `WITH`."""
 _GUARDED: WeakSet[Session | Connection] = WeakSet()
-_WARNED: set[str] = set()
-"""Each task gets one warning of open writes."""
 _FINISH = "acemq.finish"
 """Key in the `info` of a session."""
 
@@ -83,29 +79,19 @@ def _note_use(*_: object) -> None:
         step.mark_as_session_user()
 
 
-def _after_statement(connection: Connection, cursor: object, statement: str, *_: object) -> None:
+def _after_statement(connection: Connection, cursor: DBAPICursor, statement: str, *_: object) -> None:
     """Before the first write, a rollback loses nothing. A handler may well catch the error of a duplicate there."""
     if _WRITE.search(statement) and _may_roll_back(connection):
         refuse_commit_after_rollback(connection)
-        if (step := RUNNING_STEP.get()) is not None and not is_outside_transaction(
-            connection.connection.driver_connection
-        ):
-            step.written_in = connection.get_transaction()
+        if (writes := writes_of_running_step()) and _has_changed_rows(connection, cursor, statement):
+            writes.note_statement(connection)
 
 
-def warn_of_open_writes(task: str, step: Step, dependencies: Iterable[object]) -> None:
-    """The step is about to be recorded, so no retry will repeat what a rollback drops."""
-    is_unflushed = False
-    with suppress(RuntimeError):  # A step in another thread changes its session meanwhile.
-        is_unflushed = any(each.new or each.dirty or each.deleted for each in sessions_among(dependencies))
-    if task not in _WARNED and (is_unflushed or (step.written_in is not None and step.written_in.is_active)):
-        _WARNED.add(task)
-        log.warning(
-            "step %r of task %r has ended with uncommitted changes in its session. If the run fails later, they are "
-            "lost, as the retry skips the step. Commit inside the step",
-            step.name,
-            task,
-        )
+def _has_changed_rows(connection: Connection, cursor: DBAPICursor, statement: str) -> bool:
+    words = statement.lstrip().upper()
+    if connection.dialect.name == "sqlite" and cursor.description:  # It has not counted the rows of `RETURNING` yet.
+        return words.startswith("INSERT INTO") and "DO NOTHING" not in words
+    return cursor.rowcount != 0 and not words.startswith("SELECT")
 
 
 def sessions_among(values: Iterable[object]) -> list[Session]:

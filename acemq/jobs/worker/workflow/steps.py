@@ -7,7 +7,7 @@ import copy
 import inspect
 from collections.abc import Callable, Generator, Sequence
 from concurrent.futures import Future
-from contextlib import AbstractContextManager, contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
@@ -39,9 +39,8 @@ from acemq.jobs.worker.workflow.turns import MOMENT_SECONDS, PATIENCE_SECONDS, B
 from acemq.jobs.worker.workflow.waits import Wait
 
 if TYPE_CHECKING:
-    from sqlalchemy import Transaction
-
     from acemq.jobs.worker.job_run import JobRun
+    from acemq.jobs.worker.open_writes import StepWrites
 
 MAX_EQUAL_RETRY_NOTES = 20
 """Each run reads all notes, so endless retries get only so many once their pause has stopped growing."""
@@ -82,8 +81,10 @@ class Step(WorkflowCall):
     """The cancellation of the run has ended it without a result."""
     has_used_session: bool = False
     """Whether it has used a session or connection that is a dependency of the handler."""
-    written_in: Transaction | None = None
-    """The transaction of its last write through such a dependency."""
+    has_siblings: bool = False
+    """Whether other code of the handler may run beside it."""
+    writes: StepWrites | None = None
+    """What the current attempt has written through the handler's dependencies."""
     closed_sessions: Sequence[object] = ()
     """The handler's sessions that were cleaned up while it ran, and may have held a part of its work."""
     codec: StepCodec = field(init=False)
@@ -141,6 +142,8 @@ class Steps:
         if step.retry is not None and step.outer is not None:
             raise FatalError(f"step {step.name!r} is inside step {step.outer.name!r}; give retry= to that one")
         step.visit = self._names.take(step.name, f"step {step.name!r}")
+        branches = self._run.branches
+        step.has_siblings = step.is_from_pool or step.outer is not None or bool(branches and any(branches.others()))
         if step.outer is not None:
             self._enter_inner(step, step.outer)
         failures = self._journal.notes(step.name, "failed", "cancelled")
@@ -224,8 +227,9 @@ class Steps:
         token = RUNNING_STEP.set(step)
         step.is_running = True
         self._returns[step] = Future()
+        writes = self._run.watch_writes(self._journal.entries)
         try:
-            with self.enqueueing_once(step.name):
+            with self.enqueueing_once(step.name), writes.watching(step) if writes else nullcontext():
                 yield
         except BaseException:
             step.was_cut_short = self._run.cancelled is not None and step.name not in self._journal.entries
@@ -267,10 +271,8 @@ class Steps:
     async def conclude(self, step: Step, outcome: CallOutcome) -> CallOutcome | None:
         """Record how an attempt has ended. Returns `None` if the step is to run again."""
         if outcome.error is None:
-            if step.has_used_session and self._run.transaction is None:
-                from acemq.jobs.worker.sessions import warn_of_open_writes
-
-                warn_of_open_writes(self._run.task.name, step, self._run.dependencies)
+            if self._run.open_writes is not None and self._run.transaction is None:
+                self._run.open_writes.warn_if_open(step)
             return CallOutcome(await self.record(step.name, outcome.value, step.codec))
         for name in step.inner:
             self._names.free(name)

@@ -1,0 +1,188 @@
+"""Notices the writes that a step leaves uncommitted in a session of its handler.
+
+No later run repeats a recorded step. So if its writes are rolled back, a retry would succeed without them. A write
+counts only if it is known to be the step's, as a retry makes those of the handler again.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Container, Generator, Iterable
+from contextlib import contextmanager, suppress
+from typing import Any, TypeAlias
+from weakref import WeakKeyDictionary
+
+from sqlalchemy import Connection, event, inspect
+from sqlalchemy.orm import InstanceState, Mapper, Session, SessionTransaction, SessionTransactionOrigin
+
+from acemq._drivers.sql.write_outcomes import Write
+from acemq.jobs.worker.workflow.step_inputs import inputs_of
+from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
+
+log = logging.getLogger("acemq")
+
+MAX_COMPARED_OBJECTS = 50
+"""If more objects await a flush when a step begins, its own changes are not looked for among them."""
+Changes: TypeAlias = dict[InstanceState[Any], list[object]]
+"""The objects that await a flush, each with its new values."""
+_UNFLUSHED: WeakKeyDictionary[Session, list[tuple[Mapper[Any], Write]]] = WeakKeyDictionary()
+_WARNED: set[str] = set()
+"""Each task gets one warning."""
+
+
+class OpenWrites:
+    """The writes of one run that have outlasted their steps."""
+
+    def __init__(self, task: str, sessions: Iterable[Session], recorded: Container[str]) -> None:
+        self._task, self._recorded = task, recorded
+        self._sessions = [_watch(each) for each in sessions]
+        self._open: dict[str, list[Write]] = {}
+
+    @property
+    def lost_step(self) -> str | None:
+        """After the run, the first recorded step whose writes were not committed."""
+        for name, writes in self._open.copy().items():
+            if name in self._recorded and not all(each.is_committed for each in writes):
+                return name
+        return None
+
+    @contextmanager
+    def watching(self, step: Step) -> Generator[None]:
+        if any(map(_may_run_hooks_of_handler, self._sessions)):
+            self._open.pop(step.name, None)
+            yield
+            return
+        step.writes = writes = StepWrites(self._sessions)
+        try:
+            yield
+        finally:
+            step.writes = None
+            if step.has_used_session or not step.has_siblings:  # Otherwise another branch may have made the changes.
+                for session in self._sessions:
+                    writes.note_changes(session, None if step.has_used_session else inputs_of(step.call))
+            self._open[step.name] = [each for each in writes.all if each.is_open]
+
+    def warn_if_open(self, step: Step) -> None:
+        if self._task not in _WARNED and self._open.get(step.name):
+            _WARNED.add(self._task)
+            log.warning(
+                "step %r of task %r has ended with uncommitted changes in its session. They are lost if the run fails "
+                "or crashes later, as no run repeats the step. Commit inside the step, in a session that is not "
+                "within a `begin()` block",
+                step.name,
+                self._task,
+            )
+
+
+class StepWrites:
+    """The writes of one attempt of a step."""
+
+    def __init__(self, sessions: Iterable[Session]) -> None:
+        self.all: list[Write] = []
+        self.is_flushing = False
+        self._earlier = {each: _snapshot(each) for each in sessions}
+
+    def note_statement(self, connection: Connection) -> None:
+        if not self.is_flushing:  # A flush also sends the changes of the handler.
+            self.all.append(write := Write())
+            write.note_sent(connection)
+
+    def note_changes(self, session: Session, among: Iterable[object] | None = None) -> None:
+        if (earlier := self._earlier.get(session)) is None or session.connection_callable is not None:
+            return  # A sharded session does not tell which connection gets an object.
+        changed = [each for each in _changed_in(session) if _differs(each, earlier)]
+        if changed and among is not None:
+            given = set(_ids(among))
+            changed = [each for each in changed if id(each.object) in given]
+        for mapper in {each.mapper for each in changed}:
+            self.all.append(write := Write(awaits_flush=True))
+            _UNFLUSHED[session].append((mapper, write))
+
+    def note_flush(self, session: Session) -> None:
+        self._earlier[session] = {}
+
+
+def writes_of_running_step() -> StepWrites | None:
+    return None if (step := RUNNING_STEP.get()) is None else step.writes
+
+
+def _watch(session: Session) -> Session:
+    if session not in _UNFLUSHED:
+        _UNFLUSHED[session] = []
+        event.listen(session, "before_flush", _before_flush)
+        event.listen(session, "after_flush", _after_flush)
+        event.listen(session, "after_commit", _after_commit)
+        event.listen(session, "after_transaction_create", _before_transaction)
+        event.listen(session, "after_transaction_end", _after_transaction)
+    return session
+
+
+def _may_run_hooks_of_handler(session: Session) -> bool:
+    """A query in a step flushes the handler's changes. What the application's hooks then write is not the step's."""
+    hooks = session.dispatch
+    has_hooks = len(hooks.before_flush) > 1 or len(hooks.after_flush) > 1 or bool(hooks.after_flush_postexec)
+    return has_hooks and _snapshot(session) != {}
+
+
+def _before_flush(session: Session, *_: object) -> None:
+    if writes := writes_of_running_step():
+        writes.note_changes(session)
+
+
+def _before_transaction(session: Session, transaction: SessionTransaction) -> None:
+    if (writes := writes_of_running_step()) and transaction.origin is SessionTransactionOrigin.SUBTRANSACTION:
+        writes.is_flushing = bool(session.new or session.dirty or session.deleted)
+
+
+def _after_flush(session: Session, *_: object) -> None:
+    if writes := writes_of_running_step():
+        writes.note_flush(session)
+    for mapper, write in _take_unflushed(session):
+        write.note_sent(session.connection({"mapper": mapper}))
+
+
+def _after_commit(session: Session) -> None:
+    for _, write in _take_unflushed(session):  # The handler has taken these changes back.
+        write.awaits_flush = False
+
+
+def _after_transaction(session: Session, transaction: SessionTransaction) -> None:
+    """Each flush has a subtransaction, which also ends if the flush fails."""
+    if writes := writes_of_running_step():
+        writes.is_flushing = False
+    if transaction.origin is not SessionTransactionOrigin.SUBTRANSACTION:
+        for _, write in _take_unflushed(session):
+            write.drop()
+
+
+def _take_unflushed(session: Session) -> list[tuple[Mapper[Any], Write]]:
+    taken, _UNFLUSHED[session] = _UNFLUSHED[session], []
+    return taken
+
+
+def _snapshot(session: Session) -> Changes | None:
+    with suppress(RuntimeError):  # A step in another thread changes the session meanwhile.
+        if len(session.new) + len(session.dirty) + len(session.deleted) <= MAX_COMPARED_OBJECTS:
+            return {each: _new_values(each) for each in _changed_in(session)}
+    return None
+
+
+def _changed_in(session: Session) -> list[InstanceState[Any]]:
+    with suppress(RuntimeError):
+        dirty: list[InstanceState[Any]] = [inspect(each) for each in session.dirty]
+        return [*filter(_new_values, dirty), *(inspect(each) for each in (*session.new, *session.deleted))]
+    return []
+
+
+def _differs(state: InstanceState[Any], earlier: Changes) -> bool:
+    return state not in earlier or _ids(_new_values(state)) != _ids(earlier[state])
+
+
+def _new_values(state: InstanceState[Any]) -> list[object]:
+    """The history of a composite would load its columns."""
+    histories = (state.attrs[each.key].history for each in (*state.mapper.column_attrs, *state.mapper.relationships))
+    return [value for each in histories for value in (*each.added, *each.deleted)]
+
+
+def _ids(values: Iterable[object]) -> list[int]:
+    return list(map(id, values))

@@ -1,0 +1,231 @@
+"""Steps that leave their writes uncommitted in a session of the handler."""
+
+import asyncio
+from dataclasses import dataclass
+
+import pytest
+from sqlalchemy import create_engine, event, insert, select, text
+from sqlalchemy.orm import Mapped, Session, composite, mapped_column
+
+from acemq import Depends, JobContext
+from tests.jobs.program import AT_ONCE
+from tests.jobs.test_steps_left_running import Base, Entry, fail_once
+
+
+@pytest.fixture
+def run(sim, monkeypatch, caplog):
+    """Run a handler whose session commits after it. Return the job, the entries and the number of warnings."""
+    monkeypatch.setattr("acemq.jobs.worker.open_writes._WARNED", set())
+    engine = create_engine("sqlite://")
+    Base.metadata.create_all(engine)
+    with engine.begin() as connection:
+        connection.execute(text("PRAGMA foreign_keys = ON"))
+        connection.execute(text("CREATE TABLE notes (cents REFERENCES entries DEFERRABLE INITIALLY DEFERRED)"))
+        connection.execute(insert(Entry).values(cents=0))
+
+    async def session():
+        with Session(engine) as session:
+            yield session
+            session.commit()
+
+    async def run(handler):
+        @sim.jobs.task("t", retry=AT_ONCE)
+        async def task(job: JobContext, session=Depends(session)):
+            await handler(job, session, session.scalar(select(Entry)))
+
+        handle = await task.enqueue()
+        await sim.jobs.work("default")
+        await sim.advance(90)
+        with engine.connect() as connection:
+            entries = sorted(connection.scalars(select(Entry.cents)))
+        return await handle.get(), entries, caplog.text.count("uncommitted changes")
+
+    yield run
+    engine.dispose()
+
+
+async def add(session, entry):
+    session.add(Entry(cents=5))
+
+
+async def flush(session, entry):
+    session.add(Entry(cents=5))
+    session.flush()
+
+
+async def execute(session, entry):
+    session.execute(insert(Entry).values(cents=5))
+
+
+async def change(session, entry):
+    entry.cents = 5
+
+
+each_write = pytest.mark.parametrize("write", [add, flush, execute, change])
+
+
+@each_write
+@pytest.mark.parametrize("then", ["nothing", "savepoint", "other commit"])
+async def test_no_retry_succeeds_without_the_writes_of_a_recorded_step(run, write, then):
+    async def handler(job, session, entry):
+        entry.cents = 1
+        await job.step("book", write, session, entry)
+        if then == "savepoint":
+            session.begin_nested().commit()
+        elif then == "other commit":
+            session.rollback()
+            session.commit()
+        await job.step("ship", fail_once, job)
+
+    job, entries, warnings = await run(handler)
+    assert (job.state, job.reason, entries, warnings) == ("dead", "fatal", [0], 1)
+    assert "step 'book' is recorded, but its writes were not committed" in job.last_error
+
+
+@each_write
+@pytest.mark.parametrize("committer", ["step", "handler", "wait"])
+async def test_a_job_is_retried_if_the_writes_were_committed_in_time(run, write, committer):
+    async def book(session, entry):
+        await write(session, entry)
+        if committer == "step":
+            session.commit()
+
+    async def handler(job, session, entry):
+        await job.step("book", book, session, entry)
+        if committer == "handler":
+            session.commit()
+        elif committer == "wait":
+            await job.sleep("pause", 60)
+        await job.step("ship", fail_once, job)
+
+    job, entries, warnings = await run(handler)
+    assert (job.state, entries[-1], warnings) == ("succeeded", 5, committer != "step")
+
+
+@each_write
+@pytest.mark.parametrize("writer", ["handler", "branch", "failed step"])
+async def test_writes_that_a_retry_makes_again_are_not_lost(run, sim, write, writer):
+    async def read(session):
+        session.scalar(select(Entry))
+
+    async def mail(entry):
+        await sim.sleep(2)
+
+    async def write_later(session, entry):
+        await sim.sleep(1)
+        await write(session, entry)
+
+    async def write_and_fail(job, session, entry):
+        await write(session, entry)
+        await fail_once(job)
+        session.commit()
+
+    async def handler(job, session, entry):
+        if writer == "handler":
+            await write(session, entry)
+            await job.step("read", read, session)
+        elif writer == "branch":
+            await asyncio.gather(job.step("mail", mail, entry), write_later(session, entry))
+        else:
+            await job.step("book", write_and_fail, job, session, entry)
+        await fail_once(job)
+
+    job, entries, warnings = await run(handler)
+    assert (job.state, entries[-1], warnings) == ("succeeded", 5, 0)
+
+
+@each_write
+async def test_a_failed_commit_has_not_kept_the_writes(run, write):
+    async def handler(job, session, entry):
+        await job.step("book", write, session, entry)
+        if job.attempt == 1:
+            session.execute(text("INSERT INTO notes VALUES (99)"))
+
+    job, _, _ = await run(handler)
+    assert (job.state, "FOREIGN KEY" in job.last_error, "step 'book'" in job.last_error) == ("dead", True, True)
+
+
+@each_write
+@pytest.mark.parametrize(
+    ("savepoint", "expected"), [("around", ("dead", 0)), ("within", ("succeeded", 0)), ("after", ("succeeded", 5))]
+)
+async def test_a_savepoint_takes_back_only_its_own_writes(run, write, savepoint, expected):
+    async def try_out(session, entry):
+        nested = session.begin_nested()
+        await write(session, entry)
+        nested.rollback()
+
+    async def handler(job, session, entry):
+        if savepoint == "within":
+            await job.step("book", try_out, session, entry)
+        else:
+            nested = session.begin_nested() if savepoint == "around" else None
+            await job.step("book", write, session, entry)
+            nested = nested or session.begin_nested()
+            session.scalar(select(Entry))
+            nested.rollback()
+            session.commit()
+        await fail_once(job)
+
+    job, entries, _ = await run(handler)
+    assert (job.state, entries[-1]) == expected
+
+
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "DELETE FROM entries WHERE cents = 99",
+        "DELETE FROM entries WHERE cents = 99 RETURNING cents",
+        "INSERT INTO entries VALUES (0) ON CONFLICT DO NOTHING RETURNING cents",
+    ],
+)
+async def test_a_statement_that_changes_no_row_needs_no_commit(run, statement):
+    async def clear(session):
+        session.execute(text(statement))
+
+    async def handler(job, session, entry):
+        await job.step("clear", clear, session)
+        await fail_once(job)
+
+    job, _, warnings = await run(handler)
+    assert (job.state, warnings) == ("succeeded", 0)
+
+
+@dataclass
+class Money:
+    cents: int
+    currency: str
+
+
+class Invoice(Base):
+    __tablename__ = "invoices"
+    id: Mapped[int] = mapped_column(primary_key=True)
+    total: Mapped[Money] = composite(mapped_column("cents"), mapped_column("currency"))
+
+
+@pytest.mark.parametrize("has_hook", [False, True])
+async def test_composites_and_flush_hooks_of_the_handler_are_not_taken_for_writes_of_a_step(run, has_hook):
+    async def read(session):
+        session.scalar(select(Entry))
+
+    async def handler(job, session, entry):
+        if has_hook:
+            event.listen(session, "before_flush", lambda *_: session.add(Entry(cents=7)))
+        session.add(Invoice(total=Money(5, "EUR")))
+        await job.step("read", read, session)
+        await fail_once(job)
+
+    job, _, warnings = await run(handler)
+    assert (job.state, warnings) == ("succeeded", 0)
+
+
+async def test_a_task_is_warned_once(run):
+    async def book(session, cents):
+        session.add(Entry(cents=cents))
+
+    async def handler(job, session, entry):
+        await job.step("debit", book, session, -5)
+        await job.step("credit", book, session, 5)
+
+    job, entries, warnings = await run(handler)
+    assert (job.state, entries, warnings) == ("succeeded", [-5, 0, 5], 1)
