@@ -19,7 +19,7 @@ from acemq.core.consuming import MAX_STORE_CALL_SECONDS
 
 from .connections import WatchedConnection
 from .inspector import ROUND_TICKS, Inspector
-from .probe import Connect, Probe
+from .probe import PROGRAM_HAS_ENDED, Connect, Probe
 from .statements import CLAIM_MARK, NO_MARK, ClaimMark, MySqlStatements, PostgresStatements, execute
 
 TICK_SECONDS = 1.0
@@ -144,7 +144,7 @@ class Watch:
         while True:
             pause.wait(TICK_SECONDS)
             with self._lock:
-                if not self._is_needed():
+                if PROGRAM_HAS_ENDED.is_set() or not self._is_needed():
                     self.inspector.rest()
                     self._is_running = False
                     return
