@@ -327,9 +327,9 @@ def test_each_row_of_the_summary_names_a_target():
         assert rows.keys() <= {target.name for target in getattr(benches, suite).TARGETS}
 
 
-def test_each_published_result_names_its_commit():
-    for path in page.PUBLISHED.glob("*.json"):
-        assert re.fullmatch(r"[0-9a-f]{8}", read(path).commit), f"{path.stem} was measured with uncommitted changes"
+def test_all_published_results_are_of_one_commit():
+    (commit,) = {read(path).commit for path in page.PUBLISHED.glob("*.json")}
+    assert re.fullmatch(r"[0-9a-f]{8}", commit), "they were measured with uncommitted changes"
 
 
 def test_the_published_page_has_no_table_without_figures() -> None:
