@@ -408,3 +408,18 @@ async def test_a_server_that_goes_silent_right_after_a_reconnect_is_connected_ag
         parts_of(mq).reconnector.report_loss("a failover")
         await until(lambda: mq.state.generation > 1)
         await mq.send("q", 1)
+
+
+async def test_a_consumer_that_has_seen_its_queue_missing_reports_the_gap(postgres_url, caplog):
+    async def take(message): ...
+
+    caplog.set_level("INFO", "acemq")
+    url = f"{postgres_url}?create_schema=true"
+    async with acemq.connect(url) as owner, acemq.connect(url) as mq:
+        await owner.declare(Topology().queue("orders"))
+        async with mq.consume("orders", int, take):
+            (subscription,) = parts_of(mq).subscriptions
+            await owner.delete("orders")
+            await until(lambda: subscription.queue_id is None)
+            await owner.declare(Topology().queue("orders"))
+            await until(lambda: "may have been missed [queue=orders]" in caplog.text)
