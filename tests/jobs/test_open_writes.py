@@ -216,7 +216,16 @@ async def test_composites_and_flush_hooks_of_the_handler_are_not_taken_for_write
         await fail_once(job)
 
     job, _, warnings = await run(handler)
-    assert (job.state, warnings) == ("succeeded", 0)
+    assert (job.state, warnings) == ("succeeded", has_hook)
+
+
+async def test_a_step_among_too_many_changes_to_compare_still_gets_the_warning(run):
+    async def handler(job, session, entry):
+        session.add_all(Entry(cents=cents) for cents in range(100, 200))
+        await job.step("book", add, session, entry)
+
+    job, _, warnings = await run(handler)
+    assert (job.state, warnings) == ("succeeded", 1)
 
 
 async def test_a_task_is_warned_once(run):

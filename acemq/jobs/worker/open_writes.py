@@ -37,21 +37,21 @@ class OpenWrites:
         self._task, self._recorded = task, recorded
         self._sessions = [_watch(each) for each in sessions]
         self._open: dict[str, list[Write]] = {}
+        self._in_doubt: set[str] = set()
+        """These steps only get the warning, as their writes may be the handler's."""
 
     @property
     def lost_step(self) -> str | None:
         """After the run, the first recorded step whose writes were not committed."""
         for name, writes in self._open.copy().items():
-            if name in self._recorded and not all(each.is_committed for each in writes):
+            if name in self._recorded and name not in self._in_doubt and not all(each.is_committed for each in writes):
                 return name
         return None
 
     @contextmanager
     def watching(self, step: Step) -> Generator[None]:
         if any(map(_may_run_hooks_of_handler, self._sessions)):
-            self._open.pop(step.name, None)
-            yield
-            return
+            self._in_doubt.add(step.name)
         step.writes = writes = StepWrites(self._sessions)
         try:
             yield
@@ -63,7 +63,9 @@ class OpenWrites:
             self._open[step.name] = [each for each in writes.all if each.is_open]
 
     def warn_if_open(self, step: Step) -> None:
-        if self._task not in _WARNED and self._open.get(step.name):
+        if self._task in _WARNED:
+            return
+        if self._open.get(step.name) or (step.has_used_session and any(map(_changed_in, self._sessions))):
             _WARNED.add(self._task)
             log.warning(
                 "step %r of task %r has ended with uncommitted changes in its session. They are lost if the run fails "
