@@ -46,9 +46,11 @@ class StallDetector:
             self._stalls[consumer] = still
             still.checks += 1
             if still.checks % CHECKS_UNTIL_STALLED == 0:
-                was = still.reason
                 still.reason = _reason(consumer)
-                if still.reason is not None and was is None and self._long_hold(consumer) is None:
+                if still.reason is None:
+                    still.is_reported = False
+                elif not still.is_reported and not self._is_held_by_one_message(consumer):
+                    still.is_reported = True
                     text = f"no message was settled for {still.checks} s: {still.reason}"
                     self._report(Diagnostic(CONSUMER_STALLED, "error", text, consumer.queue))
 
@@ -60,6 +62,10 @@ class StallDetector:
             holds = self._holds[consumer] = {message: seen.get(message, 0) + 1 for message in consumer.holders}
             if max(holds.values(), default=0) == CHECKS_UNTIL_STALLED and (text := self._long_hold(consumer)):
                 self._report(Diagnostic(CONSUMER_STALLED, "error", text, consumer.queue))
+
+    def _is_held_by_one_message(self, consumer: Consumer) -> bool:
+        """Such a message gets its own report, with its key. That comes later if it has waited for its handler."""
+        return any(checks > CHECKS_UNTIL_STALLED / 2 for checks in self._holds[consumer].values())
 
     def _long_hold(self, consumer: Consumer) -> str | None:
         """Describe the message that has been in work for the longest time, if that is too long."""
@@ -89,6 +95,7 @@ class _Stall:
         self.settled = consumer.settled
         self.checks = 0
         self.reason: str | None = None
+        self.is_reported = False
 
 
 def _has_work(consumer: Consumer) -> bool:

@@ -8,7 +8,8 @@ import pytest
 from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_async_engine
 
 import acemq
-from acemq.core.connection import blocked_loop
+from acemq.core.connection import blocked_loop, runtime_of
+from acemq.core.consuming.stalls import CHECKS_UNTIL_STALLED, StallDetector
 from acemq.testing import MessageHarness
 from acemq.transports.memory import MemoryBroker, Profile
 from tests.waiting import until
@@ -56,6 +57,31 @@ async def test_a_handler_that_hangs_is_reported_once_even_while_other_keys_move(
     for text in (line, health):
         assert "message e-1 has held up key 'a' in partition 0 of 'ledger'" in text
         assert "waiting for its handler" in text
+
+
+@pytest.mark.parametrize(("checks_before", "beginnings"), [(1, ["message e-1"]), (30, ["no message ", "message e-1"])])
+async def test_a_wait_before_the_handler_gets_a_report_of_its_own_only_if_it_was_long(mq, checks_before, beginnings):
+    has_begun, may_end = asyncio.Event(), asyncio.Event()
+
+    async def book(key: str) -> None:
+        has_begun.set()
+        await may_end.wait()
+
+    runtime, told = runtime_of(mq), []
+    stalls = StallDetector(runtime.consumers, runtime.transport, told.append)
+    ledger = await mq.ordered("ledger", str).partitions(1).keyed_by(str).declare()
+    async with ledger.consume(book):
+        sending = asyncio.create_task(ledger.send("a", message_id="e-1"))
+        while not any(isinstance(each, acemq.Consumer) and each.waiting for each in runtime.consumers):
+            await asyncio.sleep(0)
+        for _ in range(checks_before):
+            stalls.check()
+        await asyncio.gather(sending, has_begun.wait())
+        await ledger.send("b")
+        for _ in range(3 * CHECKS_UNTIL_STALLED):
+            stalls.check()
+        may_end.set()
+    assert [each.message[:11] for each in told] == beginnings
 
 
 async def test_a_wait_for_the_broker_is_not_blamed_on_the_handler(mq, name, queue, caplog):
