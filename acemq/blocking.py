@@ -9,6 +9,7 @@ In a thread with a running event loop, a call raises `LoopError`.
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Awaitable, Callable, Iterable
 from datetime import datetime, timedelta
 from types import TracebackType
@@ -110,7 +111,7 @@ class BlockingMQ:
         """
         if not self._is_ours:
             raise LoopError(f"{self!r} belongs to the event loop that opened it, and is closed there")
-        if self._portal is None or self._portal.is_of_parent:
+        if self._portal is None or self._portal.is_of_parent or sys.is_finalizing():
             return DrainResult()
         is_called_by_handler = is_in_handler()
         if self._drained is None:

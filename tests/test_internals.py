@@ -31,6 +31,7 @@ OURS = {"_drivers", "_util", "_aio", "_enqueuer", "_runtime"}
 """acemq's own private packages, and its members that other files read through `getattr`."""
 UNSEEN = {
     "acemq/_drivers/sql/watch/engines.py",
+    "acemq/_util/aio/daemons.py",
     "acemq/contrib/django/task_copies.py",
     "acemq/contrib/django/task_results.py",
     "acemq/contrib/django/watch.py",

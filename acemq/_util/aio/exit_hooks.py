@@ -3,28 +3,20 @@
 from __future__ import annotations
 
 import asyncio
-import atexit
 import threading
 from collections.abc import Callable, Coroutine, Iterable
 from concurrent.futures import thread as _  # noqa: F401  # It registers its exit first, which then runs after ours.
 from concurrent.futures import wait
-from contextlib import ExitStack, suppress
+from contextlib import suppress
 from typing import Any
 
 _POLL_SECONDS = 1.0
-_last_calls = ExitStack()
-atexit.register(_last_calls.close)
 
 
 def before_pools_close(call: Callable[[], None]) -> None:
     """Make the call when the main thread ends, before Python closes its thread pools. `atexit` would be too late."""
     with suppress(RuntimeError):  # An `atexit` function may import acemq after the pools were closed.
         threading._register_atexit(call)  # type: ignore[attr-defined]  # pyright: ignore[reportAttributeAccessIssue, reportUnknownMemberType]
-
-
-def after_exit_functions(call: Callable[[], None]) -> None:
-    """Make the call after all `atexit` functions that were registered since `import acemq`."""
-    _last_calls.callback(call)
 
 
 def finish_in_loops(calls: Iterable[tuple[Coroutine[Any, Any, object], asyncio.AbstractEventLoop]]) -> None:

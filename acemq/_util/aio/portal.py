@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import sys
 import threading
 import time
 from collections.abc import Awaitable, Callable
@@ -13,6 +14,7 @@ from contextvars import Context
 from functools import partial
 from typing import TypeVar
 
+from acemq._util.aio.daemons import paused_at_exit
 from acemq._util.aio.log_thread import LogThread
 from acemq.errors import ClosedError, LoopError
 
@@ -112,7 +114,7 @@ class Portal:
                 f"a blocking call of {self._what} inside a running event loop would stop that loop; "
                 "await the asynchronous connection there, or make the call in a thread: asyncio.to_thread(…)"
             )
-        if not self._loop.is_running():
+        if not self._loop.is_running() or sys.is_finalizing():
             raise self._closed()
 
     def _closed(self) -> ClosedError:
@@ -240,7 +242,7 @@ class LoopThread:
             return
         self._log.serve()
         try:
-            with runner:
+            with paused_at_exit(runner.get_loop()), runner:
                 runner.run(until_over())
         finally:
             self._log.end()

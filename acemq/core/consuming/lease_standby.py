@@ -13,6 +13,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from math import inf
 
+from acemq._util.aio.daemons import stopped_at_exit
 from acemq.core.clock import Clock, SystemClock
 
 log = logging.getLogger("acemq")
@@ -56,7 +57,8 @@ class LeaseStandby:
                 moved_at = self._clock.monotonic()
             self._ask_loop()
             try:
-                self._renew_overdue(moved_at)
+                with stopped_at_exit(self.close):
+                    self._renew_overdue(moved_at)
             except Exception as error:  # the ordinary renewals report an outage
                 log.debug("the leases were not renewed on an extra connection either: %s", error)
 

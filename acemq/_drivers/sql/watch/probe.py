@@ -8,7 +8,6 @@ from __future__ import annotations
 import asyncio
 import logging
 import threading
-import time
 from collections.abc import Callable, Mapping, Set
 from contextlib import AbstractContextManager
 from queue import SimpleQueue
@@ -18,7 +17,7 @@ import msgspec
 from sqlalchemy.util import greenlet_spawn
 
 from acemq._drivers.sql.errors import error_code, error_text
-from acemq._util.aio.exit_hooks import after_exit_functions
+from acemq._util.aio.daemons import stopped_at_exit
 from acemq.core.consuming.lease_standby import STANDBY_THREAD_NAME
 
 from .connections import PendingLogin, WatchedConnection
@@ -27,10 +26,6 @@ from .statements import WatchStatements, execute
 log = logging.getLogger("acemq.sql")
 
 _MYSQL_UNKNOWN_SESSION = "1094"
-_EXIT_WAIT_SECONDS = 2.0
-"""A login takes a second to give up."""
-PROGRAM_HAS_ENDED = threading.Event()
-_THREADS: dict[Probe, threading.Thread] = {}
 
 SessionState: TypeAlias = Literal["running", "idle", "reading", "copying", "writing"]
 """A wait for a lock counts as running. In the last three states, the server waits for its client within a statement."""
@@ -97,18 +92,14 @@ class Probe:
             self._connection.end("the probe is closed")
 
     def _run(self) -> None:
-        _THREADS[self] = threading.current_thread()
         try:
-            if PROGRAM_HAS_ENDED.is_set():
-                self.outcome = RuntimeError("the program has ended")
-            elif self._is_async:
-                asyncio.run(greenlet_spawn(self._serve))
-            else:
-                self._serve()
+            with stopped_at_exit(self.close):
+                if self._is_async:
+                    asyncio.run(greenlet_spawn(self._serve))
+                else:
+                    self._serve()
         except Exception as error:  # Each driver has errors of its own, and the next probe starts anew.
             self.outcome = error
-        finally:
-            del _THREADS[self]
         self.has_first_outcome.set()
 
     def _serve(self) -> None:
@@ -148,17 +139,3 @@ class Probe:
                 log.warning("session %d of a frozen process keeps its locks: %s. End it", session, error_text(error))
         else:
             log.warning("ended session %d of the database to free its locks: its process is frozen or cut off", session)
-
-
-def _close_all() -> None:
-    """Python ends a daemon thread wherever it is. Within a greenlet, that crashes the process."""
-    PROGRAM_HAS_ENDED.set()
-    own = {probe: thread for probe, thread in _THREADS.copy().items() if thread.is_alive()}  # A fork has none.
-    for probe in own:
-        probe.close()
-    deadline = time.monotonic() + _EXIT_WAIT_SECONDS
-    for thread in own.values():
-        thread.join(max(deadline - time.monotonic(), 0))
-
-
-after_exit_functions(_close_all)

@@ -13,13 +13,14 @@ from math import inf
 from sqlalchemy.util import await_only
 
 from acemq._util.aio import in_own_thread
+from acemq._util.aio.daemons import PROGRAM_HAS_ENDED
 from acemq._util.aio.forks import after_fork
 from acemq._util.standstills import report_standstills_of
 from acemq.core.consuming import MAX_STORE_CALL_SECONDS
 
 from .connections import WatchedConnection
 from .inspector import ROUND_TICKS, Inspector
-from .probe import PROGRAM_HAS_ENDED, Connect, Probe
+from .probe import Connect, Probe
 from .statements import CLAIM_MARK, NO_MARK, ClaimMark, MySqlStatements, PostgresStatements, execute
 
 TICK_SECONDS = 1.0

@@ -1,0 +1,85 @@
+"""Brings daemon threads to a safe place after the last `atexit` function.
+
+Python then ends a daemon thread wherever it is. Within a greenlet, as SQLAlchemy uses them, that crashes the process.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import atexit
+import os
+import threading
+import time
+from collections.abc import Callable, Generator
+from contextlib import contextmanager, suppress
+
+from acemq._util.aio.exit_hooks import before_pools_close
+
+_EXIT_WAIT_SECONDS = 2.0
+"""For all threads together. A login takes a second to give up."""
+PROGRAM_HAS_ENDED = threading.Event()
+_busy: dict[threading.Event, Callable[[], None]] = {}
+
+
+@contextmanager
+def stopped_at_exit(stop: Callable[[], None]) -> Generator[threading.Event]:
+    """Let the exit call `stop`, and wait until the block has ended or has set the event."""
+    is_safe = threading.Event()
+    _busy[is_safe] = stop
+    try:
+        if PROGRAM_HAS_ENDED.is_set():
+            _wait_for_ever(is_safe)
+        yield is_safe
+    finally:
+        _busy.pop(is_safe, None)
+        is_safe.set()
+
+
+@contextmanager
+def paused_at_exit(loop: asyncio.AbstractEventLoop) -> Generator[None]:
+    """Let the exit pause the loop between two callbacks. Cancelling its tasks would run more of the program."""
+
+    def pause() -> None:
+        with suppress(RuntimeError):  # The loop is closed.
+            loop.call_soon_threadsafe(lambda: _wait_for_ever(is_safe))
+
+    with stopped_at_exit(pause) as is_safe:
+        yield
+
+
+def _wait_for_ever(is_safe: threading.Event) -> None:
+    is_safe.set()
+    threading.Event().wait()
+
+
+def _stop_all() -> None:
+    PROGRAM_HAS_ENDED.set()
+    busy = _busy.copy()
+    for stop in busy.values():
+        stop()
+    deadline = time.monotonic() + _EXIT_WAIT_SECONDS
+    for is_safe in busy:
+        is_safe.wait(deadline - time.monotonic())
+
+
+class _LastExitFunction:
+    """`atexit` drops its functions when it has called them all. Until then, each of them may need the threads."""
+
+    _was_called = False  # A child of `multiprocessing` drops them at its start, without a call.
+
+    def __call__(self) -> None:
+        self._was_called = True
+
+    def __del__(self) -> None:
+        if self._was_called:
+            _stop_all()
+
+
+def _register() -> None:
+    """This waits for the end of the main thread, because some servers call the exit functions before that."""
+    atexit.register(_LastExitFunction())
+
+
+before_pools_close(_register)
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_busy.clear)
