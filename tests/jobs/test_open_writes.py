@@ -4,10 +4,10 @@ import asyncio
 from dataclasses import dataclass
 
 import pytest
-from sqlalchemy import create_engine, event, insert, select, text
-from sqlalchemy.orm import Mapped, Session, composite, mapped_column
+from sqlalchemy import ForeignKey, create_engine, event, insert, select, text
+from sqlalchemy.orm import Mapped, Session, composite, mapped_column, relationship
 
-from acemq import Depends, JobContext
+from acemq import Depends, JobContext, with_savepoints
 from tests.jobs.program import AT_ONCE
 from tests.jobs.test_steps_left_running import Base, Entry, fail_once
 
@@ -201,6 +201,57 @@ class Invoice(Base):
     __tablename__ = "invoices"
     id: Mapped[int] = mapped_column(primary_key=True)
     total: Mapped[Money] = composite(mapped_column("cents"), mapped_column("currency"))
+    lines: Mapped[list["Line"]] = relationship(back_populates="invoice")
+
+
+class Line(Base):
+    __tablename__ = "invoice_lines"
+    id: Mapped[int] = mapped_column(primary_key=True)
+    invoice_id = mapped_column(ForeignKey("invoices.id"))
+    invoice: Mapped[Invoice] = relationship(back_populates="lines")
+
+
+async def test_a_step_that_loads_a_collection_has_not_changed_it(run):
+    async def count(invoice) -> int:
+        return len(invoice.lines)
+
+    async def handler(job, session, entry):
+        session.add(invoice := Invoice(total=Money(5, "EUR")))
+        session.flush()
+        session.autoflush = False
+        session.add_all(Line(invoice=invoice) for _ in range(5))
+        assert await job.step("count", count, invoice) == 5
+        await fail_once(job)
+
+    job, _, _ = await run(handler)
+    assert job.state == "succeeded"
+
+
+@pytest.mark.parametrize(("commits", "expected"), [(True, ("succeeded", [5])), (False, ("dead", []))])
+async def test_a_step_may_commit_into_the_transaction_of_a_test(sim, commits, expected):
+    async def session():
+        with Session(connection, join_transaction_mode="create_savepoint") as session:
+            yield session
+
+    async def book(session):
+        await flush(session, None)
+        if commits:
+            session.commit()
+
+    @sim.jobs.task("t", retry=AT_ONCE)
+    async def task(job: JobContext, session=Depends(session)):
+        await job.step("book", book, session)
+        await fail_once(job)
+
+    engine = with_savepoints(create_engine("sqlite://"))
+    with engine.begin() as connection:
+        Base.metadata.create_all(connection)
+        handle = await task.enqueue()
+        await sim.jobs.work("default")
+        await sim.advance(90)
+        entries = list(connection.scalars(select(Entry.cents)))
+    engine.dispose()
+    assert ((await handle.get()).state, entries) == expected
 
 
 @pytest.mark.parametrize("has_hook", [False, True])

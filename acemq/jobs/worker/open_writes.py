@@ -1,7 +1,7 @@
 """Notices the writes that a step leaves uncommitted in a session of its handler.
 
-No later run repeats a recorded step. So if its writes are rolled back, a retry would succeed without them. A write
-counts only if it is known to be the step's, as a retry makes those of the handler again.
+No later run repeats a recorded step. So if its writes are rolled back, a retry would succeed without them. The
+handler's own writes do not count, as a retry makes them again. A call of a procedure counts, as it may have written.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import Any, TypeAlias
 from weakref import WeakKeyDictionary
 
 from sqlalchemy import Connection, event, inspect
-from sqlalchemy.orm import InstanceState, Mapper, Session, SessionTransaction, SessionTransactionOrigin
+from sqlalchemy.orm import InstanceState, Mapper, PassiveFlag, Session, SessionTransaction, SessionTransactionOrigin
 
 from acemq._drivers.sql.write_outcomes import Write
 from acemq.jobs.worker.workflow.step_inputs import inputs_of
@@ -26,6 +26,8 @@ MAX_COMPARED_OBJECTS = 50
 Changes: TypeAlias = dict[InstanceState[Any], list[object]]
 """The objects that await a flush, each with its new values."""
 _UNFLUSHED: WeakKeyDictionary[Session, list[tuple[Mapper[Any], Write]]] = WeakKeyDictionary()
+_WITH_UNLOADED_COLLECTIONS = PassiveFlag.PASSIVE_NO_INITIALIZE | PassiveFlag.INCLUDE_PENDING_MUTATIONS
+"""Otherwise a step that loads a collection would seem to make the handler's earlier changes of it."""
 _WARNED: set[str] = set()
 """Each task gets one warning."""
 
@@ -44,9 +46,14 @@ class OpenWrites:
     def lost_step(self) -> str | None:
         """After the run, the first recorded step whose writes were not committed."""
         for name, writes in self._open.copy().items():
-            if name in self._recorded and name not in self._in_doubt and not all(each.is_committed for each in writes):
+            if name in self._recorded and name not in self._in_doubt and any(map(self._is_lost, writes)):
                 return name
         return None
+
+    def _is_lost(self, write: Write) -> bool:
+        """A session may have joined a transaction that outlasts the run, such as that of a test."""
+        may_commit_later = write.is_open and any(isinstance(each.bind, Connection) for each in self._sessions)
+        return not (write.is_committed or may_commit_later)
 
     @contextmanager
     def watching(self, step: Step) -> Generator[None]:
@@ -182,7 +189,8 @@ def _differs(state: InstanceState[Any], earlier: Changes) -> bool:
 
 def _new_values(state: InstanceState[Any]) -> list[object]:
     """The history of a composite would load its columns."""
-    histories = (state.attrs[each.key].history for each in (*state.mapper.column_attrs, *state.mapper.relationships))
+    attributes = (*state.mapper.column_attrs, *state.mapper.relationships)
+    histories = (state.get_history(each.key, _WITH_UNLOADED_COLLECTIONS) for each in attributes)
     return [value for each in histories for value in (*each.added, *each.deleted)]
 
 
