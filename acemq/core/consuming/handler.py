@@ -76,6 +76,11 @@ class HandlerCall:
         """From now on, let a cancelled call end without waiting for its thread, which cannot be cancelled."""
         self._abandons_threads = True
 
+    def _abandon(self, given: object, thread: asyncio.Future[Any]) -> None:
+        if not self.abandoned:
+            log.warning("handler %r still runs in a thread after its stop, and Python waits for it at exit", self.name)
+        self.abandoned[given] = thread
+
     async def _in_thread(self, given: Any) -> object:
         return await self._result_of(given, await self._start_thread(given))
 
@@ -100,7 +105,7 @@ class HandlerCall:
                     if (end := self._awaited.pop(given, None)) is not None:
                         end.reschedule(0)
                     if self._abandons_threads:
-                        self.abandoned[given] = thread
+                        self._abandon(given, thread)
                         raise
                     # A running thread counts as a running handler. Otherwise more than `concurrency` could run.
                     cancelled = error

@@ -192,6 +192,7 @@ async def test_a_thread_that_never_ends_is_left_behind_and_settles_nothing(
     drained = await busy.close(timedelta(milliseconds=300))
     assert (drained.finished, drained.abandoned) == (False, 1)
     assert "has ended after its stop" not in caplog.text
+    assert "still runs in a thread after its stop" in caplog.text
     release.set()
     await until(lambda: f"{sent.message_id} of {queue}" in caplog.text)
     await all_back(mq, queue, 1)
