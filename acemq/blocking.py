@@ -9,7 +9,6 @@ In a thread with a running event loop, a call raises `LoopError`.
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Awaitable, Callable, Iterable
 from datetime import datetime, timedelta
 from types import TracebackType
@@ -17,6 +16,7 @@ from typing import Generic, Self, TypeVar, Unpack
 
 from acemq._util import released
 from acemq._util.aio import LoopThread, Portal
+from acemq._util.aio.daemons import is_in_last_finalizer
 from acemq._util.builders import builder
 from acemq.core.ack import Ack
 from acemq.core.clock import Clock, Duration
@@ -107,11 +107,12 @@ class BlockingMQ:
     def close(self, timeout: Duration | None = None) -> DrainResult:
         """Drain the consumers and close the connection, as `AceMQ.close` does. Idempotent.
 
-        A handler thread that does not end is abandoned. In a forked child, this call does nothing.
+        A handler thread that does not end is abandoned, but Python waits for it at the end of the program. In a forked
+        child, this call does nothing.
         """
         if not self._is_ours:
             raise LoopError(f"{self!r} belongs to the event loop that opened it, and is closed there")
-        if self._portal is None or self._portal.is_of_parent or sys.is_finalizing():
+        if self._portal is None or self._portal.is_of_parent or is_in_last_finalizer():
             return DrainResult()
         is_called_by_handler = is_in_handler()
         if self._drained is None:
@@ -143,7 +144,9 @@ class BlockingMQ:
 
     def _call(self, work: Callable[[AceMQ], Awaitable[T]]) -> T:
         if self._portal is None:
-            raise ClosedError("the connection is not open yet; use `with acemq.blocking.connect(…) as mq:`")
+            raise ClosedError(
+                "the connection is not open yet; use `with acemq.blocking.connect(…) as mq:` or `.open()`"
+            )
         return self._portal.call(lambda: work(self._mq))
 
     def _do(self, act: Callable[[AceMQ], None]) -> None:

@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable, Iterable
 from typing import ParamSpec, Self, TypeVar, overload
 
 from acemq._util.aio import Portal
+from acemq._util.aio.daemons import is_in_last_finalizer
 from acemq._util.checks import check_kind
 from acemq.core.clock import Duration
 from acemq.errors import ConfigurationError
@@ -86,6 +87,8 @@ class BlockingJobs:
 
     def close(self) -> None:
         """Drain workers and close the store, if this object has opened it in the background. Safe to repeat."""
+        if is_in_last_finalizer():
+            return
         has_opened, self._has_opened = self._has_opened, False
         store_loop = self._runtime.store_loop
         if has_opened and store_loop.has_background and not store_loop.is_in_program_loop:

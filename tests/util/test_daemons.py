@@ -3,6 +3,8 @@
 import subprocess
 import sys
 
+import pytest
+
 from tests.waiting import LIMIT_SECONDS
 
 START = """
@@ -67,15 +69,18 @@ last_calls.append(lambda: print(is_busy.is_set()))
 
 FINALIZER = """
 class Client:
+    def __init__(self):
+        self.mq = acemq.blocking.connect("memory://").open()
+        self.jobs = acemq.BlockingJobs(acemq.Jobs(acemq.MemoryJobStore()))
+        self.jobs.run(lambda jobs: jobs.queues.all())
+
     def __del__(self, write=os.write, closed=acemq.ClosedError):
         self.mq.close()
+        self.jobs.close()
         try:
             self.mq.exists("orders")
         except closed:
             write(1, b"closed")
-
-client = Client()
-client.mq = acemq.blocking.connect("memory://").open()
 """
 
 EARLY_EXIT_FUNCTIONS = """
@@ -104,8 +109,9 @@ def test_a_probe_serves_all_exit_functions_and_then_ends(postgres_url):
     assert words_of(PROBE, postgres_url) == ["False", "finished"]
 
 
-def test_a_finalizer_does_not_wait_for_the_paused_loop():
-    assert words_of(FINALIZER) == ["closed"]
+@pytest.mark.parametrize("owner", ["", "last_calls.append(lambda: atexit.register(id, clients.pop()))"])
+def test_a_finalizer_does_not_wait_for_the_paused_loop(owner):
+    assert words_of(f"{FINALIZER}\nclients = [Client()]\n{owner}") == ["closed"]
 
 
 def test_a_server_that_calls_the_exit_functions_early_pauses_no_loop():

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import atexit
 import os
+import sys
 import threading
 import time
 from collections.abc import Callable, Generator
@@ -19,6 +20,11 @@ _EXIT_WAIT_SECONDS = 2.0
 """For all threads together. A login takes a second to give up."""
 PROGRAM_HAS_ENDED = threading.Event()
 _busy: dict[threading.Event, Callable[[], None]] = {}
+
+
+def is_in_last_finalizer() -> bool:
+    """Whether the caller holds up the exit, while no daemon thread can answer it any more."""
+    return sys.is_finalizing() or (PROGRAM_HAS_ENDED.is_set() and threading.current_thread() is threading.main_thread())
 
 
 @contextmanager

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import os
-import sys
 import threading
 import time
 from collections.abc import Awaitable, Callable
@@ -14,7 +13,7 @@ from contextvars import Context
 from functools import partial
 from typing import TypeVar
 
-from acemq._util.aio.daemons import paused_at_exit
+from acemq._util.aio.daemons import is_in_last_finalizer, paused_at_exit
 from acemq._util.aio.log_thread import LogThread
 from acemq.errors import ClosedError, LoopError
 
@@ -114,7 +113,9 @@ class Portal:
                 f"a blocking call of {self._what} inside a running event loop would stop that loop; "
                 "await the asynchronous connection there, or make the call in a thread: asyncio.to_thread(…)"
             )
-        if not self._loop.is_running() or sys.is_finalizing():
+        if is_in_last_finalizer():
+            raise ClosedError(f"{self._what} has ended with the program; make a last call in an `atexit` function")
+        if not self._loop.is_running():
             raise self._closed()
 
     def _closed(self) -> ClosedError:
