@@ -1,6 +1,7 @@
 """Steps that leave their writes uncommitted in a session of the handler."""
 
 import asyncio
+from contextlib import nullcontext
 from dataclasses import dataclass
 
 import pytest
@@ -216,9 +217,13 @@ async def test_a_step_that_loads_a_collection_has_not_changed_it(run):
         return len(invoice.lines)
 
     async def handler(job, session, entry):
-        session.add(invoice := Invoice(total=Money(5, "EUR")))
+        earlier = [Line() for _ in range(8)]
+        session.add(invoice := Invoice(total=Money(5, "EUR"), lines=earlier))
         session.flush()
+        session.expire(invoice, ["lines"])
         session.autoflush = False
+        for line in reversed(earlier):
+            line.invoice = None
         session.add_all(Line(invoice=invoice) for _ in range(5))
         assert await job.step("count", count, invoice) == 5
         await fail_once(job)
@@ -228,10 +233,11 @@ async def test_a_step_that_loads_a_collection_has_not_changed_it(run):
 
 
 @pytest.mark.parametrize(("commits", "expected"), [(True, ("succeeded", [5])), (False, ("dead", []))])
-async def test_a_step_may_commit_into_the_transaction_of_a_test(sim, commits, expected):
+@pytest.mark.parametrize("closes", [True, False])
+async def test_a_step_may_commit_into_the_transaction_of_a_test(sim, commits, closes, expected):
     async def session():
-        with Session(connection, join_transaction_mode="create_savepoint") as session:
-            yield session
+        with joined if closes else nullcontext():
+            yield joined
 
     async def book(session):
         await flush(session, None)
@@ -246,9 +252,11 @@ async def test_a_step_may_commit_into_the_transaction_of_a_test(sim, commits, ex
     engine = with_savepoints(create_engine("sqlite://"))
     with engine.begin() as connection:
         Base.metadata.create_all(connection)
+        joined = Session(connection, join_transaction_mode="create_savepoint")
         handle = await task.enqueue()
         await sim.jobs.work("default")
         await sim.advance(90)
+        joined.close()
         entries = list(connection.scalars(select(Entry.cents)))
     engine.dispose()
     assert ((await handle.get()).state, entries) == expected

@@ -51,9 +51,10 @@ class OpenWrites:
         return None
 
     def _is_lost(self, write: Write) -> bool:
-        """A session may have joined a transaction that outlasts the run, such as that of a test."""
-        may_commit_later = write.is_open and any(isinstance(each.bind, Connection) for each in self._sessions)
-        return not (write.is_committed or may_commit_later)
+        """A session may have committed into an outer transaction that outlasts the run, such as that of a test."""
+        if write.is_open and any(isinstance(each.bind, Connection) for each in self._sessions):
+            return any(each.in_transaction() for each in self._sessions)
+        return not write.is_committed
 
     @contextmanager
     def watching(self, step: Step) -> Generator[None]:
@@ -191,7 +192,7 @@ def _new_values(state: InstanceState[Any]) -> list[object]:
     """The history of a composite would load its columns."""
     attributes = (*state.mapper.column_attrs, *state.mapper.relationships)
     histories = (state.get_history(each.key, _WITH_UNLOADED_COLLECTIONS) for each in attributes)
-    return [value for each in histories for value in (*each.added, *each.deleted)]
+    return [value for each in histories for value in sorted((*each.added, *each.deleted), key=id)]
 
 
 def _ids(values: Iterable[object]) -> list[int]:
