@@ -6,7 +6,6 @@ import asyncio
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
-from itertools import pairwise
 from pathlib import Path
 from statistics import median_low
 from types import FrameType
@@ -46,8 +45,12 @@ class Calls:
         return len(self._laps)
 
     def figures(self) -> Figures:
-        """Return the calls of the usual lap. Some laps also have those of a heartbeat."""
-        return {"calls": median_low(after - before for before, after in pairwise(self._laps))}
+        """Return the calls of the usual lap. Some laps also have those of a heartbeat.
+
+        Laps count in pairs, as the answer to a settlement may come a lap late. Short and long laps then alternate.
+        """
+        pairs = zip(self._laps, self._laps[2:], strict=False)
+        return {"calls": median_low(after - before for before, after in pairs) / 2}
 
 
 async def publish(task: Task) -> Figures:
