@@ -232,17 +232,21 @@ async def test_a_step_that_loads_a_collection_has_not_changed_it(run):
     assert job.state == "succeeded"
 
 
-@pytest.mark.parametrize(("commits", "expected"), [(True, ("succeeded", [5])), (False, ("dead", []))])
+@pytest.mark.parametrize("commits", ["session", "savepoint", "nothing"])
+@pytest.mark.parametrize("mode", ["create_savepoint", "conditional_savepoint"])
 @pytest.mark.parametrize("closes", [True, False])
-async def test_a_step_may_commit_into_the_transaction_of_a_test(sim, commits, closes, expected):
+async def test_a_step_may_commit_into_the_transaction_of_a_test(sim, commits, closes, mode):
     async def session():
         with joined if closes else nullcontext():
             yield joined
 
     async def book(session):
         await flush(session, None)
-        if commits:
+        if commits == "session":
             session.commit()
+        elif commits == "savepoint":
+            session.begin_nested().commit()
+        session.scalar(select(Entry))
 
     @sim.jobs.task("t", retry=AT_ONCE)
     async def task(job: JobContext, session=Depends(session)):
@@ -252,14 +256,15 @@ async def test_a_step_may_commit_into_the_transaction_of_a_test(sim, commits, cl
     engine = with_savepoints(create_engine("sqlite://"))
     with engine.begin() as connection:
         Base.metadata.create_all(connection)
-        joined = Session(connection, join_transaction_mode="create_savepoint")
+        joined = Session(connection, join_transaction_mode=mode)
         handle = await task.enqueue()
         await sim.jobs.work("default")
         await sim.advance(90)
         joined.close()
         entries = list(connection.scalars(select(Entry.cents)))
     engine.dispose()
-    assert ((await handle.get()).state, entries) == expected
+    assert (await handle.get()).state == ("succeeded" if commits == "session" else "dead")
+    assert entries == ([5] if commits == "session" or mode == "conditional_savepoint" else [])
 
 
 @pytest.mark.parametrize("has_hook", [False, True])

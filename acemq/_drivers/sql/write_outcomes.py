@@ -16,6 +16,8 @@ class Write:
     """A statement, or a change of an object in a session."""
 
     awaits_flush: bool = False
+    has_session_committed: bool = False
+    """Its session has committed into an outer transaction, such as that of a test. This counts while that is open."""
     _transaction: RootTransaction | None = None
     _is_dropped: bool = False
 
@@ -28,6 +30,8 @@ class Write:
     def is_committed(self) -> bool:
         if self._is_dropped or self.awaits_flush:
             return False
+        if self.has_session_committed and self.is_open:
+            return True
         return self._transaction is None or is_committed(self._transaction)
 
     def drop(self) -> None:
@@ -57,6 +61,12 @@ class _WritesBySavepoint:
 
 _WATCHED: WeakSet[Connection] = WeakSet()
 _SAVEPOINTS: WeakKeyDictionary[RootTransaction, _WritesBySavepoint] = WeakKeyDictionary()
+
+
+def note_commit_of_joined_session(connection: Connection) -> None:
+    for each in _savepoints_of(connection).writes:
+        if write := each():
+            write.has_session_committed = True
 
 
 def _savepoints_of(connection: Connection) -> _WritesBySavepoint:

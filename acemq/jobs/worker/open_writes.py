@@ -15,7 +15,7 @@ from weakref import WeakKeyDictionary
 from sqlalchemy import Connection, event, inspect
 from sqlalchemy.orm import InstanceState, Mapper, PassiveFlag, Session, SessionTransaction, SessionTransactionOrigin
 
-from acemq._drivers.sql.write_outcomes import Write
+from acemq._drivers.sql.write_outcomes import Write, note_commit_of_joined_session
 from acemq.jobs.worker.workflow.step_inputs import inputs_of
 from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
 
@@ -46,15 +46,9 @@ class OpenWrites:
     def lost_step(self) -> str | None:
         """After the run, the first recorded step whose writes were not committed."""
         for name, writes in self._open.copy().items():
-            if name in self._recorded and name not in self._in_doubt and any(map(self._is_lost, writes)):
+            if name in self._recorded and name not in self._in_doubt and not all(each.is_committed for each in writes):
                 return name
         return None
-
-    def _is_lost(self, write: Write) -> bool:
-        """A session may have committed into an outer transaction that outlasts the run, such as that of a test."""
-        if write.is_open and any(isinstance(each.bind, Connection) for each in self._sessions):
-            return any(each.in_transaction() for each in self._sessions)
-        return not write.is_committed
 
     @contextmanager
     def watching(self, step: Step) -> Generator[None]:
@@ -154,6 +148,8 @@ def _after_flush(session: Session, *_: object) -> None:
 def _after_commit(session: Session) -> None:
     for _, write in _take_unflushed(session):  # The handler has taken these changes back.
         write.awaits_flush = False
+    if isinstance(session.bind, Connection) and not session.in_nested_transaction():
+        note_commit_of_joined_session(session.bind)
 
 
 def _after_transaction(session: Session, transaction: SessionTransaction) -> None:
