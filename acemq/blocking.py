@@ -107,7 +107,7 @@ class BlockingMQ:
     def close(self, timeout: Duration | None = None) -> DrainResult:
         """Drain the consumers and close the connection, as `AceMQ.close` does. Idempotent.
 
-        A handler thread that does not end is abandoned, but Python waits for it at the end of the program. In a forked
+        A handler thread that does not end is abandoned, and the end of the program gives it another 30 s. In a forked
         child, this call does nothing.
         """
         if not self._is_ours:

@@ -32,6 +32,7 @@ OURS = {"_drivers", "_util", "_aio", "_enqueuer", "_runtime"}
 UNSEEN = {
     "acemq/_drivers/sql/watch/engines.py",
     "acemq/_util/aio/daemons.py",
+    "acemq/_util/aio/thread_pool.py",
     "acemq/contrib/django/task_copies.py",
     "acemq/contrib/django/task_results.py",
     "acemq/contrib/django/watch.py",

@@ -5,82 +5,16 @@ from __future__ import annotations
 import asyncio
 import threading
 from collections.abc import Callable
-from concurrent.futures import Executor, Future, ThreadPoolExecutor
-from contextlib import suppress
+from concurrent.futures import Executor, Future
 from contextvars import copy_context
 from functools import partial
 from queue import SimpleQueue
-from typing import Any, ParamSpec, TypeVar
+from typing import ParamSpec, TypeVar
 
 from acemq._util.aio.run_scope import run_scope
 
 P = ParamSpec("P")
 R = TypeVar("R")
-
-_RETRY_SECONDS = 1.0
-"""Pause between two tries to start a thread on a machine that has reached its limit."""
-
-
-class ThreadPool:
-    """Runs plain functions in threads, at most `most` at once. Belongs to one event loop."""
-
-    def __init__(self, most: int, name: str) -> None:
-        self._pool = ThreadPoolExecutor(most, thread_name_prefix=name)
-        # Waiting happens on the loop and not in the queue of the pool: what is cancelled there never runs.
-        self._free = asyncio.Semaphore(most)
-
-    async def start(self, call: Callable[[], R]) -> asyncio.Future[R]:
-        """Return when a thread has taken the call; the future has its outcome.
-
-        It runs in the context of the caller. `RuntimeError`: the pool is closed, or the program ends.
-        """
-        await self._free.acquire()
-        try:
-            while (outcome := self._submit(call)) is None:
-                await asyncio.sleep(_RETRY_SECONDS)
-        except BaseException:
-            self._free.release()
-            raise
-        return outcome
-
-    def _submit(self, call: Callable[[], R]) -> asyncio.Future[R] | None:
-        """Submit a call. `None`: the machine has reached its limit of threads."""
-        loop = asyncio.get_running_loop()
-        context = copy_context()
-        begins = threading.Lock()
-        future: asyncio.Future[R] = loop.create_future()
-        handed_over = [future]
-
-        def run() -> None:
-            if not begins.acquire(blocking=False):
-                return
-            outcome = handed_over.pop()
-            try:
-                end = partial(outcome.set_result, context.run(call_handler, call))
-            except BaseException as error:
-                end = partial(outcome.set_exception, error)
-            with suppress(RuntimeError):  # the loop has ended before it
-                loop.call_soon_threadsafe(self._ended, outcome, end)
-            del end, outcome  # An error would otherwise keep itself alive, as its traceback has this frame.
-
-        try:
-            self._pool.submit(run)
-        except RuntimeError as refusal:
-            # Even if no thread could be started for it, the call is in the queue, and may have begun.
-            if begins.acquire(blocking=False):
-                if "new futures" in str(refusal):
-                    raise
-                return None
-        return future
-
-    def _ended(self, outcome: asyncio.Future[Any], end: Callable[[], None]) -> None:
-        self._free.release()
-        if not outcome.cancelled():
-            end()
-
-    def close(self) -> None:
-        """Take no more calls. Threads that run are left behind, as nothing can cancel them."""
-        self._pool.shutdown(wait=False, cancel_futures=True)
 
 
 def run_in_own_thread(call: Callable[[], R], name: str) -> Future[R]:

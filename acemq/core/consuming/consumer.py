@@ -179,6 +179,7 @@ class Consumer(AnyConsumer):
         self._call, self._ended, self._run_background = call, ended, run_background
         self._keeps_order = keeps_order
         self._others_ended = asyncio.Event()
+        self._ending: asyncio.Task[None] | None = None
         self._settled_before = 0
         self._has_time_limit = options.get("handler_timeout") is not None
 
@@ -278,7 +279,20 @@ class Consumer(AnyConsumer):
             self._subscriber.state = ConsumerState.CLOSED
             await self._workers.end()
             raise
+        if not self._call.is_async:
+            self._ending = self._runner.create_task(self._end_with_loop(), f"{self.name} ends with its event loop")
         return self
+
+    async def _end_with_loop(self) -> None:
+        """Limit the wait for threads if the program omits `close`. `asyncio.run` cancels all tasks, and awaits them."""
+        try:
+            await self._others_ended.wait()
+        except asyncio.CancelledError:
+            if busy := list(self._workers.running):
+                await asyncio.wait(busy, timeout=self._drain_timeout().total_seconds())
+                self._call.abandon_threads()
+                await self._workers.end()
+            raise
 
     def pause(self) -> None:
         """Start no more handlers, and fetch nothing more. Running handlers continue.

@@ -13,6 +13,7 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 from acemq._util.aio import ThreadPool, shielded, waiting_for
+from acemq._util.aio.thread_pool import EXIT_WAIT_SECONDS
 from acemq._util.inspection import is_async
 from acemq.core.message import callable_name
 from acemq.errors import ClosedError, HandlerTimeoutError
@@ -78,7 +79,8 @@ class HandlerCall:
 
     def _abandon(self, given: object, thread: asyncio.Future[Any]) -> None:
         if not self.abandoned:
-            log.warning("handler %r still runs in a thread after its stop, and Python waits for it at exit", self.name)
+            text = "handler %r still runs in a thread after its stop; the exit waits for it for at most %g s"
+            log.warning(text, self.name, EXIT_WAIT_SECONDS)
         self.abandoned[given] = thread
 
     async def _in_thread(self, given: Any) -> object:

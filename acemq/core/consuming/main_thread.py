@@ -1,6 +1,6 @@
 """Stops consumers with plain functions as handlers when the main thread ends.
 
-Python then closes its thread pools: before it calls `atexit` functions, and while other threads still run. Every later
+All thread pools close then: before Python calls `atexit` functions, and while other threads still run. Every later
 message would fail, as no thread could run its handler.
 """
 

@@ -1,0 +1,90 @@
+"""The threads of plain handlers at the end of a program."""
+
+import subprocess
+import sys
+
+import pytest
+
+from tests.waiting import LIMIT_SECONDS
+
+START = """
+import asyncio, multiprocessing, threading, time
+import acemq
+from acemq._util.aio import thread_pool
+
+thread_pool.EXIT_WAIT_SECONDS = 600
+has_begun = threading.Event()
+
+def finish_during_exit():
+    has_begun.set()
+    thread_pool._MAIN_THREAD_HAS_ENDED.wait()
+    time.sleep(0.3)
+    print("finished")
+
+def hang():
+    thread_pool.EXIT_WAIT_SECONDS = 0
+    has_begun.set()
+    threading.Event().wait()
+
+def fork():
+    (child := multiprocessing.get_context("fork").Process(target=int)).start()
+    child.join()
+    print(child.exitcode)
+    has_begun.set()
+
+def begin(mq, work):
+    def handle(message: acemq.Message[int]):
+        work()
+
+    mq.declare(acemq.Topology().queue("orders"))
+    mq.consume("orders", int, handle)
+    mq.send("orders", 1)
+    has_begun.wait()
+    return mq
+
+def blocking(work):
+    return begin(acemq.blocking.connect("memory://", close_timeout=0.1).open(), work)
+
+async def unclosed(work):
+    mq = await acemq.connect("memory://", close_timeout=0.1)
+    await asyncio.to_thread(begin, mq.blocking, work)
+    return mq
+"""
+each_end = pytest.mark.parametrize(
+    "program",
+    [
+        "blocking({}).close()",
+        "mq = blocking({})",
+        "asyncio.run(unclosed({}))",
+    ],
+)
+
+
+def run(program):
+    command = [sys.executable, "-c", START + program]
+    return subprocess.run(command, capture_output=True, text=True, timeout=LIMIT_SECONDS, check=True)
+
+
+@each_end
+def test_the_exit_gives_up_on_a_handler_that_never_returns(program):
+    assert "the program ends, though handlers still run" in run(program.format("hang")).stderr
+
+
+@each_end
+def test_the_exit_waits_for_a_slow_handler(program):
+    ended = run(program.format("finish_during_exit"))
+    assert (ended.stdout, "the program ends" in ended.stderr) == ("finished\n", False)
+
+
+def test_the_exit_waits_for_a_thread_that_a_handler_has_started():
+    assert run("blocking(lambda: threading.Thread(target=finish_during_exit).start()).close()").stdout == "finished\n"
+
+
+def test_the_exit_does_not_wait_for_the_idle_threads_of_an_open_pool():
+    program = "pool = thread_pool.ThreadPool(2, 'idle')\nasyncio.run(pool.start(int))"
+    assert run(program).stderr == ""
+
+
+def test_a_process_that_a_handler_forks_ends_without_an_error():
+    ended = run("blocking(fork).close()")
+    assert (ended.stdout, "Traceback" in ended.stderr) == ("0\n", False)
