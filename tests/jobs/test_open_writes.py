@@ -2,15 +2,19 @@
 
 import asyncio
 from contextlib import nullcontext
+from contextvars import Context, copy_context
 from dataclasses import dataclass
 
 import pytest
-from sqlalchemy import ForeignKey, create_engine, event, insert, select, text
+from sqlalchemy import ForeignKey, create_engine, event, insert, make_url, select, text
+from sqlalchemy.ext.asyncio import create_async_engine
 from sqlalchemy.orm import Mapped, Session, composite, mapped_column, relationship
 
-from acemq import Depends, JobContext, with_savepoints
+from acemq import DbJobStore, Depends, JobContext, Jobs, with_savepoints
+from acemq.testing import override_dependencies
 from tests.jobs.program import AT_ONCE
 from tests.jobs.test_steps_left_running import Base, Entry, fail_once
+from tests.waiting import until_async
 
 
 @pytest.fixture
@@ -265,6 +269,128 @@ async def test_a_step_may_commit_into_the_transaction_of_a_test(sim, commits, cl
     engine.dispose()
     assert (await handle.get()).state == ("succeeded" if commits == "session" else "dead")
     assert entries == ([5] if commits == "session" or mode == "conditional_savepoint" else [])
+
+
+@pytest.mark.parametrize(("is_overridden", "expected"), [(False, "dead"), (True, "succeeded")])
+async def test_an_open_outer_transaction_counts_only_in_a_test(tmp_path, is_overridden, expected):
+    async def session():
+        with Session(connection) as joined:
+            yield joined
+
+    async def book(session):
+        await flush(session, None)
+        session.commit()
+
+    async def has_ended():
+        return (await handle.get()).state in ("dead", "succeeded")
+
+    engine, of_jobs = create_engine("sqlite://"), create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/jobs.db")
+    jobs = Jobs(DbJobStore(of_jobs, create_schema=True))
+
+    @jobs.task("t", retry=AT_ONCE)
+    async def task(job: JobContext, session=Depends(session)):
+        await job.step("book", book, session)
+        await fail_once(job)
+
+    with engine.begin() as connection, override_dependencies({session: session} if is_overridden else {}):
+        Base.metadata.create_all(connection)
+        async with jobs, jobs.work("default"):
+            handle = await task.enqueue()
+            await until_async(has_ended)
+            job = await handle.get()
+    engine.dispose()
+    await of_jobs.dispose()
+    assert job.state == expected
+
+
+@pytest.mark.parametrize(
+    ("creator", "also", "expected"),
+    [("step", "SELECT 1", "succeeded"), ("step", "DELETE FROM entries", "dead"), ("handler", "SELECT 1", "dead")],
+)
+async def test_only_the_own_temporary_table_of_a_step_needs_no_commit(run, creator, also, expected):
+    create = text("CREATE TEMPORARY TABLE IF NOT EXISTS picks(cents)")
+
+    async def pick(session):
+        if creator == "step":
+            session.execute(create)
+        session.execute(text("INSERT INTO picks(cents) SELECT cents FROM entries"))
+        session.execute(text(also))
+
+    async def handler(job, session, entry):
+        if creator == "handler":
+            session.execute(create)
+        await job.step("pick", pick, session)
+        await fail_once(job)
+
+    job, _, _ = await run(handler)
+    assert job.state == expected
+
+
+PROCEDURES = {
+    "postgresql+psycopg": [
+        "total(INOUT result bigint) LANGUAGE SQL AS 'SELECT count(*) FROM entries'",
+        "book(mail text) LANGUAGE SQL AS 'INSERT INTO entries VALUES (5)'",
+    ],
+    "mysql+pymysql": [
+        "total(OUT result INT) SELECT count(*) INTO result FROM entries",
+        "book(mail TEXT) INSERT INTO entries VALUES (5)",
+    ],
+}
+
+
+@pytest.mark.parametrize(
+    ("server", "driver", "call", "expected"),
+    [
+        ("postgres_url", "postgresql+psycopg", "total(NULL)", "succeeded"),
+        ("postgres_url", "postgresql+psycopg", "book('ann@example.com')", "dead"),
+        ("mariadb_url", "mysql+pymysql", "total(@result)", "succeeded"),
+        ("mariadb_url", "mysql+pymysql", "book('ann@example.com')", "dead"),
+    ],
+)
+async def test_a_procedure_with_a_result_only_gets_the_warning(sim, request, caplog, server, driver, call, expected):
+    engine = create_engine(make_url(request.getfixturevalue(server)).set(drivername=driver))
+    with engine.begin() as connection:
+        connection.execute(text("CREATE TABLE entries (cents INT)"))
+        for each in PROCEDURES[driver]:
+            connection.execute(text(f"CREATE PROCEDURE {each}"))
+
+    async def session():
+        with Session(engine) as session:
+            yield session
+
+    async def make_call(session):
+        session.execute(text(f"CALL {call}"))
+
+    @sim.jobs.task(f"{server}.{expected}", retry=AT_ONCE)
+    async def task(job: JobContext, session=Depends(session)):
+        await job.step("call", make_call, session)
+        await fail_once(job)
+
+    handle = await task.enqueue()
+    await sim.jobs.work("default")
+    await sim.advance(90)
+    engine.dispose()
+    assert ((await handle.get()).state, "uncommitted changes" in caplog.text) == (expected, True)
+
+
+@pytest.mark.parametrize(("adder", "expected"), [("branch", "succeeded"), ("step", "dead"), ("its thread", "dead")])
+async def test_an_object_that_another_branch_adds_is_no_write_of_a_step(run, sim, adder, expected):
+    async def read(session):
+        await sim.sleep(2)
+        if adder != "branch":
+            (copy_context() if adder == "step" else Context()).run(session.add, Entry(cents=7))
+        session.scalar(select(Entry))
+
+    async def add_later(session):
+        await sim.sleep(1)
+        session.add(Entry(cents=5))
+
+    async def handler(job, session, entry):
+        await asyncio.gather(job.step("read", read, session), add_later(session))
+        await fail_once(job)
+
+    job, _, _ = await run(handler)
+    assert job.state == expected
 
 
 @pytest.mark.parametrize("has_hook", [False, True])

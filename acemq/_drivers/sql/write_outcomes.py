@@ -16,8 +16,10 @@ class Write:
     """A statement, or a change of an object in a session."""
 
     awaits_flush: bool = False
+    is_certain: bool = True
+    """Otherwise the statement may only have read."""
     has_session_committed: bool = False
-    """Its session has committed into an outer transaction, such as that of a test. This counts while that is open."""
+    """Its session has committed into an outer transaction, such as that of a test."""
     _transaction: RootTransaction | None = None
     _is_dropped: bool = False
 
@@ -30,8 +32,6 @@ class Write:
     def is_committed(self) -> bool:
         if self._is_dropped or self.awaits_flush:
             return False
-        if self.has_session_committed and self.is_open:
-            return True
         return self._transaction is None or is_committed(self._transaction)
 
     def drop(self) -> None:

@@ -394,7 +394,7 @@ class JobRun:
             from acemq.jobs.worker.open_writes import OpenWrites
             from acemq.jobs.worker.sessions import sessions_among
 
-            writes = OpenWrites(self.task.name, sessions_among(self.dependencies), recorded)
+            writes = OpenWrites(self.task.name, sessions_among(self.dependencies), recorded, self._worker.store)
             vars(self).setdefault("open_writes", writes)  # Atomic, as two threads of a handler may ask at once.
         return self.open_writes
 

@@ -1,7 +1,7 @@
 """Notices the writes that a step leaves uncommitted in a session of its handler.
 
 No later run repeats a recorded step. So if its writes are rolled back, a retry would succeed without them. The
-handler's own writes do not count, as a retry makes them again. A call of a procedure counts, as it may have written.
+handler's own writes do not count, as a retry makes them again. A write in doubt only causes a warning.
 """
 
 from __future__ import annotations
@@ -10,12 +10,17 @@ import logging
 from collections.abc import Container, Generator, Iterable
 from contextlib import contextmanager, suppress
 from typing import Any, TypeAlias
-from weakref import WeakKeyDictionary
+from weakref import WeakKeyDictionary, WeakSet
 
 from sqlalchemy import Connection, event, inspect
+from sqlalchemy.engine.interfaces import DBAPICursor
 from sqlalchemy.orm import InstanceState, Mapper, PassiveFlag, Session, SessionTransaction, SessionTransactionOrigin
 
 from acemq._drivers.sql.write_outcomes import Write, note_commit_of_joined_session
+from acemq._drivers.sql.write_statements import has_changed_rows, may_only_read, temporary_table_of, writes_only_to
+from acemq.core.dependencies.overrides import OVERRIDES
+from acemq.jobs.context import CURRENT_JOB
+from acemq.jobs.stores import JobStore
 from acemq.jobs.worker.workflow.step_inputs import inputs_of
 from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
 
@@ -26,6 +31,7 @@ MAX_COMPARED_OBJECTS = 50
 Changes: TypeAlias = dict[InstanceState[Any], list[object]]
 """The objects that await a flush, each with its new values."""
 _UNFLUSHED: WeakKeyDictionary[Session, list[tuple[Mapper[Any], Write]]] = WeakKeyDictionary()
+_ADDED_BY_HANDLER: WeakSet[InstanceState[Any]] = WeakSet()
 _WITH_UNLOADED_COLLECTIONS = PassiveFlag.PASSIVE_NO_INITIALIZE | PassiveFlag.INCLUDE_PENDING_MUTATIONS
 """Otherwise a step that loads a collection would seem to make the handler's earlier changes of it."""
 _WARNED: set[str] = set()
@@ -35,8 +41,9 @@ _WARNED: set[str] = set()
 class OpenWrites:
     """The writes of one run that have outlasted their steps."""
 
-    def __init__(self, task: str, sessions: Iterable[Session], recorded: Container[str]) -> None:
+    def __init__(self, task: str, sessions: Iterable[Session], recorded: Container[str], store: JobStore) -> None:
         self._task, self._recorded = task, recorded
+        self._is_test = any(OVERRIDES) or not (store.capabilities.durable or store.capabilities.shared)
         self._sessions = [_watch(each) for each in sessions]
         self._open: dict[str, list[Write]] = {}
         self._in_doubt: set[str] = set()
@@ -46,9 +53,14 @@ class OpenWrites:
     def lost_step(self) -> str | None:
         """After the run, the first recorded step whose writes were not committed."""
         for name, writes in self._open.copy().items():
-            if name in self._recorded and name not in self._in_doubt and not all(each.is_committed for each in writes):
+            if name in self._recorded and name not in self._in_doubt and any(map(self._is_lost, writes)):
                 return name
         return None
+
+    def _is_lost(self, write: Write) -> bool:
+        """A test keeps its outer transaction open for the retry. Elsewhere, nothing says that this will commit."""
+        is_kept_by_test = self._is_test and write.has_session_committed and write.is_open
+        return write.is_certain and not (write.is_committed or is_kept_by_test)
 
     @contextmanager
     def watching(self, step: Step) -> Generator[None]:
@@ -85,10 +97,18 @@ class StepWrites:
         self.all: list[Write] = []
         self.is_flushing = False
         self._earlier = {each: _snapshot(each) for each in sessions}
+        self._temporary: set[str] = set()
+        """The temporary tables that the step has created. No commit would keep them for a retry."""
 
-    def note_statement(self, connection: Connection) -> None:
-        if not self.is_flushing:  # A flush also sends the changes of the handler.
-            self.all.append(write := Write())
+    def note_temporary_table(self, statement: str) -> None:
+        if table := temporary_table_of(statement):
+            self._temporary.add(table)
+
+    def note_statement(self, connection: Connection, cursor: DBAPICursor, statement: str) -> None:
+        if self.is_flushing:  # A flush also sends the changes of the handler.
+            return
+        if has_changed_rows(connection, cursor, statement) and not writes_only_to(self._temporary, statement):
+            self.all.append(write := Write(is_certain=not may_only_read(cursor, statement)))
             write.note_sent(connection)
 
     def note_changes(self, session: Session, among: Iterable[object] | None = None) -> None:
@@ -113,6 +133,7 @@ def writes_of_running_step() -> StepWrites | None:
 def _watch(session: Session) -> Session:
     if session not in _UNFLUSHED:
         _UNFLUSHED[session] = []
+        event.listen(session, "transient_to_pending", _after_add, raw=True)
         event.listen(session, "before_flush", _before_flush)
         event.listen(session, "after_flush", _after_flush)
         event.listen(session, "after_commit", _after_commit)
@@ -126,6 +147,13 @@ def _may_run_hooks_of_handler(session: Session) -> bool:
     hooks = session.dispatch
     has_hooks = len(hooks.before_flush) > 1 or len(hooks.after_flush) > 1 or bool(hooks.after_flush_postexec)
     return has_hooks and _snapshot(session) != {}
+
+
+def _after_add(session: Session, state: InstanceState[Any]) -> None:
+    if RUNNING_STEP.get() is None and CURRENT_JOB.get() is not None:  # A step's own thread may have neither.
+        _ADDED_BY_HANDLER.add(state)
+    else:
+        _ADDED_BY_HANDLER.discard(state)
 
 
 def _before_flush(session: Session, *_: object) -> None:
@@ -181,7 +209,9 @@ def _changed_in(session: Session) -> list[InstanceState[Any]]:
 
 
 def _differs(state: InstanceState[Any], earlier: Changes) -> bool:
-    return state not in earlier or _ids(_new_values(state)) != _ids(earlier[state])
+    if state not in earlier:
+        return not (state.pending and state in _ADDED_BY_HANDLER)  # Another branch may add it during the step.
+    return _ids(_new_values(state)) != _ids(earlier[state])
 
 
 def _new_values(state: InstanceState[Any]) -> list[object]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import sys
 from collections.abc import Iterable
 from weakref import WeakSet
@@ -13,11 +12,10 @@ from sqlalchemy.orm import ORMExecuteState, Session
 
 from acemq._drivers.sql.caller_transaction import is_outside_transaction
 from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
+from acemq._drivers.sql.write_statements import is_write
 from acemq.jobs.worker.open_writes import writes_of_running_step
 from acemq.jobs.worker.workflow.steps import RUNNING_STEP
 
-_WRITE = re.compile(r"(^|[\n();/])[ \t]*(INSERT|UPDATE|DELETE|MERGE|REPLACE INTO|CALL)\s", re.IGNORECASE)
-"""A verb that begins a statement, also after a comment or within `WITH`."""
 _GUARDED: WeakSet[Session | Connection] = WeakSet()
 _FINISH = "acemq.finish"
 """Key in the `info` of a session."""
@@ -81,17 +79,12 @@ def _note_use(*_: object) -> None:
 
 def _after_statement(connection: Connection, cursor: DBAPICursor, statement: str, *_: object) -> None:
     """Before the first write, a rollback loses nothing. A handler may well catch the error of a duplicate there."""
-    if _WRITE.search(statement) and _may_roll_back(connection):
+    if writes := writes_of_running_step():
+        writes.note_temporary_table(statement)
+    if is_write(statement) and _may_roll_back(connection):
         refuse_commit_after_rollback(connection)
-        if (writes := writes_of_running_step()) and _has_changed_rows(connection, cursor, statement):
-            writes.note_statement(connection)
-
-
-def _has_changed_rows(connection: Connection, cursor: DBAPICursor, statement: str) -> bool:
-    words = statement.lstrip().upper()
-    if connection.dialect.name == "sqlite" and cursor.description:  # It has not counted the rows of `RETURNING` yet.
-        return words.startswith("INSERT INTO") and "DO NOTHING" not in words
-    return cursor.rowcount != 0 and not words.startswith("SELECT")
+        if writes:
+            writes.note_statement(connection, cursor, statement)
 
 
 def sessions_among(values: Iterable[object]) -> list[Session]:
