@@ -48,7 +48,14 @@ def blocking(work):
 async def unclosed(work):
     mq = await acemq.connect("memory://", close_timeout=0.1)
     await asyncio.to_thread(begin, mq.blocking, work)
-    return mq
+
+async def unclosed_and_late():
+    mq = await acemq.connect("memory://", close_timeout=0.1)
+    await mq.declare(acemq.Topology().queue("orders"))
+    consumer = await mq.consume("orders", int, lambda message: hang(), handler_timeout=0.05)
+    await mq.send("orders", 1)
+    while not consumer.stuck:
+        await asyncio.sleep(0.01)
 """
 each_end = pytest.mark.parametrize(
     "program",
@@ -67,13 +74,17 @@ def run(program):
 
 @each_end
 def test_the_exit_gives_up_on_a_handler_that_never_returns(program):
-    assert "the program ends, though handlers still run" in run(program.format("hang")).stderr
+    assert "the exit no longer waits" in run(program.format("hang")).stderr
+
+
+def test_a_handler_beyond_its_time_limit_gets_no_further_attempt_at_the_end_of_the_event_loop():
+    assert run("asyncio.run(unclosed_and_late())").stderr.count(" handler_") == 1
 
 
 @each_end
 def test_the_exit_waits_for_a_slow_handler(program):
     ended = run(program.format("finish_during_exit"))
-    assert (ended.stdout, "the program ends" in ended.stderr) == ("finished\n", False)
+    assert (ended.stdout, "the exit no longer waits" in ended.stderr) == ("finished\n", False)
 
 
 def test_the_exit_waits_for_a_thread_that_a_handler_has_started():

@@ -130,7 +130,7 @@ def _end_all_threads() -> None:
     for each in filter(_PoolThread.is_alive, threads):
         each.join(deadline - time.monotonic())
     if left := [each.name for each in threads if each.is_alive()]:
-        log.warning("the program ends, though handlers still run in these threads: %s", ", ".join(left))
+        log.warning("the exit no longer waits for the handlers in these threads: %s", ", ".join(left))
 
 
 before_pools_close(_end_all_threads)

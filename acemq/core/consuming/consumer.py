@@ -286,12 +286,14 @@ class Consumer(AnyConsumer):
     async def _end_with_loop(self) -> None:
         """Limit the wait for threads if the program omits `close`. `asyncio.run` cancels all tasks, and awaits them."""
         try:
-            await self._others_ended.wait()
+            await self._call.abandons_threads.wait()
         except asyncio.CancelledError:
+            self._subscriber.state = ConsumerState.CLOSED  # A worker may take the cancellation for a time limit.
             if busy := list(self._workers.running):
                 await asyncio.wait(busy, timeout=self._drain_timeout().total_seconds())
-                self._call.abandon_threads()
-                await self._workers.end()
+                self._call.abandons_threads.set()
+                for worker in busy:
+                    worker.cancel()
             raise
 
     def pause(self) -> None:
@@ -357,7 +359,7 @@ class Consumer(AnyConsumer):
             abandoned = len(workers.running) + settlements.unconfirmed
             subscriber.state = ConsumerState.CLOSED
             self._others_ended.set()
-            self._call.abandon_threads()
+            self._call.abandons_threads.set()
             cancelled = [each for each in workers.deliveries() if not settlements.is_taken_back(each)]
             await workers.end()
             settlements.discount_stop(() if self._keeps_order and self._handlers_left() else cancelled)

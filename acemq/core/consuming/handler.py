@@ -30,7 +30,8 @@ class HandlerCall:
     def __init__(self, handler: Callable[[Any], Any], threads: ThreadPool) -> None:
         self.name = callable_name(handler)
         self.handler, self.threads = handler, threads
-        self._abandons_threads = False
+        self.abandons_threads = asyncio.Event()
+        """Once this is set, a cancelled call ends without waiting for its thread, which cannot be cancelled."""
         self.abandoned: dict[object, asyncio.Future[Any]] = {}
         """Threads that still ran at the time limit of a stop, by their message or batch."""
         self.late: WeakKeyDictionary[object, timedelta] = WeakKeyDictionary()
@@ -73,10 +74,6 @@ class HandlerCall:
             finally:
                 self._awaited.pop(given, None)
 
-    def abandon_threads(self) -> None:
-        """From now on, let a cancelled call end without waiting for its thread, which cannot be cancelled."""
-        self._abandons_threads = True
-
     def _abandon(self, given: object, thread: asyncio.Future[Any]) -> None:
         if not self.abandoned:
             text = "handler %r still runs in a thread after its stop; the exit waits for it for at most %g s"
@@ -106,7 +103,7 @@ class HandlerCall:
                 except asyncio.CancelledError as error:
                     if (end := self._awaited.pop(given, None)) is not None:
                         end.reschedule(0)
-                    if self._abandons_threads:
+                    if self.abandons_threads.is_set():
                         self._abandon(given, thread)
                         raise
                     # A running thread counts as a running handler. Otherwise more than `concurrency` could run.
