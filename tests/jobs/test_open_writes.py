@@ -17,10 +17,14 @@ from tests.jobs.test_steps_left_running import Base, Entry, fail_once
 from tests.waiting import until_async
 
 
-@pytest.fixture
-def run(sim, monkeypatch, caplog):
-    """Run a handler whose session commits after it. Return the job, the entries and the number of warnings."""
+@pytest.fixture(autouse=True)
+def no_earlier_warning(monkeypatch):
     monkeypatch.setattr("acemq.jobs.worker.open_writes._WARNED", set())
+
+
+@pytest.fixture
+def run(sim, caplog):
+    """Run a handler whose session commits after it. Return the job, the entries and the number of warnings."""
     engine = create_engine("sqlite://")
     Base.metadata.create_all(engine)
     with engine.begin() as connection:
@@ -303,29 +307,6 @@ async def test_an_open_outer_transaction_counts_only_in_a_test(tmp_path, is_over
     assert job.state == expected
 
 
-@pytest.mark.parametrize(
-    ("creator", "also", "expected"),
-    [("step", "SELECT 1", "succeeded"), ("step", "DELETE FROM entries", "dead"), ("handler", "SELECT 1", "dead")],
-)
-async def test_only_the_own_temporary_table_of_a_step_needs_no_commit(run, creator, also, expected):
-    create = text("CREATE TEMPORARY TABLE IF NOT EXISTS picks(cents)")
-
-    async def pick(session):
-        if creator == "step":
-            session.execute(create)
-        session.execute(text("INSERT INTO picks(cents) SELECT cents FROM entries"))
-        session.execute(text(also))
-
-    async def handler(job, session, entry):
-        if creator == "handler":
-            session.execute(create)
-        await job.step("pick", pick, session)
-        await fail_once(job)
-
-    job, _, _ = await run(handler)
-    assert job.state == expected
-
-
 PROCEDURES = {
     "postgresql+psycopg": [
         "total(INOUT result bigint) LANGUAGE SQL AS 'SELECT count(*) FROM entries'",
@@ -336,18 +317,24 @@ PROCEDURES = {
         "book(mail TEXT) INSERT INTO entries VALUES (5)",
     ],
 }
+DRIVERS = {"postgres_url": "postgresql+psycopg", "mariadb_url": "mysql+pymysql"}
+PICKS = "CREATE TEMP TABLE picks(cents INT) {}; INSERT INTO picks(cents) VALUES (1)"
 
 
 @pytest.mark.parametrize(
-    ("server", "driver", "call", "expected"),
+    ("server", "statements", "expected"),
     [
-        ("postgres_url", "postgresql+psycopg", "total(NULL)", "succeeded"),
-        ("postgres_url", "postgresql+psycopg", "book('ann@example.com')", "dead"),
-        ("mariadb_url", "mysql+pymysql", "total(@result)", "succeeded"),
-        ("mariadb_url", "mysql+pymysql", "book('ann@example.com')", "dead"),
+        ("postgres_url", "CALL total(NULL)", ("succeeded", True)),
+        ("postgres_url", "CALL book('to @ann')", ("dead", True)),
+        ("mariadb_url", "CALL total(@result)", ("succeeded", True)),
+        ("mariadb_url", "CALL book('to @ann')", ("dead", True)),
+        ("postgres_url", PICKS.format(""), ("dead", True)),
+        ("postgres_url", PICKS.format("ON COMMIT DROP"), ("succeeded", False)),
+        ("postgres_url", PICKS.format("ON COMMIT DROP") + "; INSERT INTO entries TABLE picks", ("dead", True)),
     ],
 )
-async def test_a_procedure_with_a_result_only_gets_the_warning(sim, request, caplog, server, driver, call, expected):
+async def test_which_procedures_and_temporary_tables_need_a_commit(sim, request, caplog, server, statements, expected):
+    driver = DRIVERS[server]
     engine = create_engine(make_url(request.getfixturevalue(server)).set(drivername=driver))
     with engine.begin() as connection:
         connection.execute(text("CREATE TABLE entries (cents INT)"))
@@ -359,9 +346,10 @@ async def test_a_procedure_with_a_result_only_gets_the_warning(sim, request, cap
             yield session
 
     async def make_call(session):
-        session.execute(text(f"CALL {call}"))
+        for each in statements.split("; "):
+            session.execute(text(each))
 
-    @sim.jobs.task(f"{server}.{expected}", retry=AT_ONCE)
+    @sim.jobs.task("t", retry=AT_ONCE)
     async def task(job: JobContext, session=Depends(session)):
         await job.step("call", make_call, session)
         await fail_once(job)
@@ -370,7 +358,7 @@ async def test_a_procedure_with_a_result_only_gets_the_warning(sim, request, cap
     await sim.jobs.work("default")
     await sim.advance(90)
     engine.dispose()
-    assert ((await handle.get()).state, "uncommitted changes" in caplog.text) == (expected, True)
+    assert ((await handle.get()).state, "uncommitted changes" in caplog.text) == expected
 
 
 @pytest.mark.parametrize(("adder", "expected"), [("branch", "succeeded"), ("step", "dead"), ("its thread", "dead")])

@@ -11,9 +11,8 @@ _VERB = r"(?:^|[\n();/])[ \t]*(INSERT|UPDATE|DELETE|MERGE|REPLACE INTO|CALL)\s"
 """A verb that begins a statement, also after a comment or within `WITH`."""
 _NAME = r"([^\s(;,]*)"
 _WRITE = re.compile(rf"{_VERB}\s*(?:(?:INTO|FROM)\s+)?{_NAME}", re.IGNORECASE)
-_TEMPORARY_TABLE = re.compile(rf"\s*CREATE\s+TEMP(?:ORARY)?\s+TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?{_NAME}", re.IGNORECASE)
-_SEVERAL_TARGETS = re.compile(r"\s*(UPDATE|DELETE)((?!\b(SET|WHERE)\b).)*(,|\bJOIN\b)", re.IGNORECASE | re.DOTALL)
-"""On MySQL, such a statement can change each of its tables."""
+_TEMPORARY_TABLE = re.compile(rf"\s*CREATE\s+TEMP(?:ORARY)?\s+TABLE\s+{_NAME}", re.IGNORECASE)
+_ON_COMMIT_DROP = re.compile(r"\bON\s+COMMIT\s+DROP\b", re.IGNORECASE)
 
 
 def is_write(statement: str) -> bool:
@@ -29,13 +28,15 @@ def has_changed_rows(connection: Connection, cursor: DBAPICursor, statement: str
 
 def may_only_read(cursor: DBAPICursor, statement: str) -> bool:
     """Whether it calls a procedure that has a result, as rows or in a variable of MySQL."""
-    has_result = bool(cursor.description) or re.search(r"[(,\s]@", statement) is not None
+    has_result = bool(cursor.description) or re.search(r"[(,]\s*@", statement) is not None
     return has_result and all(verb.upper() == "CALL" for verb, _ in _WRITE.findall(statement))
 
 
 def temporary_table_of(statement: str) -> str | None:
-    return found[1] if (found := _TEMPORARY_TABLE.match(statement)) else None
+    """Return the name of a new table that ends with its transaction. Other temporary ones may serve a later step."""
+    found = _TEMPORARY_TABLE.match(statement)
+    return found[1] if found and _ON_COMMIT_DROP.search(statement) else None
 
 
 def writes_only_to(tables: set[str], statement: str) -> bool:
-    return all(each[2] in tables for each in _WRITE.finditer(statement)) and not _SEVERAL_TARGETS.match(statement)
+    return all(each[2] in tables for each in _WRITE.finditer(statement))

@@ -34,8 +34,8 @@ _UNFLUSHED: WeakKeyDictionary[Session, list[tuple[Mapper[Any], Write]]] = WeakKe
 _ADDED_BY_HANDLER: WeakSet[InstanceState[Any]] = WeakSet()
 _WITH_UNLOADED_COLLECTIONS = PassiveFlag.PASSIVE_NO_INITIALIZE | PassiveFlag.INCLUDE_PENDING_MUTATIONS
 """Otherwise a step that loads a collection would seem to make the handler's earlier changes of it."""
-_WARNED: set[str] = set()
-"""Each task gets one warning."""
+_WARNED: set[tuple[str, bool]] = set()
+"""Each task gets one warning for a certain write. An earlier one for a write in doubt must not hide that."""
 
 
 class OpenWrites:
@@ -77,10 +77,12 @@ class OpenWrites:
             self._open[step.name] = [each for each in writes.all if each.is_open]
 
     def warn_if_open(self, step: Step) -> None:
-        if self._task in _WARNED:
+        writes = self._open.get(step.name, ())
+        warning = self._task, all(each.is_certain for each in writes)
+        if warning in _WARNED:
             return
-        if self._open.get(step.name) or (step.has_used_session and any(map(_changed_in, self._sessions))):
-            _WARNED.add(self._task)
+        if writes or (step.has_used_session and any(map(_changed_in, self._sessions))):
+            _WARNED.add(warning)
             log.warning(
                 "step %r of task %r has ended with uncommitted changes in its session. They are lost if the run fails "
                 "or crashes later, as no run repeats the step. Commit inside the step, in a session that is not "
