@@ -406,6 +406,25 @@ async def test_a_step_among_too_many_changes_to_compare_still_gets_the_warning(r
     assert (job.state, warnings) == ("succeeded", 1)
 
 
+@each_write
+@pytest.mark.parametrize("then", ["return", "raise", "roll back"])
+async def test_the_log_names_a_failed_step_whose_writes_the_handler_commits(run, caplog, write, then):
+    async def book(session, entry):
+        await write(session, entry)
+        if then != "return":
+            raise OSError("the bank has refused")
+
+    async def handler(job, session, entry):
+        try:
+            await job.step("book", book, session, entry)
+        except OSError:
+            if then == "roll back":
+                session.rollback()
+
+    await run(handler)
+    assert ("that step 'book' left when it failed" in caplog.text) == (then == "raise")
+
+
 async def test_a_task_is_warned_once(run):
     async def book(session, cents):
         session.add(Entry(cents=cents))

@@ -98,8 +98,7 @@ class Injection:
             if _is_coroutine(result) or _is_awaitable(result):
                 result = await result if task is None else task.wait_for(result)
             if entered and not succeeded(values[0], result):
-                shown = f"Ack.{result.verdict}()" if isinstance(result, Ack) else f"a {type(result).__name__}"
-                error = refusal = AcemqError(f"the run has returned {shown}, so its work must not be committed")
+                error = refusal = AcemqError(f"the run {_end_by(result)}, so its work must not be committed")
             elif entered and result is not None and not isinstance(result, Ack):
                 _keep_rows_loaded(values)
         except BaseException as failure:
@@ -138,6 +137,12 @@ class Injection:
 def is_success(result: object) -> bool:
     """Whether a function that may return data has done its work."""
     return result.verdict is Verdict.ACCEPT if isinstance(result, Ack) else not isinstance(result, BaseException)
+
+
+def _end_by(result: object) -> str:
+    if isinstance(result, Ack):
+        return f"has returned Ack.{result.verdict}()"
+    return "has not succeeded" if result is None else f"has returned a {type(result).__name__}"
 
 
 def _keep_rows_loaded(values: list[Any]) -> None:

@@ -364,6 +364,7 @@ class JobRun:
         return value
 
     # For dependencies and middlewares, a wait is no failure. A rollback would lose the writes of recorded steps.
+    # The exception is the wait of a failed step that may have written.
 
     async def _call_async(self, /, *first: object, **dependencies: object) -> object:
         try:
@@ -461,7 +462,7 @@ class JobRun:
         """Whether dependencies may commit. A result counts after a cancel, but not when another run may have begun."""
         if self.is_over or self.cancelled is CancelReason.LEASE_LOST:
             raise self.lease_lost_error()
-        return is_success(result)
+        return is_success(result) and not (self._workflow and self._workflow.needs_rollback)
 
     async def _call_in_child(self, children: ChildPool) -> object:
         """The time limit stands still while the child starts and imports the function."""

@@ -46,6 +46,7 @@ class OpenWrites:
         self._is_test = any(OVERRIDES) or not (store.capabilities.durable or store.capabilities.shared)
         self._sessions = [_watch(each) for each in sessions]
         self._open: dict[str, list[Write]] = {}
+        self._of_failed: list[tuple[str, Write]] = []
         self._in_doubt: set[str] = set()
         """These steps only get the warning, as their writes may be the handler's."""
 
@@ -67,14 +68,30 @@ class OpenWrites:
         if any(map(_may_run_hooks_of_handler, self._sessions)):
             self._in_doubt.add(step.name)
         step.writes = writes = StepWrites(self._sessions)
+        has_failed = True
         try:
             yield
+            has_failed = False
         finally:
             step.writes = None
             if step.has_used_session or not step.has_siblings:  # Otherwise another branch may have made the changes.
                 for session in self._sessions:
                     writes.note_changes(session, None if step.has_used_session else inputs_of(step.call))
             self._open[step.name] = [each for each in writes.all if each.is_open]
+            if has_failed and step.name not in self._in_doubt:
+                self._of_failed += [(step.name, each) for each in self._open[step.name] if each.is_certain]
+
+    def warn_if_failure_is_committed(self, job_id: str) -> None:
+        """A handler that catches the error owns the rollback, and may want to keep such writes."""
+        if step := next((name for name, write in self._of_failed if write.is_committed), None):
+            text = "job %s has committed writes that step %r left when it failed; roll back where you catch its error"
+            log.warning(text, job_id, step)
+
+    def has_changed_any(self, ids: Container[int]) -> bool:
+        """Whether a session with one of these objects awaits a flush. A step may reach the others through it."""
+        with suppress(RuntimeError):  # A step in another thread changes the session meanwhile.
+            return any(id(each) in ids for session in filter(_changed_in, self._sessions) for each in session)
+        return True
 
     def warn_if_open(self, step: Step) -> None:
         writes = self._open.get(step.name, ())

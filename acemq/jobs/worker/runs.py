@@ -175,6 +175,8 @@ class Runs:
     def _ended(self, run: JobRun, result: object) -> None:
         """Record how a run has ended. `result` is what its handler returned or raised."""
         job = run.job
+        if run.open_writes is not None:
+            run.open_writes.warn_if_failure_is_committed(job.job.id)
         if result is None and run.cancelled is None:
             outcome: JobOutcome | None = Succeed(job=job.job, completed=run.completed, result=run.result)
         else:

@@ -78,6 +78,8 @@ class Wait:
     jobs: AwaitedJobs | None = None
     earlier_calls: int = 0
     has_looked: bool = False
+    needs_rollback: bool = False
+    """A failed attempt may have left writes in the handler's dependencies. So only a new run may repeat the step."""
 
     @property
     def until(self) -> datetime | None:
@@ -268,7 +270,7 @@ class Waits:
         return wait.until is not None and wait.until <= self._now
 
     def _due(self, wait: Wait) -> Due | None:
-        if wait.stored is None:
+        if wait.stored is None or wait.needs_rollback:
             return None
         until = wait.until
         found: list[Due] = []
@@ -314,8 +316,9 @@ class Waits:
     async def prepare_suspension(self, waits: Sequence[Wait]) -> Snooze:
         """Store what the next run needs, and return the outcome of this one."""
         self._note_progress()
-        await self._journal.flush()
         self._suspended = begun = [wait for wait in waits if wait.stored is not None]
+        if not self.needs_rollback:  # On SQLite, the store needs the lock that the rollback releases.
+            await self._journal.flush()
         signals = {name for wait in begun for name in wait.codecs}
         problems = [self.inbox.refusals[name] for name in sorted(signals) if name in self.inbox.refusals]
         delays = [LONGEST_DELAY]
@@ -358,6 +361,11 @@ class Waits:
     def has_step_to_retry(self) -> bool:
         """Whether the last suspension is for the retry of a step."""
         return any(not wait.key for wait in self._suspended)
+
+    @property
+    def needs_rollback(self) -> bool:
+        """Whether the handler's dependencies must take the last suspension for a failure."""
+        return any(wait.needs_rollback for wait in self._suspended)
 
     async def give_up(self) -> bool:
         """End the waits of the last suspension for their senders. Returns `False` if a signal has come first."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import threading
 from collections.abc import Awaitable, Callable
 from concurrent import futures
@@ -10,6 +11,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from acemq.core.dependencies import is_success
+from acemq.core.reasons import is_from_dependency
 from acemq.core.retry import RetryPolicy
 from acemq.errors import FatalError, JobError, JobStoppedError, LeaseLostError
 from acemq.jobs.context import CURRENT_JOB, CancelReason, WaitRequest
@@ -26,6 +28,8 @@ from acemq.jobs.worker.workflow.waits import Waits
 
 if TYPE_CHECKING:
     from acemq.jobs.worker.job_run import JobRun
+
+log = logging.getLogger("acemq")
 
 T = TypeVar("T")
 
@@ -166,6 +170,10 @@ class Workflow:
 
     # The end of the run
 
+    @property
+    def needs_rollback(self) -> bool:
+        return self.turns.snooze is not None and self.waits.needs_rollback
+
     async def close(self, result: object) -> object:
         """Return the result of the run. `result` is what the handler has returned or raised."""
         self.turns.close()
@@ -182,11 +190,17 @@ class Workflow:
             if not self.turns.is_retrying:
                 return fault
             result = fault
+        elif self.needs_rollback and isinstance(result, Exception) and is_from_dependency(result):
+            # It has translated our error, or lost its connection. The step's own attempts cover both.
+            log.info("a dependency has raised %s at its rollback for the retry of a step", type(result).__name__)
+            result = None
         if isinstance(result, BaseException) and not (self.turns.snooze and is_suspension(result)):
             await self.waits.renew_after(result)
             await self.turns.reopen_failures(result)
             self._run.failed_steps = self.journal.failed_steps()
             return result
+        if self.needs_rollback:
+            await self.journal.flush()
         if self.turns.snooze is None and not self._run.task.defaults.is_saga and is_success(result):
             await self.check_records_are_known()
         if any(name.startswith(BEGAN) for name in self.journal.entries):
