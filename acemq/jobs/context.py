@@ -253,8 +253,8 @@ class JobContext:
         same class, text and plain attributes. Of an attribute such as a response, only the numbers are kept.
 
         With `retry=RetryPolicy(…)`, the step has its own attempts, and the job is suspended between them. The handler
-        gets only the last error, which ends the job unless it is caught. If an attempt leaves a transaction open in
-        the handler's dependencies, those roll back before the next one, once all other branches wait.
+        gets only the last error, which ends the job unless it is caught. A handler's dependencies roll back between
+        the attempts, so with dependencies the next attempt comes only once all branches wait or have ended.
         If `call` has a parameter `retry`, it gets the policy instead.
 
         Steps may run side by side. If one fails, `asyncio.gather` lets the others end, but a `TaskGroup` cancels them,

@@ -81,7 +81,7 @@ async def test_only_the_attempt_that_succeeds_is_committed(
     assert (len(attempts), len(mails)) == (3, has_sibling)
 
 
-async def test_the_retry_of_a_step_without_the_session_rolls_nothing_back(sim, engine, session):
+async def test_no_retry_of_a_step_succeeds_without_the_uncommitted_writes_of_an_earlier_one(sim, engine, session):
     errors = [OSError("the carrier did not answer")]
 
     async def book(session):
@@ -96,7 +96,7 @@ async def test_the_retry_of_a_step_without_the_session_rolls_nothing_back(sim, e
         await job.step("book", book, session)
         await job.step("ship", ship, retry=RetryPolicy.fixed(2, 5))
 
-    assert (await final_state(sim, task), entries_in(engine)) == ("succeeded", [0, 5])
+    assert (await final_state(sim, task), entries_in(engine)) == ("dead", [0])
 
 
 async def test_a_repository_may_own_its_session_and_translate_errors(sim, engine):
@@ -126,15 +126,15 @@ async def test_a_repository_may_own_its_session_and_translate_errors(sim, engine
     assert (await final_state(sim, task), entries_in(engine)) == ("succeeded", [0, 3])
 
 
-@pytest.mark.parametrize(("rolls_back", "expected"), [(True, "book book mail"), (False, "book mail book")])
-async def test_only_an_open_transaction_makes_a_retry_wait_for_other_steps(sim, session, caplog, rolls_back, expected):
+@pytest.mark.parametrize("rolls_back", [True, False])
+async def test_the_rollback_waits_for_other_steps_and_the_log_names_its_locks(sim, session, caplog, rolls_back):
     calls = []
 
     async def book(session):
         await sim.sleep(1)
         calls.append("book")
         if len(calls) == 1:
-            session.scalar(select(Entry))
+            session.execute(insert(Entry).values(cents=5))
             if rolls_back:
                 session.rollback()
             raise OSError("the bank did not answer")
@@ -147,7 +147,7 @@ async def test_only_an_open_transaction_makes_a_retry_wait_for_other_steps(sim, 
     async def task(job: JobContext, session=Depends(session)):
         await asyncio.gather(job.step("book", book, session, retry=RetryPolicy.fixed(2, 1)), job.step("mail", mail))
 
-    assert (await final_state(sim, task), calls) == ("succeeded", expected.split())
+    assert (await final_state(sim, task), calls) == ("succeeded", ["book", "mail", "book"])
     assert ("roll back inside the step" in caplog.text) != rolls_back
 
 

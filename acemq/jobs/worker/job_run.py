@@ -364,7 +364,7 @@ class JobRun:
         return value
 
     # For dependencies and middlewares, a wait is no failure. A rollback would lose the writes of recorded steps.
-    # The exception is the wait of a failed step that may have written.
+    # The exception is the wait for the retry of a step, as the failed attempt may have written.
 
     async def _call_async(self, /, *first: object, **dependencies: object) -> object:
         try:

@@ -87,11 +87,10 @@ class OpenWrites:
             text = "job %s has committed writes that step %r left when it failed; roll back where you catch its error"
             log.warning(text, job_id, step)
 
-    def has_changed_any(self, ids: Container[int]) -> bool:
-        """Whether a session with one of these objects awaits a flush. A step may reach the others through it."""
-        with suppress(RuntimeError):  # A step in another thread changes the session meanwhile.
-            return any(id(each) in ids for session in filter(_changed_in, self._sessions) for each in session)
-        return True
+    def warn_of_locks(self, failed: Step) -> None:
+        if self._open.get(failed.name):
+            text = "failed step %r keeps its locks until the steps beside it have ended; roll back inside the step"
+            log.warning(text, failed.name)
 
     def warn_if_open(self, step: Step) -> None:
         writes = self._open.get(step.name, ())

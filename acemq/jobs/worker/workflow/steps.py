@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import copy
 import inspect
-import logging
 from collections.abc import Callable, Generator, Sequence
 from concurrent.futures import Future
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
@@ -30,7 +29,6 @@ from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.failures import GivenUp, decide
 from acemq.jobs.worker.workflow.branches import Suspended
 from acemq.jobs.worker.workflow.child_ids import ChildIds
-from acemq.jobs.worker.workflow.failed_attempts import may_have_left_writes
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.names import Names
 from acemq.jobs.worker.workflow.open_failures import StepFailure, errors_under_way
@@ -43,8 +41,6 @@ from acemq.jobs.worker.workflow.waits import Wait
 if TYPE_CHECKING:
     from acemq.jobs.worker.job_run import JobRun
     from acemq.jobs.worker.open_writes import StepWrites
-
-log = logging.getLogger("acemq")
 
 MAX_EQUAL_RETRY_NOTES = 20
 """Each run reads all notes, so endless retries get only so many once their pause has stopped growing."""
@@ -223,13 +219,10 @@ class Steps:
             return
         if retries := await self._retries_of(step):
             pause = StoredWait(retries[-1].failed_at, await self._next_attempt(step, retries[-1]))
-            needs_rollback = step.failed_at is not None and may_have_left_writes(step, self._run)
-            if needs_rollback and self._turns.running:
-                log.warning(
-                    "step %r may have left a transaction open, so its retry and its locks wait for the steps beside "
-                    "it; roll back inside the step",
-                    step.name,
-                )
+            # Any dependency may hide a transaction, so each attempt gets new ones, as in the retry of a task.
+            needs_rollback = step.failed_at is not None and bool(self._run.dependencies)
+            if self._turns.running and self._run.open_writes is not None:
+                self._run.open_writes.warn_of_locks(step)
             await self._turns.for_end_of(step, Wait(WaitRequest(step.name), "", pause, needs_rollback=needs_rollback))
         await self._turns.for_start(step)
 
