@@ -49,6 +49,19 @@ async def unclosed(work):
     mq = await acemq.connect("memory://", close_timeout=0.1)
     await asyncio.to_thread(begin, mq.blocking, work)
 
+async def closed_by_handler():
+    mq = await acemq.connect("memory://", close_timeout=0.1)
+    await mq.declare(acemq.Topology().queue("orders"))
+    loop = asyncio.get_running_loop()
+
+    def handle(message: acemq.Message[int]):
+        asyncio.run_coroutine_threadsafe(consumer.close(), loop).result()
+        hang()
+
+    consumer = await mq.consume("orders", int, handle)
+    await mq.send("orders", 1)
+    await asyncio.to_thread(has_begun.wait)
+
 async def unclosed_and_late():
     mq = await acemq.connect("memory://", close_timeout=0.1)
     await mq.declare(acemq.Topology().queue("orders"))
@@ -75,6 +88,10 @@ def run(program):
 @each_end
 def test_the_exit_gives_up_on_a_handler_that_never_returns(program):
     assert "the exit no longer waits" in run(program.format("hang")).stderr
+
+
+def test_the_exit_gives_up_on_a_handler_that_has_closed_its_own_consumer():
+    assert "the exit no longer waits" in run("asyncio.run(closed_by_handler())").stderr
 
 
 def test_a_handler_beyond_its_time_limit_gets_no_further_attempt_at_the_end_of_the_event_loop():

@@ -14,7 +14,7 @@ from queue import SimpleQueue
 from typing import Any, TypeAlias, TypeVar
 
 from acemq._util.aio.exit_hooks import before_pools_close
-from acemq._util.aio.threads import call_handler
+from acemq._util.aio.threads import call_handler, make_calls
 
 log = logging.getLogger("acemq")
 
@@ -114,9 +114,7 @@ class _PoolThread(threading.Thread):
 
     def run(self) -> None:
         self._has_begun = True
-        while (call := self.calls.get()) is not None:
-            call()
-            del call  # The call would otherwise stay in memory while the thread waits.
+        make_calls(self.calls)
         self.calls.put(None)
 
 

@@ -43,7 +43,7 @@ class SingleThreadExecutor(Executor):
     def __init__(self, name: str) -> None:
         self._calls: SimpleQueue[Callable[[], None] | None] = SimpleQueue()
         self._is_shut = False
-        threading.Thread(target=_work, args=(self._calls,), name=name, daemon=True).start()
+        threading.Thread(target=make_calls, args=(self._calls,), name=name, daemon=True).start()
 
     def submit(self, fn: Callable[P, R], /, *args: P.args, **kwargs: P.kwargs) -> Future[R]:
         outcome: Future[R] = Future()
@@ -75,7 +75,7 @@ def _complete(outcome: Future[R], call: Callable[[], R]) -> None:
         del outcome  # The error would otherwise keep itself alive, as its traceback has this frame.
 
 
-def _work(calls: SimpleQueue[Callable[[], None] | None]) -> None:
+def make_calls(calls: SimpleQueue[Callable[[], None] | None]) -> None:
     while (call := calls.get()) is not None:
         call()
         del call  # The call would otherwise stay in memory while the thread waits.

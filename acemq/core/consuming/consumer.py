@@ -179,7 +179,7 @@ class Consumer(AnyConsumer):
         self._call, self._ended, self._run_background = call, ended, run_background
         self._keeps_order = keeps_order
         self._others_ended = asyncio.Event()
-        self._ending: asyncio.Task[None] | None = None
+        self._loop_end_watcher: asyncio.Task[None] | None = None
         self._settled_before = 0
         self._has_time_limit = options.get("handler_timeout") is not None
 
@@ -280,7 +280,9 @@ class Consumer(AnyConsumer):
             await self._workers.end()
             raise
         if not self._call.is_async:
-            self._ending = self._runner.create_task(self._end_with_loop(), f"{self.name} ends with its event loop")
+            self._loop_end_watcher = self._runner.create_task(
+                self._end_with_loop(), f"{self.name} ends with its event loop"
+            )
         return self
 
     async def _end_with_loop(self) -> None:

@@ -98,7 +98,7 @@ class Injection:
             if _is_coroutine(result) or _is_awaitable(result):
                 result = await result if task is None else task.wait_for(result)
             if entered and not succeeded(values[0], result):
-                error = refusal = AcemqError(f"the run {_end_by(result)}, so its work must not be committed")
+                error = refusal = AcemqError(f"the run {_describe_failure(result)}, so its work must not be committed")
             elif entered and result is not None and not isinstance(result, Ack):
                 _keep_rows_loaded(values)
         except BaseException as failure:
@@ -139,7 +139,7 @@ def is_success(result: object) -> bool:
     return result.verdict is Verdict.ACCEPT if isinstance(result, Ack) else not isinstance(result, BaseException)
 
 
-def _end_by(result: object) -> str:
+def _describe_failure(result: object) -> str:
     if isinstance(result, Ack):
         return f"has returned Ack.{result.verdict}()"
     return "has not succeeded" if result is None else f"has returned a {type(result).__name__}"
