@@ -75,6 +75,8 @@ class StepRetry(msgspec.Struct, frozen=True):
     is_timeout: bool
     period: timedelta | None = None
     """The retries after `until` follow at this interval, without notes of their own."""
+    overdue: timedelta = timedelta()
+    """The earlier retries have waited so long for other steps. That does not count towards `max_age`."""
 
     def next_after(self, time: datetime) -> datetime:
         if self.period is None or time < self.until:

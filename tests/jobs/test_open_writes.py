@@ -361,6 +361,30 @@ async def test_which_procedures_and_temporary_tables_need_a_commit(sim, request,
     assert ((await handle.get()).state, "uncommitted changes" in caplog.text) == expected
 
 
+async def test_the_warning_for_a_write_in_doubt_does_not_hide_that_for_a_certain_one(sim, postgres_url, caplog):
+    engine = create_engine(make_url(postgres_url).set(drivername="postgresql+psycopg"))
+
+    async def session():
+        with Session(engine) as session:
+            session.execute(text("CREATE TABLE entries (cents INT)"))
+            session.execute(text(f"CREATE PROCEDURE {PROCEDURES['postgresql+psycopg'][0]}"))
+            yield session
+
+    async def count(session):
+        session.execute(text("CALL total(NULL)"))
+
+    @sim.jobs.task("t")
+    async def task(job: JobContext, session=Depends(session)):
+        await job.step("count", count, session)
+        await job.step("book", execute, session, None)
+
+    await task.enqueue()
+    await sim.jobs.work("default")
+    await sim.advance(90)
+    engine.dispose()
+    assert caplog.text.count("uncommitted changes") == 2
+
+
 @pytest.mark.parametrize(("adder", "expected"), [("branch", "succeeded"), ("step", "dead"), ("its thread", "dead")])
 async def test_an_object_that_another_branch_adds_is_no_write_of_a_step(run, sim, adder, expected):
     async def read(session):

@@ -4,16 +4,29 @@ import asyncio
 import sqlite3
 from contextlib import closing
 from contextvars import ContextVar
+from dataclasses import dataclass
+from io import StringIO
+from types import SimpleNamespace
 
+import httpx
 import pytest
 from sqlalchemy import create_engine, insert, select
+from sqlalchemy.exc import PendingRollbackError
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
 
-from acemq import Depends, JobContext, Jobs, RetryPolicy
+from acemq import Depends, JobContext, Jobs, MemoryJobStore, RetryPolicy
 from tests.jobs.test_steps_left_running import Base, Entry
-from tests.waiting import LIMIT_SECONDS
+from tests.waiting import LIMIT_SECONDS, until, until_async
 
 SESSION = ContextVar("session")
+LOG = ContextVar("log")
+"""A step that enclosed the fixture could reach too many objects to rule out a connection."""
+
+
+@dataclass(slots=True)
+class Repository:
+    session: object
 
 
 @pytest.fixture
@@ -126,29 +139,291 @@ async def test_a_repository_may_own_its_session_and_translate_errors(sim, engine
     assert (await final_state(sim, task), entries_in(engine)) == ("succeeded", [0, 3])
 
 
-@pytest.mark.parametrize("rolls_back", [True, False])
-async def test_the_rollback_waits_for_other_steps_and_the_log_names_its_locks(sim, session, caplog, rolls_back):
-    calls = []
+async def test_the_session_of_a_repository_cannot_lose_a_recorded_step(sim, engine):
+    errors = [OSError("the carrier did not answer")]
+
+    def service():
+        with Session(engine) as session, session.begin():
+            yield SimpleNamespace(entries=Repository(session))
+
+    async def book(service):
+        service.entries.session.execute(insert(Entry).values(cents=5))
+
+    async def ship():
+        if errors:
+            raise errors.pop()
+
+    @sim.jobs.task("t")
+    async def task(job: JobContext, service=Depends(service)):
+        await job.step("book", book, service)
+        await job.step("ship", ship, retry=RetryPolicy.fixed(2, 5))
+
+    assert await final_state(sim, task) == "dead"
+
+
+@pytest.mark.parametrize("commits", [True, False])
+async def test_the_log_names_a_step_that_leaves_the_transaction_of_a_driver_open(sim, engine, caplog, commits):
+    def connection():
+        with closing(sqlite3.connect(engine.url.database)) as connection, connection:
+            yield connection
+
+    async def book(connection, cents):
+        connection.execute("INSERT INTO entries VALUES (?)", [cents])
+        if commits:
+            connection.commit()
+
+    @sim.jobs.task(f"commits.{commits}")
+    async def task(job: JobContext, connection=Depends(connection)):
+        await job.step("debit", book, connection, -5)
+        await job.step("credit", book, connection, 5)
+
+    assert (await final_state(sim, task), caplog.text.count("an open transaction")) == ("succeeded", not commits)
+
+
+@pytest.fixture
+def is_retried_in_run(sim, caplog):
+    """Let a step act on a dependency and fail once. Return whether its retry comes before a slow step has ended."""
+
+    async def run(dependency, act, *, prepare=id):
+        calls = []
+
+        async def book(value):
+            await sim.sleep(1)
+            calls.append("book")
+            if len(calls) == 1:
+                act(value)
+                raise OSError("the bank did not answer")
+
+        async def mail():
+            await sim.sleep(20)
+            calls.append("mail")
+
+        @sim.jobs.task("t", retry=RetryPolicy.none())
+        async def task(job: JobContext, value=Depends(dependency)):
+            prepare(value)
+            booking = job.step("book", book, value, retry=RetryPolicy.fixed(2, 1))
+            await asyncio.gather(booking, job.step("mail", mail))
+
+        assert (await final_state(sim, task), sorted(calls)) == ("succeeded", ["book", "book", "mail"])
+        assert ("retries step 'book' only after step 'mail'" in caplog.text) == (calls[-1] == "book")
+        return calls[-1] == "mail"
+
+    return run
+
+
+def write(session):
+    session.execute(insert(Entry).values(cents=5))
+
+
+def read(session):
+    session.scalar(select(Entry))
+
+
+ACTS = {
+    "nothing": id,
+    "rollback": lambda session: (write(session), session.rollback()),
+    "statement": write,
+}
+
+
+@pytest.mark.parametrize("act", ACTS)
+@pytest.mark.parametrize("has_handler_written", [False, True])
+async def test_a_retry_waits_if_a_transaction_is_open(is_retried_in_run, session, engine, act, has_handler_written):
+    prepare = (lambda session: session.add(Entry(cents=1))) if has_handler_written else id
+    is_in_run = await is_retried_in_run(session, ACTS[act], prepare=prepare)
+    assert (is_in_run, entries_in(engine)) == ((False, [0, 1]) if has_handler_written else (act != "statement", [0]))
+
+
+class Lazy:
+    __slots__ = ()
+
+    def __getattribute__(self, name):
+        raise AssertionError("the proxy was evaluated")
+
+
+async def client():
+    async with httpx.AsyncClient() as client:
+        yield client
+
+
+def gateway(client=Depends(client)):
+    return SimpleNamespace(client=client, settings=Lazy(), unsent=[], sent=[1], totals={"EUR": 0})
+
+
+def hidden_transaction():
+    yield Repository(create_engine("sqlite://"))
+
+
+def driver():
+    with closing(sqlite3.connect(":memory:")) as connection:
+        yield connection
+
+
+@pytest.mark.parametrize(
+    ("dependency", "act", "expected"),
+    [
+        (gateway, id, True),
+        (gateway, lambda each: each.unsent.append(1), False),
+        (gateway, lambda each: each.unsent.append(each.sent.pop()), False),
+        (gateway, lambda each: each.totals.update(EUR=5), False),
+        (lambda: {"currency": "EUR"}, id, True),
+        (lambda: list(range(5000)), lambda each: each.pop(), False),
+        (lambda: Repository(StringIO()), lambda each: each.session.write("5"), False),
+        (hidden_transaction, id, False),
+        (driver, id, True),
+        (driver, lambda each: each.execute("BEGIN"), False),
+    ],
+)
+async def test_a_retry_stays_in_its_run_if_the_dependencies_are_unchanged(is_retried_in_run, dependency, act, expected):
+    assert await is_retried_in_run(dependency, act) == expected
+
+
+async def test_the_wait_for_other_steps_does_not_use_up_the_time_of_a_retry(sim):
+    attempts = []
+
+    async def book():
+        attempts.append("failed")
+        raise OSError("the bank did not answer")
+
+    @sim.jobs.task("t")
+    async def task(job: JobContext, ledger=Depends(hidden_transaction)):
+        retry = RetryPolicy.fixed(99, 10).give_up_after(39)
+        await asyncio.gather(job.step("book", book, retry=retry), job.step("mail", sim.sleep, 50))
+
+    async def is_dead():
+        await sim.advance(2)  # A suspension beside other branches also needs a moment of real time.
+        return (await handle.get()).state == "dead"
+
+    handle = await task.enqueue()
+    await sim.jobs.work("default")
+    await until_async(is_dead)
+    assert len(attempts) == 5
+
+
+@pytest.mark.parametrize("is_in_repository", [False, True])
+async def test_a_failed_attempt_keeps_no_lock_from_another_step(postgres_url, is_in_repository):
+    engine, jobs, has_failed = create_async_engine(postgres_url), Jobs(MemoryJobStore()), asyncio.Event()
+
+    async def dependency():
+        async with AsyncSession(engine) as session, session.begin():
+            yield Repository(session) if is_in_repository else session
 
     async def book(session):
-        await sim.sleep(1)
-        calls.append("book")
-        if len(calls) == 1:
-            session.execute(insert(Entry).values(cents=5))
-            if rolls_back:
-                session.rollback()
+        if not has_failed.is_set():
+            session.add(Entry(cents=5))
+            await session.flush()
+            has_failed.set()
             raise OSError("the bank did not answer")
 
-    async def mail():
-        await sim.sleep(20)
-        calls.append("mail")
+    async def book_the_same():
+        await has_failed.wait()
+        async with engine.begin() as connection:
+            await connection.execute(insert(Entry).values(cents=5))
+
+    @jobs.task("t", retry=RetryPolicy.none(), keep_result=60)
+    async def task(job: JobContext, value=Depends(dependency)) -> list[int]:
+        session = value.session if is_in_repository else value
+        entries = list(await session.scalars(select(Entry.cents)))
+        booking = job.step("book", book, session, retry=RetryPolicy.fixed(2, 0))
+        await asyncio.gather(booking, job.step("other", book_the_same))
+        return entries
+
+    async with engine.begin() as connection:
+        await connection.run_sync(Entry.__table__.create)
+    async with jobs, jobs.work("default"):
+        assert await (await task.enqueue()).result(timeout=LIMIT_SECONDS) == [5]
+    await engine.dispose()
+
+
+@pytest.mark.parametrize(
+    ("is_joined", "act", "is_refused"), [(False, write, True), (True, write, False), (False, read, False)]
+)
+async def test_a_session_that_has_lost_its_locks_cannot_commit_the_rest(sim, engine, is_joined, act, is_refused):
+    refusals = []
+
+    def session():
+        with engine.connect() as connection, Session(connection if is_joined else engine) as session:
+            yield session
+
+    async def book(session):
+        act(session)
+        raise OSError("the bank did not answer")
 
     @sim.jobs.task("t")
     async def task(job: JobContext, session=Depends(session)):
-        await asyncio.gather(job.step("book", book, session, retry=RetryPolicy.fixed(2, 1)), job.step("mail", mail))
+        booking = asyncio.create_task(job.step("book", book, session, retry=RetryPolicy.fixed(2, 60)))
+        await job.step("mail", sim.sleep, 5)
+        booking.cancel()
+        try:
+            session.commit()
+        except PendingRollbackError as error:
+            refusals.append(error)
 
-    assert (await final_state(sim, task), calls) == ("succeeded", ["book", "mail", "book"])
-    assert ("roll back inside the step" in caplog.text) != rolls_back
+    assert (await final_state(sim, task), len(refusals)) == ("succeeded", is_refused)
+
+
+@pytest.mark.parametrize("owner", ["attempt", "handler", "both steps", "other step"])
+@pytest.mark.parametrize("is_driver", [True, False])
+async def test_a_connection_is_rolled_back_at_once_only_for_its_own_attempt(caplog, engine, owner, is_driver):
+    errors, is_open = [OSError("the bank did not answer")], []
+
+    def connection():
+        with closing(sqlite3.connect(":memory:")) if is_driver else engine.connect() as connection:
+            SESSION.set(connection)
+            yield connection
+
+    def begin():
+        return SESSION.get().execute("BEGIN") if is_driver else SESSION.get().begin()
+
+    async def book(connection):
+        await asyncio.sleep(0)
+        if errors:
+            if owner != "handler":
+                begin()
+            raise errors.pop()
+
+    async def watch(connection):
+        await until(lambda: "only after step" in LOG.get().text)
+        is_open.append(SESSION.get().in_transaction if is_driver else SESSION.get().in_transaction())
+
+    jobs = Jobs(MemoryJobStore())
+
+    @jobs.task("t", retry=RetryPolicy.none(), keep_result=60)
+    async def task(job: JobContext, connection=Depends(connection)) -> None:
+        LOG.set(caplog)
+        if owner == "handler":
+            begin()
+        booking = job.step("book", book, owner != "other step" and connection, retry=RetryPolicy.fixed(2, 0))
+        await asyncio.gather(job.step("watch", watch, owner == "both steps" and connection), booking)
+
+    async with jobs, jobs.work("default"):
+        await (await task.enqueue()).result(timeout=LIMIT_SECONDS)
+    assert is_open == [owner != "attempt"]
+
+
+async def test_a_step_is_not_charged_with_the_changes_in_the_session_of_another(sim, engine, session):
+    errors = [OSError("the bank did not answer")]
+
+    async def book(session):
+        await sim.sleep(1)
+        session.add(Entry(cents=7))
+        await sim.sleep(4)
+        if errors:
+            raise errors.pop()
+        session.commit()
+
+    async def pay_fee(session):
+        await sim.sleep(2)
+        write(session)
+        session.commit()
+
+    @sim.jobs.task("t")
+    async def task(job: JobContext, one=Depends(session), other=Depends(session, use_cache=False)):
+        await asyncio.gather(
+            job.step("fee", pay_fee, other), job.step("book", book, one, retry=RetryPolicy.fixed(2, 1))
+        )
+
+    assert (await final_state(sim, task), entries_in(engine)) == ("succeeded", [0, 5, 7])
 
 
 async def test_a_plain_task_rolls_back_a_connection_that_locks_the_job_store(engine):

@@ -11,12 +11,19 @@ _VERB = r"(?:^|[\n();/])[ \t]*(INSERT|UPDATE|DELETE|MERGE|REPLACE INTO|CALL)\s"
 """A verb that begins a statement, also after a comment or within `WITH`."""
 _NAME = r"([^\s(;,]*)"
 _WRITE = re.compile(rf"{_VERB}\s*(?:(?:INTO|FROM)\s+)?{_NAME}", re.IGNORECASE)
+_LOCK = re.compile(
+    r"\bFOR\s+(?:UPDATE|SHARE|KEY|NO)\b|\bLOCK\s|xact_lock|^BEGIN\s+(?:IMMEDIATE|EXCLUSIVE)", re.IGNORECASE
+)
 _TEMPORARY_TABLE = re.compile(rf"\s*CREATE\s+TEMP(?:ORARY)?\s+TABLE\s+{_NAME}", re.IGNORECASE)
 _ON_COMMIT_DROP = re.compile(r"\bON\s+COMMIT\s+DROP\b", re.IGNORECASE)
 
 
 def is_write(statement: str) -> bool:
     return _WRITE.search(statement) is not None
+
+
+def takes_locks(statement: str) -> bool:
+    return is_write(statement) or _LOCK.search(statement) is not None
 
 
 def has_changed_rows(connection: Connection, cursor: DBAPICursor, statement: str) -> bool:

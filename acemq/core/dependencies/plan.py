@@ -56,6 +56,10 @@ class DependencyPlan(NamedTuple):
 
         return frozenset(at for at, call in enumerate(self.calls, self.start) if any(map(is_wanted, call.kinds)))
 
+    def with_cleanup(self) -> frozenset[int]:
+        """Return the positions of the values that come from generators."""
+        return frozenset(at for at, call in enumerate(self.calls, self.start) if call.is_generator)
+
     def depending_on(self, position: int) -> frozenset[int]:
         """Return this position, and those of all values that are made from its value."""
         found = {position}

@@ -6,7 +6,7 @@ import asyncio
 import inspect
 import logging
 import threading
-from collections.abc import Awaitable, Callable, Container, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import suppress
 from contextvars import Context
@@ -387,17 +387,7 @@ class JobRun:
             return None
         from acemq.jobs.worker.late_steps import LateSteps
 
-        return LateSteps(self, workflow.steps, self.dependencies)
-
-    def watch_writes(self, recorded: Container[str]) -> OpenWrites | None:
-        """Return the watch on the writes of steps, if the handler could have a session."""
-        if self.open_writes is None and self.dependencies and has_sqlalchemy():
-            from acemq.jobs.worker.open_writes import OpenWrites
-            from acemq.jobs.worker.sessions import sessions_among
-
-            writes = OpenWrites(self.task.name, sessions_among(self.dependencies), recorded, self._worker.store)
-            vars(self).setdefault("open_writes", writes)  # Atomic, as two threads of a handler may ask at once.
-        return self.open_writes
+        return LateSteps(self, workflow.steps, workflow.steps.dependencies.connections)
 
     async def until_suspended(
         self, function: Callable[..., Awaitable[object]], /, *args: object, **kwargs: object

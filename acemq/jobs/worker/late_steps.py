@@ -62,8 +62,8 @@ class LateSteps:
         """A step that was given a session may change the objects in it, and the session has no event for that."""
         if loaded := {session for session in self._sessions if session.identity_map}:
             for step in self._late:
-                if loaded.intersection(sessions_among(inputs_of(step.call))):
-                    step.mark_as_session_user()
+                for session in loaded.intersection(sessions_among(inputs_of(step.call))):
+                    step.mark_as_user_of(session)
 
     @property
     def _has_half_step(self) -> bool:

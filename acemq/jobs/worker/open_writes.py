@@ -74,12 +74,15 @@ class OpenWrites:
             has_failed = False
         finally:
             step.writes = None
-            if step.has_used_session or not step.has_siblings:  # Otherwise another branch may have made the changes.
-                for session in self._sessions:
-                    writes.note_changes(session, None if step.has_used_session else inputs_of(step.call))
+            for session in self._sessions_of(step):
+                writes.note_changes(session, None if step.has_used_session else inputs_of(step.call))
             self._open[step.name] = [each for each in writes.all if each.is_open]
             if has_failed and step.name not in self._in_doubt:
                 self._of_failed += [(step.name, each) for each in self._open[step.name] if each.is_certain]
+
+    def _sessions_of(self, step: Step) -> list[Session]:
+        """The changes in the other sessions may be those of another branch."""
+        return [each for each in self._sessions if each in step.used_sessions or not step.has_siblings]
 
     def warn_if_failure_is_committed(self, job_id: str) -> None:
         """A handler that catches the error owns the rollback, and may want to keep such writes."""
@@ -87,17 +90,12 @@ class OpenWrites:
             text = "job %s has committed writes that step %r left when it failed; roll back where you catch its error"
             log.warning(text, job_id, step)
 
-    def warn_of_locks(self, failed: Step) -> None:
-        if self._open.get(failed.name):
-            text = "failed step %r keeps its locks until the steps beside it have ended; roll back inside the step"
-            log.warning(text, failed.name)
-
     def warn_if_open(self, step: Step) -> None:
         writes = self._open.get(step.name, ())
         warning = self._task, all(each.is_certain for each in writes)
         if warning in _WARNED:
             return
-        if writes or (step.has_used_session and any(map(_changed_in, self._sessions))):
+        if writes or (step.has_used_session and any(map(_changed_in, self._sessions_of(step)))):
             _WARNED.add(warning)
             log.warning(
                 "step %r of task %r has ended with uncommitted changes in its session. They are lost if the run fails "
@@ -163,7 +161,8 @@ def _watch(session: Session) -> Session:
 def _may_run_hooks_of_handler(session: Session) -> bool:
     """A query in a step flushes the handler's changes. What the application's hooks then write is not the step's."""
     hooks = session.dispatch
-    has_hooks = len(hooks.before_flush) > 1 or len(hooks.after_flush) > 1 or bool(hooks.after_flush_postexec)
+    listeners = (*hooks.before_flush, *hooks.after_flush, *hooks.after_flush_postexec)
+    has_hooks = any(not str(getattr(each, "__module__", "")).startswith("acemq.") for each in listeners)
     return has_hooks and _snapshot(session) != {}
 
 

@@ -3,20 +3,23 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable
-from weakref import WeakSet
+from collections.abc import Iterable, Sequence
+from weakref import WeakKeyDictionary, WeakSet, ref
 
 from sqlalchemy import Connection, event
 from sqlalchemy.engine.interfaces import DBAPICursor
 from sqlalchemy.orm import ORMExecuteState, Session
+from sqlalchemy.pool import SingletonThreadPool, StaticPool
+from sqlalchemy.util import greenlet_spawn
 
 from acemq._drivers.sql.caller_transaction import is_outside_transaction
 from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
-from acemq._drivers.sql.write_statements import is_write
+from acemq._drivers.sql.write_statements import is_write, takes_locks
 from acemq.jobs.worker.open_writes import writes_of_running_step
-from acemq.jobs.worker.workflow.steps import RUNNING_STEP
+from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
 
 _GUARDED: WeakSet[Session | Connection] = WeakSet()
+_OWNERS: WeakKeyDictionary[Connection, ref[Session]] = WeakKeyDictionary()
 _FINISH = "acemq.finish"
 """Key in the `info` of a session."""
 
@@ -55,26 +58,46 @@ def guard_writes(dependencies: Iterable[object]) -> None:
             event.listen(session, "after_attach", _note_use)
             if session.bind is not None and session.in_transaction():  # It may have its connection already.
                 event.listen(session, "do_orm_execute", _before_execute)
+                event.listen(session, "after_flush", _after_flush)
 
 
 def _after_begin(session: Session, transaction: object, connection: Connection) -> None:
-    _guard(connection)
+    _guard(connection, session)
 
 
 def _before_execute(state: ORMExecuteState) -> None:
-    _guard(state.session.connection(dict(state.bind_arguments)))
+    _guard(state.session.connection(dict(state.bind_arguments)), state.session)
 
 
-def _guard(connection: Connection) -> None:
+def _after_flush(session: Session, *_: object) -> None:
+    if (step := RUNNING_STEP.get()) is not None:
+        _guard(connection := session.connection(), session)
+        step.outermost.locking_connections.add(connection)
+
+
+def _guard(connection: Connection, owner: Session | None = None) -> None:
+    if owner is not None:
+        _OWNERS[connection] = ref(owner)
     if connection not in _GUARDED:
         _GUARDED.add(connection)
-        event.listen(connection, "before_cursor_execute", _note_use)
+        event.listen(connection, "before_cursor_execute", _before_statement)
         event.listen(connection, "after_cursor_execute", _after_statement)
 
 
-def _note_use(*_: object) -> None:
+def _owner_of(connection: Connection) -> Session | None:
+    return None if (owner := _OWNERS.get(connection)) is None else owner()
+
+
+def _note_use(session: Session, *_: object) -> None:
     if (step := RUNNING_STEP.get()) is not None:
-        step.mark_as_session_user()
+        step.mark_as_user_of(session)
+
+
+def _before_statement(connection: Connection, cursor: DBAPICursor, statement: str, *_: object) -> None:
+    if (step := RUNNING_STEP.get()) is not None:
+        step.mark_as_user_of(_owner_of(connection) or connection)
+        if step.has_siblings and takes_locks(statement):
+            step.outermost.locking_connections.add(connection)
 
 
 def _after_statement(connection: Connection, cursor: DBAPICursor, statement: str, *_: object) -> None:
@@ -85,6 +108,28 @@ def _after_statement(connection: Connection, cursor: DBAPICursor, statement: str
         refuse_commit_after_rollback(connection)
         if writes:
             writes.note_statement(connection, cursor, statement)
+
+
+async def drop_locking_connections(failed: Step, running: Sequence[Step]) -> None:
+    """End the transactions in which a failed attempt holds locks. They may also have work of the handler.
+
+    After a rollback, the handler could commit the rest of that work. A session without its connection raises instead.
+    """
+    for connection in list(failed.locking_connections):
+        is_shared = any(_owner_of(connection) in step.used_sessions for step in running)
+        if is_shared or not (connection.in_transaction() and _is_borrowed(connection)):
+            continue
+        if connection.dialect.is_async:
+            await greenlet_spawn(connection.invalidate)
+        else:
+            connection.invalidate()
+
+
+def _is_borrowed(connection: Connection) -> bool:
+    """Whether a session has it for one transaction. Others may hold an advisory lock, or a database in memory."""
+    owner = _owner_of(connection)
+    is_only_one = isinstance(connection.engine.pool, StaticPool | SingletonThreadPool)
+    return owner is not None and not isinstance(owner.bind, Connection) and not is_only_one
 
 
 def sessions_among(values: Iterable[object]) -> list[Session]:

@@ -7,7 +7,7 @@ from contextlib import suppress
 from datetime import timedelta
 from random import Random
 
-from acemq import JobContext, MovableClock, NotWaitingError, RetryPolicy, Saga, current_job
+from acemq import Depends, JobContext, MovableClock, NotWaitingError, RetryPolicy, Saga, current_job
 from acemq.core.clock import sleep
 from acemq.jobs.notes import notes_of
 from tests.jobs.workflows.kills import open_world
@@ -32,7 +32,7 @@ async def without_replays(drawing):
     return run.result(), program.effects
 
 
-async def with_replays(drawing, world, *, in_saga):
+async def with_replays(drawing, world, kind):
     jobs, children = world.jobs, []
 
     @jobs.task("child", keep_result=WEEK)
@@ -49,7 +49,14 @@ async def with_replays(drawing, world, *, in_saga):
         return await program.run(current_job(), drawing.tree, seen)
 
     program, options = Program(world.clock, start_children), {"keep_result": WEEK, "retry": RetryPolicy.fixed(99, 1)}
-    task = jobs.saga(Saga("s", int).step("all", handler), **options) if in_saga else jobs.task("t", **options)(handler)
+
+    async def in_transaction(seen: int, _=Depends(program.transaction)) -> int:
+        return await handler(seen)
+
+    if kind == "saga":
+        task = jobs.saga(Saga("s", int).step("all", handler), **options)
+    else:
+        task = jobs.task("t", **options)(in_transaction if kind == "transaction" else handler)
     handle = await task.enqueue(0)
     for number, (at, name) in enumerate(drawing.signals):
         await world.advance(at - world.clock.monotonic())
@@ -67,7 +74,7 @@ async def check(seed, url=None):
     drawing = Drawing(random := Random(seed))
     expected, share = await without_replays(drawing), random.choice((0, 0.3, 1))
     async with open_world(url, lambda name: random.random() < share) as world:
-        result, effects = await with_replays(drawing, world, in_saga=seed % 4 == 3)
+        result, effects = await with_replays(drawing, world, ("task", "transaction", "task", "saga")[seed % 4])
     assert (result, effects) == expected, f"only one of the runs has {sorted(effects ^ expected[1])}"
 
 

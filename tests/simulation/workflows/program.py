@@ -1,6 +1,7 @@
 """Draws a workflow as a tree, and runs it. The name of each effect has all that its branch has seen before."""
 
 import asyncio
+from contextvars import ContextVar
 from itertools import count
 from zlib import crc32
 
@@ -10,6 +11,7 @@ from tests.simulation.workflows.one_run import OneRun
 
 LONGEST_SECONDS = 20_000
 RACE_SECONDS = 0.002
+UNCOMMITTED = ContextVar("uncommitted", default=None)
 
 
 class RefusedError(Exception): ...
@@ -71,6 +73,26 @@ class Program:
         if name not in self._caught:
             raise RefusedError(name)
 
+    async def transaction(self):
+        """A dependency. What it commits is an effect that the run without replays does not have."""
+        UNCOMMITTED.set(writes := [])
+        yield
+        for name in writes:
+            await self.effect(f"a failed attempt of {name} is committed")
+
+    async def _write_and_refuse(self, name):
+        if (writes := UNCOMMITTED.get()) is not None:
+            writes.append(name)
+        await self._refuse(name)
+
+    async def _retry(self, job, name, seconds):
+        try:
+            return await job.step(name, self._write_and_refuse, name, retry=RetryPolicy.fixed(2, seconds))
+        except RefusedError:
+            if name in (writes := UNCOMMITTED.get() or []):  # The handler owns the rollback of the last attempt.
+                writes.remove(name)
+            raise
+
     async def _act(self, name, seen):
         self._caught.add(name)
         await self.effect(f"{name} after {seen}")
@@ -92,7 +114,7 @@ class Program:
             case "fail":
                 return await job.step(name, self._refuse, name)
             case "retry":
-                return await job.step(name, self._refuse, name, retry=RetryPolicy.fixed(2, seconds))
+                return await self._retry(job, name, seconds)
             case "sleep":
                 return await job.sleep(name, seconds)
             case "queue":

@@ -7,11 +7,12 @@ import copy
 import inspect
 from collections.abc import Callable, Generator, Sequence
 from concurrent.futures import Future
-from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, NoReturn
+from weakref import WeakSet
 
 import msgspec
 from msgspec.structs import replace
@@ -27,6 +28,7 @@ from acemq.jobs.stores.signals import StoredWait, as_entry
 from acemq.jobs.values import Retry
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.failures import GivenUp, decide
+from acemq.jobs.worker.step_dependencies import StepDependencies
 from acemq.jobs.worker.workflow.branches import Suspended
 from acemq.jobs.worker.workflow.child_ids import ChildIds
 from acemq.jobs.worker.workflow.journal import Journal
@@ -39,7 +41,11 @@ from acemq.jobs.worker.workflow.turns import MOMENT_SECONDS, PATIENCE_SECONDS, B
 from acemq.jobs.worker.workflow.waits import Wait
 
 if TYPE_CHECKING:
+    from sqlalchemy import Connection
+    from sqlalchemy.orm import Session
+
     from acemq.jobs.worker.job_run import JobRun
+    from acemq.jobs.worker.leftovers import DependencySnapshot
     from acemq.jobs.worker.open_writes import StepWrites
 
 MAX_EQUAL_RETRY_NOTES = 20
@@ -79,8 +85,12 @@ class Step(WorkflowCall):
     is_running: bool = False
     was_cut_short: bool = False
     """The cancellation of the run has ended it without a result."""
-    has_used_session: bool = False
-    """Whether it has used a session or connection that is a dependency of the handler."""
+    used_sessions: set[Session | Connection] = field(default_factory=set["Session | Connection"])
+    """The sessions and connections of the handler that it has used."""
+    locking_connections: WeakSet[Connection] = field(default_factory=WeakSet["Connection"])
+    """It has written or locked rows through these, while other branches ran."""
+    snapshot: DependencySnapshot | None = None
+    """The dependencies before its current attempt, if it may be retried beside other steps."""
     has_siblings: bool = False
     """Whether other code of the handler may run beside it."""
     writes: StepWrites | None = None
@@ -89,10 +99,18 @@ class Step(WorkflowCall):
     """The handler's sessions that were cleaned up while it ran, and may have held a part of its work."""
     codec: StepCodec = field(init=False)
 
-    def mark_as_session_user(self) -> None:
-        self.has_used_session = True
+    @property
+    def has_used_session(self) -> bool:
+        return bool(self.used_sessions)
+
+    @property
+    def outermost(self) -> Step:
+        return self if self.outer is None else self.outer.outermost
+
+    def mark_as_user_of(self, session: Session | Connection) -> None:
+        self.used_sessions.add(session)
         if self.outer is not None:
-            self.outer.mark_as_session_user()
+            self.outer.mark_as_user_of(session)
 
 
 class Steps:
@@ -100,6 +118,7 @@ class Steps:
 
     def __init__(self, run: JobRun, worker: WorkerContext, journal: Journal, names: Names, turns: BranchTurns) -> None:
         self._run, self._worker, self._journal, self._names, self._turns = run, worker, journal, names, turns
+        self.dependencies = StepDependencies(run, journal.entries, worker.store)
         self._threads: set[asyncio.Future[object]] = set()
         self._waits: set[asyncio.Future[None]] = set()
         self._returns: dict[Step, Future[None]] = {}
@@ -219,11 +238,14 @@ class Steps:
             return
         if retries := await self._retries_of(step):
             pause = StoredWait(retries[-1].failed_at, await self._next_attempt(step, retries[-1]))
-            # Any dependency may hide a transaction, so each attempt gets new ones, as in the retry of a task.
-            needs_rollback = step.failed_at is not None and bool(self._run.dependencies)
-            if self._turns.running and self._run.open_writes is not None:
-                self._run.open_writes.warn_of_locks(step)
-            await self._turns.for_end_of(step, Wait(WaitRequest(step.name), "", pause, needs_rollback=needs_rollback))
+            wait = Wait(WaitRequest(step.name), "", pause)
+            if step.failed_at is not None and self._run.dependencies:
+                wait.needs_rollback = True
+                wait.needs_new_run = step.snapshot is None or not step.snapshot.is_unchanged()
+            if wait.needs_new_run and step.has_siblings:
+                with self._turns.working():
+                    await self.dependencies.release_locks(step, self.running)
+            await self._turns.for_end_of(step, wait)
         await self._turns.for_start(step)
 
     @contextmanager
@@ -231,9 +253,8 @@ class Steps:
         token = RUNNING_STEP.set(step)
         step.is_running = True
         self._returns[step] = Future()
-        writes = self._run.watch_writes(self._journal.entries)
         try:
-            with self.enqueueing_once(step.name), writes.watching(step) if writes else nullcontext():
+            with self.enqueueing_once(step.name), self.dependencies.watching(step):
                 yield
         except BaseException:
             step.was_cut_short = self._run.cancelled is not None and step.name not in self._journal.entries
@@ -275,8 +296,8 @@ class Steps:
     async def conclude(self, step: Step, outcome: CallOutcome) -> CallOutcome | None:
         """Record how an attempt has ended. Returns `None` if the step is to run again."""
         if outcome.error is None:
-            if self._run.open_writes is not None and self._run.transaction is None:
-                self._run.open_writes.warn_if_open(step)
+            if self._run.transaction is None:
+                self.dependencies.warn_if_open(step)
             return CallOutcome(await self.record(step.name, outcome.value, step.codec))
         for name in step.inner:
             self._names.free(name)
@@ -363,16 +384,26 @@ class Steps:
         rules.fatal = (FatalError, *policy.never_for)
         if isinstance(retry := decide(self._journal.job, error, rules, len(earlier) + 1, None), Retry):
             now = await self._journal.now()
-            if policy.max_age is None or not earlier or now - earlier[0].failed_at < policy.max_age:
+            overdue = await self._time_overdue(earlier[-1]) if earlier and policy.max_age else timedelta()
+            if policy.max_age is None or not earlier or now - earlier[0].failed_at - overdue < policy.max_age:
                 step.failed_at = now
                 period = _period_of(policy, len(earlier) + 1, retry.delay)
-                planned = StepRetry(self._journal.job.fence, now, now + retry.delay, is_unanswered(error), period)
+                planned = StepRetry(
+                    self._journal.job.fence, now, now + retry.delay, is_unanswered(error), period, overdue
+                )
                 if not _only_repeats(planned, earlier):
                     self._journal.note("retry", step.name, as_entry(planned), error_type=type(error).__qualname__)
                 self._run.report_step_retry(step.name, retry.delay, error)
                 return True
         self._run.given_up += (GivenUp(error, any(each.is_timeout for each in earlier)),)
         return False
+
+    async def _time_overdue(self, retry: StepRetry) -> timedelta:
+        """Return how long this and the earlier retries were due, while other steps kept their runs from ending."""
+        if not self._run.dependencies or retry.period is not None:
+            return retry.overdue
+        late = (run.ended_at - retry.until for run in await self._journal.earlier_runs() if run.fence == retry.fence)
+        return retry.overdue + max([timedelta(), *late])
 
     # Results
 

@@ -79,7 +79,9 @@ class Wait:
     earlier_calls: int = 0
     has_looked: bool = False
     needs_rollback: bool = False
-    """A failed attempt may have left writes in the handler's dependencies. So only a new run may repeat the step."""
+    """A failed attempt may have left writes in the handler's dependencies. A suspension must not commit them."""
+    needs_new_run: bool = False
+    """Nothing proves that it has left none, so the next attempt needs new dependencies."""
 
     @property
     def until(self) -> datetime | None:
@@ -270,7 +272,7 @@ class Waits:
         return wait.until is not None and wait.until <= self._now
 
     def _due(self, wait: Wait) -> Due | None:
-        if wait.stored is None or wait.needs_rollback:
+        if wait.stored is None or wait.needs_new_run:
             return None
         until = wait.until
         found: list[Due] = []

@@ -1,0 +1,86 @@
+"""Recognises the connections and clients of an application, without importing their libraries."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from functools import lru_cache
+from typing import Any
+
+from acemq._util.aio import wait_until_done
+from acemq._util.aio.threads import run_in_own_thread
+from acemq._util.inspection import is_async
+
+_IS_IN_TRANSACTION: dict[str, Callable[[Any], bool]] = {
+    "aiosqlite.Connection": lambda each: each.in_transaction,
+    "asyncpg.Connection": lambda each: each.is_in_transaction(),
+    "asyncpg.PoolConnectionProxy": lambda each: each.is_in_transaction(),
+    "psycopg.BaseConnection": lambda each: each.info.transaction_status != 0,
+    "psycopg2.connection": lambda each: each.info.transaction_status != 0,
+    "sqlalchemy.AsyncConnection": lambda each: each.in_transaction(),
+    "sqlalchemy.AsyncSession": lambda each: each.in_transaction(),
+    "sqlalchemy.Connection": lambda each: each.in_transaction(),
+    "sqlalchemy.Session": lambda each: each.in_transaction(),
+    "sqlite3.Connection": lambda each: each.in_transaction,
+}
+"""MySQL's drivers are missing, as their status is out of date after an error or a result."""
+_STATELESS_CLIENTS = {
+    "aiohttp.ClientSession",
+    "asyncpg.Pool",
+    "botocore.BaseClient",
+    "httpx.BaseClient",
+    "psycopg_pool.BasePool",
+    "requests.Session",
+    "sqlalchemy.AsyncEngine",
+    "sqlalchemy.Engine",
+}
+
+
+def is_connection(value: object) -> bool:
+    """Whether it is a known kind of connection or session."""
+    return bool(_kind_of(value))
+
+
+def is_driver_connection(value: object) -> bool:
+    return is_connection(value) and not _kind_of(value).startswith("sqlalchemy.")
+
+
+def is_session(value: object) -> bool:
+    return _kind_of(value).endswith("Session")
+
+
+def is_in_transaction(connection: object) -> bool | None:
+    """Returns `None` if the connection cannot tell."""
+    try:
+        return _IS_IN_TRANSACTION[_kind_of(connection)](connection)
+    except Exception:  # Each driver has its own error for a closed connection.
+        return None
+
+
+async def roll_back(connection: Any) -> None:
+    kind = _kind_of(connection)
+    if kind.startswith("asyncpg."):
+        await connection.execute("ROLLBACK")
+    elif is_async(connection.rollback):
+        await connection.rollback()
+    elif kind == "sqlite3.Connection":  # By default, it refuses other threads.
+        connection.rollback()
+    else:
+        rollback = asyncio.wrap_future(run_in_own_thread(connection.rollback, "acemq rolls back"))
+        await wait_until_done(rollback)  # A cancelled caller must not use the connection meanwhile.
+        rollback.result()
+
+
+def is_stateless_client(value: object) -> bool:
+    """Whether it keeps no work from one call for a later one."""
+    return not _STATELESS_CLIENTS.isdisjoint(_names_of(type(value).__mro__))
+
+
+def _kind_of(value: object) -> str:
+    return min(_names_of(type(value).__mro__) & _IS_IN_TRANSACTION.keys(), default="")
+
+
+@lru_cache(maxsize=1024)
+def _names_of(classes: tuple[type, ...]) -> frozenset[str]:
+    """Return the package and name of each class."""
+    return frozenset(f"{str(each.__module__).partition('.')[0]}.{each.__name__}" for each in classes)

@@ -1,0 +1,78 @@
+"""Tells whether a failed attempt of a step may have left work in the dependencies of its handler.
+
+The next attempt would commit that work a second time, so it needs a new run with new dependencies. But a new run must
+wait for the steps that still run. So the step stays in its run if the dependencies are proven to be as they were: no
+connection has a transaction before or after the attempt, and no other object has changed. Whatever is unknown counts
+as changed.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Container, Iterable, Sequence
+from operator import is_
+
+from acemq._drivers.resources import is_connection, is_in_transaction, is_stateless_client
+from acemq._util.object_parts import is_constant, is_transparent, parts_of
+from acemq.jobs.context import JobContext
+
+MAX_PARTS = 2000
+"""A dependency that consists of more objects is not compared."""
+
+
+class DependencySnapshot:
+    """The dependencies of a handler when an attempt begins. `with_cleanup` has the positions of the generators."""
+
+    def __init__(
+        self, dependencies: Sequence[object], with_cleanup: Container[int], connections: Iterable[object]
+    ) -> None:
+        self._dependencies = dependencies
+        self._with_cleanup = with_cleanup
+        self._before = self._read()
+        self._idle = [each for each in connections if is_in_transaction(each) is False]
+
+    def is_unchanged(self) -> bool:
+        if self._before is None or (after := self._read()) is None:
+            return False
+        return len(after) == len(self._before) and all(map(is_, after, self._before))
+
+    def newly_in_transaction(self) -> list[object]:
+        return list(filter(is_in_transaction, self._idle))
+
+    def _read(self) -> list[object] | None:
+        found: list[object] = []
+        for position, dependency in enumerate(self._dependencies):
+            if (parts := all_parts_of(dependency)) is None or any(map(_may_hide_work, parts)):
+                return None
+            is_known = is_stateless_client(dependency) or any(map(is_connection, parts))
+            if position in self._with_cleanup and not is_known:
+                return None  # Its transaction may be elsewhere, such as in a context variable.
+            found += parts
+        return found
+
+
+def all_parts_of(value: object) -> list[object] | None:
+    """Returns `None` if there are too many, or if another thread changes them."""
+    parts = [value]
+    seen: set[int] = set()
+    for part in parts:
+        if id(part) in seen or is_connection(part) or keeps_no_work(part):
+            continue
+        seen.add(id(part))
+        try:
+            parts += (*parts_of(part, MAX_PARTS), ...)  # With this mark, a move to the next list is a change.
+        except RuntimeError:
+            return None
+        if len(parts) > MAX_PARTS:
+            return None
+    return parts
+
+
+def keeps_no_work(value: object) -> bool:
+    return is_constant(value) or is_stateless_client(value) or issubclass(type(value), JobContext | logging.Logger)
+
+
+def _may_hide_work(value: object) -> bool:
+    if is_connection(value):
+        return is_in_transaction(value) is not False
+    return not (keeps_no_work(value) or is_transparent(value))

@@ -1,0 +1,120 @@
+"""Follows what the steps of a run do with the dependencies of their handler."""
+
+from __future__ import annotations
+
+import logging
+import threading
+from collections.abc import Container, Sequence
+from contextlib import AbstractContextManager, nullcontext, suppress
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from acemq._drivers.resources import (
+    is_connection,
+    is_driver_connection,
+    is_in_transaction,
+    is_session,
+    roll_back,
+)
+from acemq._util.inspection import has_sqlalchemy
+from acemq._util.object_parts import attributes_of
+from acemq.jobs.stores import JobStore
+from acemq.jobs.worker.leftovers import MAX_PARTS, DependencySnapshot, all_parts_of, keeps_no_work
+from acemq.jobs.worker.workflow.step_inputs import inputs_of
+
+if TYPE_CHECKING:
+    from acemq.jobs.worker.job_run import JobRun
+    from acemq.jobs.worker.open_writes import OpenWrites
+    from acemq.jobs.worker.workflow.steps import Step
+
+log = logging.getLogger("acemq")
+
+_ATTRIBUTE_DEPTH = 4
+"""This leads from a service through its unit of work and a repository to the session."""
+_MAX_ITEMS = 10
+"""A longer collection among the arguments of a step is data, and has no connection."""
+_WARNED: set[str] = set()
+"""Each task gets one warning about a driver's connection."""
+
+
+class StepDependencies:
+    def __init__(self, run: JobRun, recorded: Container[str], store: JobStore) -> None:
+        self._run = run
+        self._recorded = recorded
+        self._store = store
+        self._lock = threading.Lock()
+
+    @cached_property
+    def connections(self) -> list[object]:
+        """The sessions and connections among the dependencies and their attributes."""
+        found: dict[int, object] = {}
+        level = self._run.dependencies
+        for _ in range(_ATTRIBUTE_DEPTH):
+            found |= {id(each): each for each in level if is_connection(each)}
+            owners = [each for each in level if id(each) not in found and not keeps_no_work(each)]
+            level = [each for owner in owners for each in attributes_of(owner)][:MAX_PARTS]
+        return list(found.values())
+
+    def watching(self, step: Step) -> AbstractContextManager[None]:
+        """Return the context of one attempt."""
+        if not self._run.dependencies:
+            return nullcontext()
+        if step.retry is not None and step.has_siblings and (injection := self._run.task.arguments.dependencies):
+            with_cleanup = injection.current_plan().with_cleanup()
+            step.snapshot = DependencySnapshot(self._run.dependencies, with_cleanup, self.connections)
+        return self._open_writes().watching(step) if has_sqlalchemy() else nullcontext()
+
+    def _open_writes(self) -> OpenWrites:
+        from acemq.jobs.worker.open_writes import OpenWrites
+        from acemq.jobs.worker.sessions import guard_writes, sessions_among
+
+        with self._lock:  # Two threads of a handler may begin steps at once.
+            if self._run.open_writes is None:
+                guard_writes(self.connections)
+                sessions = sessions_among(self.connections)
+                self._run.open_writes = OpenWrites(self._run.task.name, sessions, self._recorded, self._store)
+            return self._run.open_writes
+
+    def warn_if_open(self, step: Step) -> None:
+        """A step has succeeded. A driver's connection does not tell whether it has written."""
+        if self._run.open_writes is not None:
+            self._run.open_writes.warn_if_open(step)
+        if not self._run.dependencies or (task := self._run.task.name) in _WARNED:
+            return
+        drivers = filter(is_driver_connection, self.connections)
+        if any(is_in_transaction(each) and _is_given(each, step) for each in drivers):
+            _WARNED.add(task)
+            log.warning(
+                "step %r of task %r has ended with an open transaction. If it has written, a later failure or crash "
+                "loses that, as no run repeats the step. Commit inside the step",
+                step.name,
+                task,
+            )
+
+    async def release_locks(self, failed: Step, running: Sequence[Step]) -> None:
+        """The retry of a step waits for the other branches, so they must not wait for its locks."""
+        for each in failed.snapshot.newly_in_transaction() if failed.snapshot else ():
+            if not is_session(each) and _is_given(each, failed) and not any(_may_reach(each, step) for step in running):
+                with suppress(Exception):  # Its dependency rolls back in any case.
+                    await roll_back(each)
+        if failed.locking_connections:
+            from acemq.jobs.worker.sessions import drop_locking_connections
+
+            await drop_locking_connections(failed, running)
+        if running:
+            log.warning(
+                "job %s retries step %r only after step %r has ended, as the handler's dependencies may hold "
+                "uncommitted work. To retry sooner, commit before parallel steps, and let each open its own connection",
+                self._run.job.job.id,
+                failed.name,
+                running[0].name,
+            )
+
+
+def _is_given(connection: object, step: Step) -> bool:
+    return any(each is connection for each in inputs_of(step.call, most_items=_MAX_ITEMS))
+
+
+def _may_reach(connection: object, step: Step) -> bool:
+    parts = all_parts_of(step.call)
+    return parts is None or any(each is connection for each in parts)
