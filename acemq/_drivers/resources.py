@@ -2,14 +2,9 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable
 from functools import lru_cache
 from typing import Any
-
-from acemq._util.aio import wait_until_done
-from acemq._util.aio.threads import run_in_own_thread
-from acemq._util.inspection import is_async
 
 _IS_IN_TRANSACTION: dict[str, Callable[[Any], bool]] = {
     "aiosqlite.Connection": lambda each: each.in_transaction,
@@ -45,10 +40,6 @@ def is_driver_connection(value: object) -> bool:
     return is_connection(value) and not _kind_of(value).startswith("sqlalchemy.")
 
 
-def is_session(value: object) -> bool:
-    return _kind_of(value).endswith("Session")
-
-
 def is_in_transaction(connection: object) -> bool | None:
     """Returns `None` if the connection cannot tell."""
     try:
@@ -57,18 +48,15 @@ def is_in_transaction(connection: object) -> bool | None:
         return None
 
 
-async def roll_back(connection: Any) -> None:
-    kind = _kind_of(connection)
-    if kind.startswith("asyncpg."):
-        await connection.execute("ROLLBACK")
-    elif is_async(connection.rollback):
-        await connection.rollback()
-    elif kind == "sqlite3.Connection":  # By default, it refuses other threads.
-        connection.rollback()
-    else:
-        rollback = asyncio.wrap_future(run_in_own_thread(connection.rollback, "acemq rolls back"))
-        await wait_until_done(rollback)  # A cancelled caller must not use the connection meanwhile.
-        rollback.result()
+def is_empty_session(value: Any) -> bool:
+    """Loaded objects may be stale or expired in a retry. A bare connection may be lost, and does not reconnect."""
+    if not _kind_of(value).endswith("Session") or is_connection(getattr(value, "bind", None)):
+        return False
+    return not (value.in_transaction() or value.identity_map or value.info)
+
+
+def is_closed_client(value: object) -> bool:
+    return is_stateless_client(value) and any(getattr(value, name, None) is True for name in ("is_closed", "closed"))
 
 
 def is_stateless_client(value: object) -> bool:

@@ -87,10 +87,6 @@ def with_dependency(text: str, error: BaseException) -> str:
     return text if note is None else f"{text} ({note})"
 
 
-def is_from_dependency(error: BaseException) -> bool:
-    return _dependency_note(error) is not None
-
-
 def _dependency_note(error: BaseException) -> str | None:
     notes = vars(error).get("__notes__")
     found = (each for each in cast("list[object]", notes if isinstance(notes, list) else []) if isinstance(each, str))

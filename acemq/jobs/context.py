@@ -255,7 +255,7 @@ class JobContext:
         With `retry=RetryPolicy(…)`, the step has its own attempts, and the job is suspended between them. The handler
         gets only the last error, which ends the job unless it is caught. A handler's dependencies roll back at that
         suspension, which waits for parallel steps. That wait does not count towards `give_up_after`. The retry comes
-        sooner only if acemq sees that the dependencies are unchanged and have no transaction. A waiting retry may close
+        sooner only if acemq sees that the dependencies are unchanged and all sessions empty. A waiting retry may close
         the connection of a session to free its locks, so roll back if you cancel the step.
         If `call` has a parameter `retry`, it gets the policy instead.
 

@@ -17,11 +17,9 @@ from sqlalchemy.orm import Session
 
 from acemq import Depends, JobContext, Jobs, MemoryJobStore, RetryPolicy
 from tests.jobs.test_steps_left_running import Base, Entry
-from tests.waiting import LIMIT_SECONDS, until, until_async
+from tests.waiting import LIMIT_SECONDS, until_async
 
 SESSION = ContextVar("session")
-LOG = ContextVar("log")
-"""A step that enclosed the fixture could reach too many objects to rule out a connection."""
 
 
 @dataclass(slots=True)
@@ -234,6 +232,16 @@ async def test_a_retry_waits_if_a_transaction_is_open(is_retried_in_run, session
     assert (is_in_run, entries_in(engine)) == ((False, [0, 1]) if has_handler_written else (act != "statement", [0]))
 
 
+async def test_a_retry_gets_no_stale_objects(is_retried_in_run, session):
+    loaded = []
+
+    def load(session):
+        loaded.append(session.scalar(select(Entry)))
+        session.commit()
+
+    assert not await is_retried_in_run(session, id, prepare=load)
+
+
 class Lazy:
     __slots__ = ()
 
@@ -244,6 +252,10 @@ class Lazy:
 async def client():
     async with httpx.AsyncClient() as client:
         yield client
+
+
+def plain_client():
+    return httpx.Client()
 
 
 def gateway(client=Depends(client)):
@@ -270,8 +282,10 @@ def driver():
         (lambda: list(range(5000)), lambda each: each.pop(), False),
         (lambda: Repository(StringIO()), lambda each: each.session.write("5"), False),
         (hidden_transaction, id, False),
-        (driver, id, True),
-        (driver, lambda each: each.execute("BEGIN"), False),
+        (driver, id, False),
+        (plain_client, httpx.Client.close, False),
+        (Session, id, True),
+        (Session, lambda each: each.info.update(events=[5]), False),
     ],
 )
 async def test_a_retry_stays_in_its_run_if_the_dependencies_are_unchanged(is_retried_in_run, dependency, act, expected):
@@ -362,43 +376,29 @@ async def test_a_session_that_has_lost_its_locks_cannot_commit_the_rest(sim, eng
     assert (await final_state(sim, task), len(refusals)) == ("succeeded", is_refused)
 
 
-@pytest.mark.parametrize("owner", ["attempt", "handler", "both steps", "other step"])
-@pytest.mark.parametrize("is_driver", [True, False])
-async def test_a_connection_is_rolled_back_at_once_only_for_its_own_attempt(caplog, engine, owner, is_driver):
-    errors, is_open = [OSError("the bank did not answer")], []
+async def test_a_session_without_a_cleanup_keeps_its_connection(is_retried_in_run, engine):
+    with Session(engine) as session:
+        await is_retried_in_run(lambda: Repository(session), lambda each: write(each.session))
+        assert not session.connection().invalidated
 
-    def connection():
-        with closing(sqlite3.connect(":memory:")) if is_driver else engine.connect() as connection:
-            SESSION.set(connection)
-            yield connection
 
-    def begin():
-        return SESSION.get().execute("BEGIN") if is_driver else SESSION.get().begin()
+@pytest.mark.parametrize("has_sibling", [False, True])
+async def test_a_finally_block_that_meets_the_failed_transaction_costs_no_attempt(sim, engine, session, has_sibling):
+    amounts = [5, 0]
 
-    async def book(connection):
-        await asyncio.sleep(0)
-        if errors:
-            if owner != "handler":
-                begin()
-            raise errors.pop()
+    async def book(session):
+        session.add(Entry(cents=amounts.pop()))
+        session.commit()
 
-    async def watch(connection):
-        await until(lambda: "only after step" in LOG.get().text)
-        is_open.append(SESSION.get().in_transaction if is_driver else SESSION.get().in_transaction())
+    @sim.jobs.task("t", retry=RetryPolicy.none())
+    async def task(job: JobContext, session=Depends(session)):
+        booking = job.step("book", book, session, retry=RetryPolicy.fixed(2, 1))
+        try:
+            await (asyncio.gather(booking, job.step("mail", sim.sleep, 5)) if has_sibling else booking)
+        finally:
+            read(session)
 
-    jobs = Jobs(MemoryJobStore())
-
-    @jobs.task("t", retry=RetryPolicy.none(), keep_result=60)
-    async def task(job: JobContext, connection=Depends(connection)) -> None:
-        LOG.set(caplog)
-        if owner == "handler":
-            begin()
-        booking = job.step("book", book, owner != "other step" and connection, retry=RetryPolicy.fixed(2, 0))
-        await asyncio.gather(job.step("watch", watch, owner == "both steps" and connection), booking)
-
-    async with jobs, jobs.work("default"):
-        await (await task.enqueue()).result(timeout=LIMIT_SECONDS)
-    assert is_open == [owner != "attempt"]
+    assert (await final_state(sim, task), entries_in(engine)) == ("succeeded", [0, 5])
 
 
 async def test_a_step_is_not_charged_with_the_changes_in_the_session_of_another(sim, engine, session):

@@ -1,18 +1,17 @@
 """Tells whether a failed attempt of a step may have left work in the dependencies of its handler.
 
 The next attempt would commit that work a second time, so it needs a new run with new dependencies. But a new run must
-wait for the steps that still run. So the step stays in its run if the dependencies are proven to be as they were: no
-connection has a transaction before or after the attempt, and no other object has changed. Whatever is unknown counts
-as changed.
+wait for the steps that still run. So the step stays in its run if the dependencies are proven to be as they were: each
+session is empty before and after the attempt, and no other object has changed. Whatever is unknown counts as changed.
 """
 
 from __future__ import annotations
 
 import logging
-from collections.abc import Container, Iterable, Sequence
+from collections.abc import Sequence
 from operator import is_
 
-from acemq._drivers.resources import is_connection, is_in_transaction, is_stateless_client
+from acemq._drivers.resources import is_closed_client, is_connection, is_empty_session, is_stateless_client
 from acemq._util.object_parts import is_constant, is_transparent, parts_of
 from acemq.jobs.context import JobContext
 
@@ -21,37 +20,31 @@ MAX_PARTS = 2000
 
 
 class DependencySnapshot:
-    """The dependencies of a handler when an attempt begins. `with_cleanup` has the positions of the generators."""
+    """The dependencies of a handler when an attempt begins. `yielded` has those from generators."""
 
-    def __init__(
-        self, dependencies: Sequence[object], with_cleanup: Container[int], connections: Iterable[object]
-    ) -> None:
+    def __init__(self, dependencies: Sequence[object], yielded: Sequence[object]) -> None:
         self._dependencies = dependencies
-        self._with_cleanup = with_cleanup
+        self._yielded = set(map(id, yielded))
         self._before = self._read()
-        self._idle = [each for each in connections if is_in_transaction(each) is False]
 
     def is_unchanged(self) -> bool:
         if self._before is None or (after := self._read()) is None:
             return False
         return len(after) == len(self._before) and all(map(is_, after, self._before))
 
-    def newly_in_transaction(self) -> list[object]:
-        return list(filter(is_in_transaction, self._idle))
-
     def _read(self) -> list[object] | None:
         found: list[object] = []
-        for position, dependency in enumerate(self._dependencies):
-            if (parts := all_parts_of(dependency)) is None or any(map(_may_hide_work, parts)):
+        for dependency in self._dependencies:
+            if (parts := _all_parts_of(dependency)) is None or any(map(_may_hide_work, parts)):
                 return None
             is_known = is_stateless_client(dependency) or any(map(is_connection, parts))
-            if position in self._with_cleanup and not is_known:
+            if id(dependency) in self._yielded and not is_known:
                 return None  # Its transaction may be elsewhere, such as in a context variable.
             found += parts
         return found
 
 
-def all_parts_of(value: object) -> list[object] | None:
+def _all_parts_of(value: object) -> list[object] | None:
     """Returns `None` if there are too many, or if another thread changes them."""
     parts = [value]
     seen: set[int] = set()
@@ -74,5 +67,5 @@ def keeps_no_work(value: object) -> bool:
 
 def _may_hide_work(value: object) -> bool:
     if is_connection(value):
-        return is_in_transaction(value) is not False
-    return not (keeps_no_work(value) or is_transparent(value))
+        return not is_empty_session(value)
+    return is_closed_client(value) or not (keeps_no_work(value) or is_transparent(value))

@@ -110,12 +110,14 @@ def _after_statement(connection: Connection, cursor: DBAPICursor, statement: str
             writes.note_statement(connection, cursor, statement)
 
 
-async def drop_locking_connections(failed: Step, running: Sequence[Step]) -> None:
+async def drop_locking_connections(failed: Step, running: Sequence[Step], owners: Sequence[Session]) -> None:
     """End the transactions in which a failed attempt holds locks. They may also have work of the handler.
 
     After a rollback, the handler could commit the rest of that work. A session without its connection raises instead.
     """
     for connection in list(failed.locking_connections):
+        if _owner_of(connection) not in owners:
+            continue
         is_shared = any(_owner_of(connection) in step.used_sessions for step in running)
         if is_shared or not (connection.in_transaction() and _is_borrowed(connection)):
             continue

@@ -5,21 +5,15 @@ from __future__ import annotations
 import logging
 import threading
 from collections.abc import Container, Sequence
-from contextlib import AbstractContextManager, nullcontext, suppress
+from contextlib import AbstractContextManager, nullcontext
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from acemq._drivers.resources import (
-    is_connection,
-    is_driver_connection,
-    is_in_transaction,
-    is_session,
-    roll_back,
-)
+from acemq._drivers.resources import is_connection, is_driver_connection, is_in_transaction
 from acemq._util.inspection import has_sqlalchemy
 from acemq._util.object_parts import attributes_of
 from acemq.jobs.stores import JobStore
-from acemq.jobs.worker.leftovers import MAX_PARTS, DependencySnapshot, all_parts_of, keeps_no_work
+from acemq.jobs.worker.leftovers import MAX_PARTS, DependencySnapshot, keeps_no_work
 from acemq.jobs.worker.workflow.step_inputs import inputs_of
 
 if TYPE_CHECKING:
@@ -47,21 +41,19 @@ class StepDependencies:
     @cached_property
     def connections(self) -> list[object]:
         """The sessions and connections among the dependencies and their attributes."""
-        found: dict[int, object] = {}
-        level = self._run.dependencies
-        for _ in range(_ATTRIBUTE_DEPTH):
-            found |= {id(each): each for each in level if is_connection(each)}
-            owners = [each for each in level if id(each) not in found and not keeps_no_work(each)]
-            level = [each for owner in owners for each in attributes_of(owner)][:MAX_PARTS]
-        return list(found.values())
+        return _connections_in(self._run.dependencies)
+
+    def _yielded(self) -> list[object]:
+        injection = self._run.task.arguments.dependencies
+        positions = injection.current_plan().with_cleanup() if injection else ()
+        return [each for at, each in enumerate(self._run.dependencies) if at in positions]
 
     def watching(self, step: Step) -> AbstractContextManager[None]:
         """Return the context of one attempt."""
         if not self._run.dependencies:
             return nullcontext()
-        if step.retry is not None and step.has_siblings and (injection := self._run.task.arguments.dependencies):
-            with_cleanup = injection.current_plan().with_cleanup()
-            step.snapshot = DependencySnapshot(self._run.dependencies, with_cleanup, self.connections)
+        if step.retry is not None and step.has_siblings:
+            step.snapshot = DependencySnapshot(self._run.dependencies, self._yielded())
         return self._open_writes().watching(step) if has_sqlalchemy() else nullcontext()
 
     def _open_writes(self) -> OpenWrites:
@@ -92,29 +84,34 @@ class StepDependencies:
             )
 
     async def release_locks(self, failed: Step, running: Sequence[Step]) -> None:
-        """The retry of a step waits for the other branches, so they must not wait for its locks."""
-        for each in failed.snapshot.newly_in_transaction() if failed.snapshot else ():
-            if not is_session(each) and _is_given(each, failed) and not any(_may_reach(each, step) for step in running):
-                with suppress(Exception):  # Its dependency rolls back in any case.
-                    await roll_back(each)
-        if failed.locking_connections:
-            from acemq.jobs.worker.sessions import drop_locking_connections
+        """The retry of a step waits for the other branches, so they must not wait for its locks.
 
-            await drop_locking_connections(failed, running)
+        A bare connection is left alone, as its transaction may be that of another job.
+        """
+        if failed.locking_connections:
+            from acemq.jobs.worker.sessions import drop_locking_connections, sessions_among
+
+            # A session without a cleanup would stay unusable.
+            await drop_locking_connections(failed, running, sessions_among(_connections_in(self._yielded())))
         if running:
             log.warning(
                 "job %s retries step %r only after step %r has ended, as the handler's dependencies may hold "
-                "uncommitted work. To retry sooner, commit before parallel steps, and let each open its own connection",
+                "uncommitted work. Roll back inside the step to free its locks. A handler without dependencies retries "
+                "on time",
                 self._run.job.job.id,
                 failed.name,
                 running[0].name,
             )
 
 
+def _connections_in(level: Sequence[object]) -> list[object]:
+    found: dict[int, object] = {}
+    for _ in range(_ATTRIBUTE_DEPTH):
+        found |= {id(each): each for each in level if is_connection(each)}
+        owners = [each for each in level if id(each) not in found and not keeps_no_work(each)]
+        level = [each for owner in owners for each in attributes_of(owner)][:MAX_PARTS]
+    return list(found.values())
+
+
 def _is_given(connection: object, step: Step) -> bool:
     return any(each is connection for each in inputs_of(step.call, most_items=_MAX_ITEMS))
-
-
-def _may_reach(connection: object, step: Step) -> bool:
-    parts = all_parts_of(step.call)
-    return parts is None or any(each is connection for each in parts)

@@ -461,7 +461,7 @@ class BranchTurns:
             snooze = self.snooze
             self.snooze = None
             cut_off = await suspension.finish(error)
-            if snooze is not None and (error is None or is_suspension(error)):
+            if snooze is not None and (error is None or is_suspension(error) or self._waits.needs_rollback):
                 self.snooze = await self._checked(snooze, suspension, cut_off)
         elif error is None and self.snooze is None:
             for wait in self._waiting.values():

@@ -8,10 +8,9 @@ import threading
 from collections.abc import Awaitable, Callable
 from concurrent import futures
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from acemq.core.dependencies import is_success
-from acemq.core.reasons import is_from_dependency
 from acemq.core.retry import RetryPolicy
 from acemq.errors import FatalError, JobError, JobStoppedError, LeaseLostError
 from acemq.jobs.context import CURRENT_JOB, CancelReason, WaitRequest
@@ -190,9 +189,10 @@ class Workflow:
             if not self.turns.is_retrying:
                 return fault
             result = fault
-        elif self.needs_rollback and isinstance(result, Exception) and is_from_dependency(result):
-            # It has translated our error, or lost its connection. The step's own attempts cover both.
-            log.info("a dependency has raised %s at its rollback for the retry of a step", type(result).__name__)
+        elif self.needs_rollback and isinstance(result, Exception | BaseExceptionGroup):
+            # A dependency has translated our error, or a `finally` block has met the failed attempt's transaction.
+            text = "job %s has raised %s in a cleanup, and is suspended for the retry of a step all the same"
+            log.warning(text, self._run.job.job.id, type(cast("object", result)).__name__)
             result = None
         if isinstance(result, BaseException) and not (self.turns.snooze and is_suspension(result)):
             await self.waits.renew_after(result)
