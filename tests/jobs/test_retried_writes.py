@@ -1,7 +1,9 @@
-"""A step with its own retries whose failed attempts leave writes in a dependency of the handler."""
+"""Steps whose failed attempts leave writes or locks in a dependency of the handler."""
 
 import asyncio
 import sqlite3
+import threading
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from contextvars import ContextVar
 from dataclasses import dataclass
@@ -424,6 +426,94 @@ async def test_a_step_is_not_charged_with_the_changes_in_the_session_of_another(
         )
 
     assert (await final_state(sim, task), entries_in(engine)) == ("succeeded", [0, 5, 7])
+
+
+@pytest.mark.parametrize("is_plain", [False, True])
+async def test_a_failed_handler_frees_the_locks_that_a_late_step_needs(engine, is_plain):
+    jobs, has_begun, has_lock, fees = Jobs(MemoryJobStore()), threading.Event(), threading.Event(), []
+
+    def repository():
+        with Session(engine) as session:
+            yield Repository(session)
+
+    def book(repository):
+        if not has_lock.is_set():
+            has_begun.wait(LIMIT_SECONDS)
+            write(repository.session)
+            has_lock.set()
+            raise OSError("the bank did not answer")
+
+    def pay_fee(repository):
+        fees.append("paid")
+        read(repository.session)
+        has_begun.set()
+        has_lock.wait(LIMIT_SECONDS)
+        write(repository.session)
+        repository.session.commit()
+
+    async def task(job: JobContext, one=Depends(repository), other=Depends(repository, use_cache=False)) -> None:
+        await asyncio.gather(job.step("book", book, one), job.step("fee", pay_fee, other))
+
+    def plain_task(job: JobContext, one=Depends(repository), other=Depends(repository, use_cache=False)) -> None:
+        for each in [pool.submit(job.step_sync, "book", book, one), pool.submit(job.step_sync, "fee", pay_fee, other)]:
+            each.result()
+
+    declared = jobs.task("t", retry=RetryPolicy.fixed(2, 0), keep_result=60)(plain_task if is_plain else task)
+    with ThreadPoolExecutor(2) as pool:
+        async with jobs, jobs.work("default"):
+            await (await declared.enqueue()).result(timeout=LIMIT_SECONDS)
+    assert (fees, entries_in(engine)) == (["paid"], [0, 5])
+
+
+async def test_a_late_step_that_fails_frees_its_locks_too(sim, engine, session):
+    async def ship():
+        raise OSError("the carrier did not answer")
+
+    async def book(session):
+        write(session)
+        await sim.sleep(1)
+        raise OSError("the bank did not answer")
+
+    async def pay_fee(session):
+        read(session)
+        await sim.sleep(2)
+        write(session)
+        session.commit()
+
+    @sim.jobs.task("t", retry=RetryPolicy.none())
+    async def task(job: JobContext, one=Depends(session), other=Depends(session, use_cache=False)):
+        await asyncio.gather(job.step("book", book, one), job.step("fee", pay_fee, other), job.step("ship", ship))
+
+    assert (await final_state(sim, task), entries_in(engine)) == ("dead", [0, 5])
+
+
+async def test_the_session_of_a_service_waits_for_its_late_step(sim, engine):
+    charges, errors = [], [OSError("the carrier did not answer")]
+
+    async def ship():
+        if errors:
+            raise errors.pop()
+
+    class Service:
+        def __init__(self, session):
+            self.entries = Repository(session)
+            self.loaded = session.scalar(select(Entry))
+
+        async def pay(self):
+            charges.append(5)
+            await sim.sleep(2)
+            write(self.entries.session)
+            self.entries.session.commit()
+
+    def service():
+        with Session(engine) as session:
+            yield Service(session)
+
+    @sim.jobs.task("t", retry=RetryPolicy.fixed(2, 1))
+    async def task(job: JobContext, service=Depends(service)):
+        await asyncio.gather(job.step("pay", service.pay), job.step("ship", ship))
+
+    assert (await final_state(sim, task), charges, entries_in(engine)) == ("succeeded", [5], [0, 5])
 
 
 async def test_a_plain_task_rolls_back_a_connection_that_locks_the_job_store(engine):

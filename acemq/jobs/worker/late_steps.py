@@ -17,8 +17,8 @@ from sqlalchemy.orm import ORMExecuteState, Session
 
 from acemq.errors import JobError, JobStoppedError
 from acemq.jobs.context import CancelReason
-from acemq.jobs.worker.sessions import sessions_among
-from acemq.jobs.worker.workflow.step_inputs import inputs_of
+from acemq.jobs.worker.sessions import drop, sessions_among
+from acemq.jobs.worker.step_dependencies import connections_given_to
 from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Steps
 
 if TYPE_CHECKING:
@@ -33,10 +33,13 @@ class LateSteps:
         self._steps = steps
         self._late = steps.running
         self._sessions = sessions_among(dependencies)
+        self._locked = steps.dependencies.locked_by_failed_steps(self._late)
 
     async def finish(self, *, will_commit: bool) -> None:
         """Return when the sessions may be cleaned up."""
         if self._must_wait():
+            if not will_commit:
+                await self._release_locks()
             await self._steps.finish_session_users()
             if self._run.cancelled not in (None, CancelReason.SHUTDOWN):
                 await self._run.wait_for_threads()
@@ -46,12 +49,24 @@ class LateSteps:
             raise asyncio.CancelledError
 
     def finish_sync(self, *, will_commit: bool) -> None:
+        if not will_commit and self._must_wait():
+            self._steps.dependencies.awaits_rollback = True
+            for each in self._locked:
+                each.invalidate()
         while self._must_wait():
             futures.wait(self._steps.session_users)
         if not will_commit:
             self._close_sessions()
         elif self._has_half_step:
             raise JobStoppedError(self._run.cancelled or CancelReason.SHUTDOWN)
+
+    async def _release_locks(self) -> None:
+        """The rollback waits for the late steps, so they must not wait for the locks of a failed one."""
+        self._steps.dependencies.awaits_rollback = True
+        try:
+            await drop(self._locked)
+        except asyncio.CancelledError:  # The run has the reason, and the sessions must still wait for their steps.
+            self._steps.cancel_running()
 
     def _must_wait(self) -> bool:
         """After `finish_in`, the record of an inner step may wait for the lock that the cleanup releases."""
@@ -62,7 +77,7 @@ class LateSteps:
         """A step that was given a session may change the objects in it, and the session has no event for that."""
         if loaded := {session for session in self._sessions if session.identity_map}:
             for step in self._late:
-                for session in loaded.intersection(sessions_among(inputs_of(step.call))):
+                for session in loaded.intersection(sessions_among(connections_given_to(step))):
                     step.mark_as_user_of(session)
 
     @property

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Sequence
+from collections.abc import Container, Iterable
 from weakref import WeakKeyDictionary, WeakSet, ref
 
 from sqlalchemy import Connection, event
@@ -16,7 +16,7 @@ from acemq._drivers.sql.caller_transaction import is_outside_transaction
 from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
 from acemq._drivers.sql.write_statements import is_write, takes_locks
 from acemq.jobs.worker.open_writes import writes_of_running_step
-from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
+from acemq.jobs.worker.workflow.steps import RUNNING_STEP
 
 _GUARDED: WeakSet[Session | Connection] = WeakSet()
 _OWNERS: WeakKeyDictionary[Connection, ref[Session]] = WeakKeyDictionary()
@@ -110,21 +110,17 @@ def _after_statement(connection: Connection, cursor: DBAPICursor, statement: str
             writes.note_statement(connection, cursor, statement)
 
 
-async def drop_locking_connections(failed: Step, running: Sequence[Step], owners: Sequence[Session]) -> None:
-    """End the transactions in which a failed attempt holds locks. They may also have work of the handler.
+def droppable_among(connections: Iterable[Connection], owners: Container[Session | None]) -> list[Connection]:
+    return [each for each in connections if _owner_of(each) in owners and each.in_transaction() and _is_borrowed(each)]
 
-    After a rollback, the handler could commit the rest of that work. A session without its connection raises instead.
-    """
-    for connection in list(failed.locking_connections):
-        if _owner_of(connection) not in owners:
-            continue
-        is_shared = any(_owner_of(connection) in step.used_sessions for step in running)
-        if is_shared or not (connection.in_transaction() and _is_borrowed(connection)):
-            continue
-        if connection.dialect.is_async:
-            await greenlet_spawn(connection.invalidate)
+
+async def drop(connections: Iterable[Connection]) -> None:
+    """Free their locks. After a rollback, the handler could commit the rest of its work; now its session raises."""
+    for each in connections:
+        if each.dialect.is_async:
+            await greenlet_spawn(each.invalidate)
         else:
-            connection.invalidate()
+            each.invalidate()
 
 
 def _is_borrowed(connection: Connection) -> bool:

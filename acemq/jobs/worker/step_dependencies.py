@@ -17,6 +17,8 @@ from acemq.jobs.worker.leftovers import MAX_PARTS, DependencySnapshot, keeps_no_
 from acemq.jobs.worker.workflow.step_inputs import inputs_of
 
 if TYPE_CHECKING:
+    from sqlalchemy import Connection
+
     from acemq.jobs.worker.job_run import JobRun
     from acemq.jobs.worker.open_writes import OpenWrites
     from acemq.jobs.worker.workflow.steps import Step
@@ -36,7 +38,11 @@ class StepDependencies:
         self._run = run
         self._recorded = recorded
         self._store = store
+        self.awaits_rollback = False
+        """The handler has failed, and its cleanup waits for late steps."""
         self._lock = threading.Lock()
+        self._unfinished: set[Step] = set()
+        """The steps that have begun beside others, and have not succeeded."""
 
     @cached_property
     def connections(self) -> list[object]:
@@ -52,6 +58,8 @@ class StepDependencies:
         """Return the context of one attempt."""
         if not self._run.dependencies:
             return nullcontext()
+        if step.has_siblings:
+            self._unfinished.add(step)
         if step.retry is not None and step.has_siblings:
             step.snapshot = DependencySnapshot(self._run.dependencies, self._yielded())
         return self._open_writes().watching(step) if has_sqlalchemy() else nullcontext()
@@ -67,8 +75,13 @@ class StepDependencies:
                 self._run.open_writes = OpenWrites(self._run.task.name, sessions, self._recorded, self._store)
             return self._run.open_writes
 
-    def warn_if_open(self, step: Step) -> None:
-        """A step has succeeded. A driver's connection does not tell whether it has written."""
+    def note_success(self, step: Step) -> None:
+        self._unfinished.discard(step)
+        if self._run.transaction is None:
+            self._warn_if_open(step)
+
+    def _warn_if_open(self, step: Step) -> None:
+        """A driver's connection does not tell whether it has written."""
         if self._run.open_writes is not None:
             self._run.open_writes.warn_if_open(step)
         if not self._run.dependencies or (task := self._run.task.name) in _WARNED:
@@ -83,25 +96,41 @@ class StepDependencies:
                 task,
             )
 
-    async def release_locks(self, failed: Step, running: Sequence[Step]) -> None:
-        """The retry of a step waits for the other branches, so they must not wait for its locks.
+    def locked_by_failed_steps(self, running: Sequence[Step]) -> list[Connection]:
+        failed = [step for step in self._unfinished.difference(running) if step.locking_connections]
+        return [each for step in failed for each in self._locked_by(step, running)]
 
-        A bare connection is left alone, as its transaction may be that of another job.
+    def _locked_by(self, failed: Step, running: Sequence[Step]) -> list[Connection]:
+        """Return the connections that may be dropped.
+
+        A session without a cleanup would stay unusable, and a bare connection may be in the transaction of another job.
         """
-        if failed.locking_connections:
-            from acemq.jobs.worker.sessions import drop_locking_connections, sessions_among
+        from acemq.jobs.worker.sessions import droppable_among, sessions_among
 
-            # A session without a cleanup would stay unusable.
-            await drop_locking_connections(failed, running, sessions_among(_connections_in(self._yielded())))
+        yielded = sessions_among(_connections_in(self._yielded()))
+        unused = [each for each in yielded if not any(each in step.used_sessions for step in running)]
+        return droppable_among(failed.locking_connections, unused)
+
+    async def release_locks(self, failed: Step, running: Sequence[Step]) -> None:
+        """The rollback waits for the other steps, so they must not wait for its locks."""
+        if failed.locking_connections:
+            from acemq.jobs.worker.sessions import drop
+
+            await drop(self._locked_by(failed, running))
+
+    def warn_of_late_retry(self, failed: Step, running: Sequence[Step]) -> None:
         if running:
             log.warning(
                 "job %s retries step %r only after step %r has ended, as the handler's dependencies may hold "
-                "uncommitted work. Roll back inside the step to free its locks. A handler without dependencies retries "
-                "on time",
+                "uncommitted work. Roll back inside the step to free its locks, and let no step wait for another",
                 self._run.job.job.id,
                 failed.name,
                 running[0].name,
             )
+
+
+def connections_given_to(step: Step) -> list[object]:
+    return _connections_in(list(inputs_of(step.call)))
 
 
 def _connections_in(level: Sequence[object]) -> list[object]:

@@ -245,6 +245,7 @@ class Steps:
             if wait.needs_new_run and step.has_siblings:
                 with self._turns.working():
                     await self.dependencies.release_locks(step, self.running)
+                self.dependencies.warn_of_late_retry(step, self.running)
             await self._turns.for_end_of(step, wait)
         await self._turns.for_start(step)
 
@@ -296,13 +297,14 @@ class Steps:
     async def conclude(self, step: Step, outcome: CallOutcome) -> CallOutcome | None:
         """Record how an attempt has ended. Returns `None` if the step is to run again."""
         if outcome.error is None:
-            if self._run.transaction is None:
-                self.dependencies.warn_if_open(step)
+            self.dependencies.note_success(step)
             return CallOutcome(await self.record(step.name, outcome.value, step.codec))
         for name in step.inner:
             self._names.free(name)
         step.inner.clear()
         step.inner_failures.clear()
+        if self.dependencies.awaits_rollback and self.session_users:
+            await self.dependencies.release_locks(step, self.running)
         if step.retry is None or not isinstance(outcome.error, Exception) or self._run.cancelled is not None:
             return outcome
         return None if await self._plan_retry(step, step.retry, outcome.error) else outcome

@@ -192,7 +192,10 @@ class Workflow:
         elif self.needs_rollback and isinstance(result, Exception | BaseExceptionGroup):
             # A dependency has translated our error, or a `finally` block has met the failed attempt's transaction.
             text = "job %s has raised %s in a cleanup, and is suspended for the retry of a step all the same"
-            log.warning(text, self._run.job.job.id, type(cast("object", result)).__name__)
+            error = cast("BaseException", result)
+            log.warning(
+                text, self._run.job.job.id, type(error).__name__, exc_info=self._worker.runtime.report.shown(error)
+            )
             result = None
         if isinstance(result, BaseException) and not (self.turns.snooze and is_suspension(result)):
             await self.waits.renew_after(result)
