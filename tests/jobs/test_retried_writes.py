@@ -3,8 +3,7 @@
 import asyncio
 import sqlite3
 import threading
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import closing, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass
 from io import StringIO
@@ -428,8 +427,7 @@ async def test_a_step_is_not_charged_with_the_changes_in_the_session_of_another(
     assert (await final_state(sim, task), entries_in(engine)) == ("succeeded", [0, 5, 7])
 
 
-@pytest.mark.parametrize("is_plain", [False, True])
-async def test_a_failed_handler_frees_the_locks_that_a_late_step_needs(engine, is_plain):
+async def test_a_failed_handler_frees_the_locks_that_a_late_step_needs(engine):
     jobs, has_begun, has_lock, fees = Jobs(MemoryJobStore()), threading.Event(), threading.Event(), []
 
     def repository():
@@ -451,18 +449,45 @@ async def test_a_failed_handler_frees_the_locks_that_a_late_step_needs(engine, i
         write(repository.session)
         repository.session.commit()
 
+    @jobs.task("t", retry=RetryPolicy.fixed(2, 0), keep_result=60)
     async def task(job: JobContext, one=Depends(repository), other=Depends(repository, use_cache=False)) -> None:
         await asyncio.gather(job.step("book", book, one), job.step("fee", pay_fee, other))
 
-    def plain_task(job: JobContext, one=Depends(repository), other=Depends(repository, use_cache=False)) -> None:
-        for each in [pool.submit(job.step_sync, "book", book, one), pool.submit(job.step_sync, "fee", pay_fee, other)]:
-            each.result()
-
-    declared = jobs.task("t", retry=RetryPolicy.fixed(2, 0), keep_result=60)(plain_task if is_plain else task)
-    with ThreadPoolExecutor(2) as pool:
-        async with jobs, jobs.work("default"):
-            await (await declared.enqueue()).result(timeout=LIMIT_SECONDS)
+    async with jobs, jobs.work("default"):
+        await (await task.enqueue()).result(timeout=LIMIT_SECONDS)
     assert (fees, entries_in(engine)) == (["paid"], [0, 5])
+
+
+@pytest.mark.parametrize("owner", ["failed step", "handler", "later step"])
+async def test_a_transaction_that_others_rely_on_keeps_its_connection(sim, session, owner):
+    is_dropped = []
+
+    async def book(session):
+        write(session)
+        raise OSError("the bank did not answer")
+
+    async def pay(session, *_):
+        read(session)
+        await sim.sleep(2)
+        is_dropped.append(SESSION.get().connection().invalidated)
+
+    @sim.jobs.task("t", retry=RetryPolicy.none())
+    async def task(job: JobContext, one=Depends(session), other=Depends(session, use_cache=False)):
+        async def branch():
+            with suppress(OSError):
+                await job.step("book", book, one)
+            await job.step("pay", pay, other, owner == "later step" and one)
+
+        async def fail():
+            await sim.sleep(1)
+            raise OSError("the carrier did not answer")
+
+        SESSION.set(one)
+        if owner == "handler":
+            one.execute(insert(Entry).values(cents=1))
+        await asyncio.gather(branch(), job.step("ship", fail))
+
+    assert (await final_state(sim, task), is_dropped) == ("dead", [owner == "failed step"])
 
 
 async def test_a_late_step_that_fails_frees_its_locks_too(sim, engine, session):

@@ -48,6 +48,7 @@ from acemq.jobs.worker.end_in_transaction import EndInTransaction
 from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned, GivenUp, decide, is_sure_retry, with_failed_steps
 from acemq.jobs.worker.idempotency_claim import ClaimOfJob
 from acemq.jobs.worker.plain_context import PlainContext
+from acemq.jobs.worker.step_dependencies import connections_in
 from acemq.jobs.worker.versions import take_over
 from acemq.jobs.worker.workflow.branches import HANDLER_CALL, Branches, Suspended, is_suspension
 from acemq.jobs.worker.workflow.workflow import Workflow
@@ -340,7 +341,9 @@ class JobRun:
         elif task.is_async and dependencies is not None:
             values: list[object] = [context]
             self.dependencies = values
-            value = await dependencies.run(partial(_guarded, values, self._call_async), first, values, self._succeeded)
+            value = await dependencies.run(
+                partial(_guarded, task, values, self._call_async), first, values, self._succeeded
+            )
         elif task.defaults.process and self._worker.children is not None:
             try:
                 value = await self._call_in_child(self._worker.children)
@@ -351,7 +354,7 @@ class JobRun:
             value = await self._call_in_thread(partial(self._call_plain, context, *first))
         else:
             self.dependencies = values = [context]
-            call = partial(_guarded, values, self._call_plain, context)
+            call = partial(_guarded, task, values, self._call_plain, context)
             loop = self._worker.loop
             run = partial(dependencies.run_in_thread, call, first, values, self._succeeded, loop)
             value = await self._call_in_thread(run)
@@ -562,10 +565,13 @@ class JobRun:
         return LeaseLostError(f"job {self.job.job.id}", self.job.job.fence)
 
 
-def _guarded(values: list[object], call: Callable[..., object], /, *first: object, **dependencies: object) -> object:
+def _guarded(
+    task: Task[..., Any], values: list[object], call: Callable[..., object], /, *first: object, **dependencies: object
+) -> object:
     """Call a handler. By now, `values` has all of its dependencies, and theirs."""
     if has_sqlalchemy():
         from acemq.jobs.worker.sessions import guard_writes
 
-        guard_writes(values)
+        # Only steps need the sessions of repositories.
+        guard_writes(connections_in(values) if task.arguments.takes_context else values)
     return call(*first, **dependencies)

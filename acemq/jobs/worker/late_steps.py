@@ -17,7 +17,7 @@ from sqlalchemy.orm import ORMExecuteState, Session
 
 from acemq.errors import JobError, JobStoppedError
 from acemq.jobs.context import CancelReason
-from acemq.jobs.worker.sessions import drop, sessions_among
+from acemq.jobs.worker.sessions import sessions_among
 from acemq.jobs.worker.step_dependencies import connections_given_to
 from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Steps
 
@@ -33,7 +33,6 @@ class LateSteps:
         self._steps = steps
         self._late = steps.running
         self._sessions = sessions_among(dependencies)
-        self._locked = steps.dependencies.locked_by_failed_steps(self._late)
 
     async def finish(self, *, will_commit: bool) -> None:
         """Return when the sessions may be cleaned up."""
@@ -49,10 +48,7 @@ class LateSteps:
             raise asyncio.CancelledError
 
     def finish_sync(self, *, will_commit: bool) -> None:
-        if not will_commit and self._must_wait():
-            self._steps.dependencies.awaits_rollback = True
-            for each in self._locked:
-                each.invalidate()
+        """This frees no locks, as the thread of a failed step may still use its connection."""
         while self._must_wait():
             futures.wait(self._steps.session_users)
         if not will_commit:
@@ -61,10 +57,8 @@ class LateSteps:
             raise JobStoppedError(self._run.cancelled or CancelReason.SHUTDOWN)
 
     async def _release_locks(self) -> None:
-        """The rollback waits for the late steps, so they must not wait for the locks of a failed one."""
-        self._steps.dependencies.awaits_rollback = True
         try:
-            await drop(self._locked)
+            await self._steps.dependencies.prepare_rollback(self._late)
         except asyncio.CancelledError:  # The run has the reason, and the sessions must still wait for their steps.
             self._steps.cancel_running()
 
@@ -77,8 +71,8 @@ class LateSteps:
         """A step that was given a session may change the objects in it, and the session has no event for that."""
         if loaded := {session for session in self._sessions if session.identity_map}:
             for step in self._late:
-                for session in loaded.intersection(sessions_among(connections_given_to(step))):
-                    step.mark_as_user_of(session)
+                if loaded.intersection(sessions_among(connections_given_to(step))):
+                    step.mark_as_session_user()
 
     @property
     def _has_half_step(self) -> bool:

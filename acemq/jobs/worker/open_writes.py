@@ -82,7 +82,9 @@ class OpenWrites:
 
     def _sessions_of(self, step: Step) -> list[Session]:
         """The changes in the other sessions may be those of another branch."""
-        return [each for each in self._sessions if each in step.used_sessions or not step.has_siblings]
+        if step.has_siblings and step.used_sessions:
+            return [each for each in self._sessions if each in step.used_sessions]
+        return self._sessions if step.has_used_session or not step.has_siblings else []
 
     def warn_if_failure_is_committed(self, job_id: str) -> None:
         """A handler that catches the error owns the rollback, and may want to keep such writes."""
@@ -161,8 +163,7 @@ def _watch(session: Session) -> Session:
 def _may_run_hooks_of_handler(session: Session) -> bool:
     """A query in a step flushes the handler's changes. What the application's hooks then write is not the step's."""
     hooks = session.dispatch
-    listeners = (*hooks.before_flush, *hooks.after_flush, *hooks.after_flush_postexec)
-    has_hooks = any(not str(getattr(each, "__module__", "")).startswith("acemq.") for each in listeners)
+    has_hooks = len(hooks.before_flush) > 1 or len(hooks.after_flush) > 1 or bool(hooks.after_flush_postexec)
     return has_hooks and _snapshot(session) != {}
 
 

@@ -20,6 +20,8 @@ from acemq.jobs.worker.workflow.steps import RUNNING_STEP
 
 _GUARDED: WeakSet[Session | Connection] = WeakSet()
 _OWNERS: WeakKeyDictionary[Connection, ref[Session]] = WeakKeyDictionary()
+_DROPPABLE: WeakSet[Connection] = WeakSet()
+"""Each serves one transaction, in which only steps have taken locks. A lock of the handler may guard a running step."""
 _FINISH = "acemq.finish"
 """Key in the `info` of a session."""
 
@@ -58,21 +60,17 @@ def guard_writes(dependencies: Iterable[object]) -> None:
             event.listen(session, "after_attach", _note_use)
             if session.bind is not None and session.in_transaction():  # It may have its connection already.
                 event.listen(session, "do_orm_execute", _before_execute)
-                event.listen(session, "after_flush", _after_flush)
 
 
 def _after_begin(session: Session, transaction: object, connection: Connection) -> None:
     _guard(connection, session)
+    has_one_connection = isinstance(connection.engine.pool, StaticPool | SingletonThreadPool)
+    if not (has_one_connection or isinstance(session.bind, Connection)):
+        _DROPPABLE.add(connection)
 
 
 def _before_execute(state: ORMExecuteState) -> None:
     _guard(state.session.connection(dict(state.bind_arguments)), state.session)
-
-
-def _after_flush(session: Session, *_: object) -> None:
-    if (step := RUNNING_STEP.get()) is not None:
-        _guard(connection := session.connection(), session)
-        step.outermost.locking_connections.add(connection)
 
 
 def _guard(connection: Connection, owner: Session | None = None) -> None:
@@ -90,14 +88,16 @@ def _owner_of(connection: Connection) -> Session | None:
 
 def _note_use(session: Session, *_: object) -> None:
     if (step := RUNNING_STEP.get()) is not None:
-        step.mark_as_user_of(session)
+        step.mark_as_session_user(session)
 
 
 def _before_statement(connection: Connection, cursor: DBAPICursor, statement: str, *_: object) -> None:
     if (step := RUNNING_STEP.get()) is not None:
-        step.mark_as_user_of(_owner_of(connection) or connection)
+        step.mark_as_session_user(_owner_of(connection) or connection)
         if step.has_siblings and takes_locks(statement):
             step.outermost.locking_connections.add(connection)
+    elif connection in _DROPPABLE and takes_locks(statement):
+        _DROPPABLE.discard(connection)
 
 
 def _after_statement(connection: Connection, cursor: DBAPICursor, statement: str, *_: object) -> None:
@@ -111,7 +111,7 @@ def _after_statement(connection: Connection, cursor: DBAPICursor, statement: str
 
 
 def droppable_among(connections: Iterable[Connection], owners: Container[Session | None]) -> list[Connection]:
-    return [each for each in connections if _owner_of(each) in owners and each.in_transaction() and _is_borrowed(each)]
+    return [each for each in connections if _owner_of(each) in owners and each.in_transaction() and each in _DROPPABLE]
 
 
 async def drop(connections: Iterable[Connection]) -> None:
@@ -121,13 +121,6 @@ async def drop(connections: Iterable[Connection]) -> None:
             await greenlet_spawn(each.invalidate)
         else:
             each.invalidate()
-
-
-def _is_borrowed(connection: Connection) -> bool:
-    """Whether a session has it for one transaction. Others may hold an advisory lock, or a database in memory."""
-    owner = _owner_of(connection)
-    is_only_one = isinstance(connection.engine.pool, StaticPool | SingletonThreadPool)
-    return owner is not None and not isinstance(owner.bind, Connection) and not is_only_one
 
 
 def sessions_among(values: Iterable[object]) -> list[Session]:

@@ -17,8 +17,6 @@ from acemq.jobs.worker.leftovers import MAX_PARTS, DependencySnapshot, keeps_no_
 from acemq.jobs.worker.workflow.step_inputs import inputs_of
 
 if TYPE_CHECKING:
-    from sqlalchemy import Connection
-
     from acemq.jobs.worker.job_run import JobRun
     from acemq.jobs.worker.open_writes import OpenWrites
     from acemq.jobs.worker.workflow.steps import Step
@@ -39,7 +37,6 @@ class StepDependencies:
         self._recorded = recorded
         self._store = store
         self.awaits_rollback = False
-        """The handler has failed, and its cleanup waits for late steps."""
         self._lock = threading.Lock()
         self._unfinished: set[Step] = set()
         """The steps that have begun beside others, and have not succeeded."""
@@ -47,7 +44,7 @@ class StepDependencies:
     @cached_property
     def connections(self) -> list[object]:
         """The sessions and connections among the dependencies and their attributes."""
-        return _connections_in(self._run.dependencies)
+        return connections_in(self._run.dependencies)
 
     def _yielded(self) -> list[object]:
         injection = self._run.task.arguments.dependencies
@@ -58,11 +55,20 @@ class StepDependencies:
         """Return the context of one attempt."""
         if not self._run.dependencies:
             return nullcontext()
+        self._pass_sessions_to(step)
         if step.has_siblings:
             self._unfinished.add(step)
         if step.retry is not None and step.has_siblings:
             step.snapshot = DependencySnapshot(self._run.dependencies, self._yielded())
         return self._open_writes().watching(step) if has_sqlalchemy() else nullcontext()
+
+    def _pass_sessions_to(self, step: Step) -> None:
+        """A step that goes on in the transaction of a failed one, as after a savepoint, must keep its connection."""
+        if failed := [each for each in self._unfinished.copy() if each.locking_connections and not each.is_running]:
+            from acemq.jobs.worker.sessions import droppable_among, sessions_among
+
+            given = sessions_among(connections_given_to(step))
+            self._unfinished -= {each for each in failed if droppable_among(each.locking_connections, given)}
 
     def _open_writes(self) -> OpenWrites:
         from acemq.jobs.worker.open_writes import OpenWrites
@@ -96,27 +102,23 @@ class StepDependencies:
                 task,
             )
 
-    def locked_by_failed_steps(self, running: Sequence[Step]) -> list[Connection]:
-        failed = [step for step in self._unfinished.difference(running) if step.locking_connections]
-        return [each for step in failed for each in self._locked_by(step, running)]
+    async def prepare_rollback(self, running: Sequence[Step]) -> None:
+        """The handler has failed, and its cleanup is about to wait for these steps."""
+        self.awaits_rollback = True
+        for step in self._unfinished.difference(running):
+            await self.release_locks(step, running)
 
-    def _locked_by(self, failed: Step, running: Sequence[Step]) -> list[Connection]:
-        """Return the connections that may be dropped.
+    async def release_locks(self, failed: Step, running: Sequence[Step]) -> None:
+        """The rollback waits for the other steps, so they must not wait for its locks.
 
         A session without a cleanup would stay unusable, and a bare connection may be in the transaction of another job.
         """
-        from acemq.jobs.worker.sessions import droppable_among, sessions_among
-
-        yielded = sessions_among(_connections_in(self._yielded()))
-        unused = [each for each in yielded if not any(each in step.used_sessions for step in running)]
-        return droppable_among(failed.locking_connections, unused)
-
-    async def release_locks(self, failed: Step, running: Sequence[Step]) -> None:
-        """The rollback waits for the other steps, so they must not wait for its locks."""
         if failed.locking_connections:
-            from acemq.jobs.worker.sessions import drop
+            from acemq.jobs.worker.sessions import drop, droppable_among, sessions_among
 
-            await drop(self._locked_by(failed, running))
+            yielded = sessions_among(connections_in(self._yielded()))
+            unused = [each for each in yielded if not any(each in step.used_sessions for step in running)]
+            await drop(droppable_among(failed.locking_connections, unused))
 
     def warn_of_late_retry(self, failed: Step, running: Sequence[Step]) -> None:
         if running:
@@ -130,10 +132,10 @@ class StepDependencies:
 
 
 def connections_given_to(step: Step) -> list[object]:
-    return _connections_in(list(inputs_of(step.call)))
+    return connections_in(list(inputs_of(step.call)))
 
 
-def _connections_in(level: Sequence[object]) -> list[object]:
+def connections_in(level: Sequence[object]) -> list[object]:
     found: dict[int, object] = {}
     for _ in range(_ATTRIBUTE_DEPTH):
         found |= {id(each): each for each in level if is_connection(each)}

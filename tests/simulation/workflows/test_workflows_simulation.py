@@ -11,6 +11,10 @@ async def test_a_drawn_workflow_takes_the_same_path_at_each_replay(seed):
     await check(seed)
 
 
+async def test_a_drawn_workflow_commits_no_failed_attempt_of_a_step():
+    await check(29)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(100, 103))
 @pytest.mark.parametrize("kind", ["sqlite", "postgresql", "mariadb", "redis"])

@@ -85,8 +85,10 @@ class Step(WorkflowCall):
     is_running: bool = False
     was_cut_short: bool = False
     """The cancellation of the run has ended it without a result."""
+    has_used_session: bool = False
+    """Whether it has used a session or connection of the handler, or may have changed the objects in one."""
     used_sessions: set[Session | Connection] = field(default_factory=set["Session | Connection"])
-    """The sessions and connections of the handler that it has used."""
+    """Those that it has certainly used."""
     locking_connections: WeakSet[Connection] = field(default_factory=WeakSet["Connection"])
     """It has written or locked rows through these, while other branches ran."""
     snapshot: DependencySnapshot | None = None
@@ -100,17 +102,14 @@ class Step(WorkflowCall):
     codec: StepCodec = field(init=False)
 
     @property
-    def has_used_session(self) -> bool:
-        return bool(self.used_sessions)
-
-    @property
     def outermost(self) -> Step:
         return self if self.outer is None else self.outer.outermost
 
-    def mark_as_user_of(self, session: Session | Connection) -> None:
-        self.used_sessions.add(session)
+    def mark_as_session_user(self, *used: Session | Connection) -> None:
+        self.has_used_session = True
+        self.used_sessions.update(used)
         if self.outer is not None:
-            self.outer.mark_as_user_of(session)
+            self.outer.mark_as_session_user(*used)
 
 
 class Steps:
