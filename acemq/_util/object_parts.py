@@ -39,6 +39,8 @@ def is_constant(value: object) -> bool:
 
 def is_transparent(value: object) -> bool:
     """Whether its parts are all of its state. Those of a socket, a file or another class written in C are not."""
+    if _is_proxy(value):
+        return False
     kind = type(value)
     if issubclass(kind, (dict, SimpleNamespace, msgspec.Struct, *_COLLECTIONS, *_CALLS)):
         return True
@@ -61,17 +63,23 @@ def parts_of(value: Any, most_items: int | None = None) -> list[object]:
 
 def attributes_of(value: object) -> list[object]:
     found: list[object] = []
-    if is_constant(value) or type(value) is ModuleType:
+    if is_constant(value) or type(value) is ModuleType or _is_proxy(value):
         return found
     for kind in type(value).__mro__:
         members = vars(kind)
         if "__slots__" in members:
             for slot in [each for each in list(members.values()) if type(each) is MemberDescriptorType]:
-                with suppress(AttributeError):
+                with suppress(AttributeError, TypeError):
                     found.append(slot.__get__(value))
         if (own := members.get("__dict__")) is not None and type(own) in _BUILT_IN_DESCRIPTORS:
-            found += own.__get__(value).values()
+            with suppress(Exception):  # A proxy written in C asks its target.
+                found += own.__get__(value).values()
     return found
+
+
+def _is_proxy(value: object) -> bool:
+    """It poses as its target, and may load that even for its `__dict__`."""
+    return any("__class__" in vars(each) for each in type(value).__mro__[:-1])
 
 
 def _items_of(value: Any) -> list[Iterable[object]]:

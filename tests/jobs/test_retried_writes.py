@@ -243,6 +243,10 @@ async def test_a_retry_gets_no_stale_objects(is_retried_in_run, session):
     assert not await is_retried_in_run(session, id, prepare=load)
 
 
+class Proxy:
+    __class__ = list
+
+
 class Lazy:
     __slots__ = ()
 
@@ -284,6 +288,7 @@ def driver():
         (lambda: Repository(StringIO()), lambda each: each.session.write("5"), False),
         (hidden_transaction, id, False),
         (driver, id, False),
+        (lambda: Repository(Proxy()), id, False),
         (plain_client, httpx.Client.close, False),
         (Session, id, True),
         (Session, lambda each: each.info.update(events=[5]), False),

@@ -12,7 +12,8 @@ _VERB = r"(?:^|[\n();/])[ \t]*(INSERT|UPDATE|DELETE|MERGE|REPLACE INTO|CALL)\s"
 _NAME = r"([^\s(;,]*)"
 _WRITE = re.compile(rf"{_VERB}\s*(?:(?:INTO|FROM)\s+)?{_NAME}", re.IGNORECASE)
 _LOCK = re.compile(
-    r"\bFOR\s+(?:UPDATE|SHARE|KEY|NO)\b|\bLOCK\s|advisory_|GET_LOCK|^BEGIN\s+(?:IMMEDIATE|EXCLUSIVE)", re.IGNORECASE
+    r"\bFOR\s+(?:UPDATE|SHARE|KEY|NO)\b|\bLOCK\s|advisory_(?:xact_)?lock|GET_LOCK|^BEGIN\s+(?:IMMEDIATE|EXCLUSIVE)",
+    re.IGNORECASE,
 )
 _TEMPORARY_TABLE = re.compile(rf"\s*CREATE\s+TEMP(?:ORARY)?\s+TABLE\s+{_NAME}", re.IGNORECASE)
 _ON_COMMIT_DROP = re.compile(r"\bON\s+COMMIT\s+DROP\b", re.IGNORECASE)

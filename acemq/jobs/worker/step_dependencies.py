@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import logging
 import threading
-from collections.abc import Container, Sequence
+from collections.abc import Container, Hashable, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from functools import cached_property
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from acemq._drivers.resources import is_connection, is_driver_connection, is_in_transaction
 from acemq._util.inspection import has_sqlalchemy
@@ -138,6 +138,7 @@ def connections_given_to(step: Step) -> list[object]:
 def connections_in(level: Sequence[object]) -> list[object]:
     found: dict[int, object] = {}
     for _ in range(_ATTRIBUTE_DEPTH):
+        level = [each for each in level if isinstance(cast("object", type(each)), Hashable)]  # For the caches.
         found |= {id(each): each for each in level if is_connection(each)}
         owners = [each for each in level if id(each) not in found and not keeps_no_work(each)]
         level = [each for owner in owners for each in attributes_of(owner)][:MAX_PARTS]
