@@ -243,6 +243,10 @@ async def test_a_retry_gets_no_stale_objects(is_retried_in_run, session):
     assert not await is_retried_in_run(session, id, prepare=load)
 
 
+class WithoutHash(type):
+    __hash__ = None
+
+
 class Proxy:
     __class__ = list
 
@@ -288,6 +292,7 @@ def driver():
         (lambda: Repository(StringIO()), lambda each: each.session.write("5"), False),
         (hidden_transaction, id, False),
         (driver, id, False),
+        (lambda: WithoutHash("Ledger", (), {})(), id, False),
         (lambda: Repository(Proxy()), id, False),
         (plain_client, httpx.Client.close, False),
         (Session, id, True),

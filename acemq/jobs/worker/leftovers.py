@@ -2,7 +2,8 @@
 
 The next attempt would commit that work a second time, so it needs a new run with new dependencies. But a new run must
 wait for the steps that still run. So the step stays in its run if the dependencies are proven to be as they were: each
-session is empty before and after the attempt, and no other object has changed. Whatever is unknown counts as changed.
+session is empty before and after the attempt, and no other object has changed. An object that acemq cannot inspect
+counts as changed.
 """
 
 from __future__ import annotations
@@ -45,16 +46,16 @@ class DependencySnapshot:
 
 
 def _all_parts_of(value: object) -> list[object] | None:
-    """Returns `None` if there are too many, or if another thread changes them."""
+    """Returns `None` if there are too many, if another thread changes them, or if a class has no hash."""
     parts = [value]
     seen: set[int] = set()
     for part in parts:
-        if id(part) in seen or is_connection(part) or keeps_no_work(part):
-            continue
-        seen.add(id(part))
         try:
+            if id(part) in seen or is_connection(part) or keeps_no_work(part):
+                continue
+            seen.add(id(part))
             parts += (*parts_of(part, MAX_PARTS), ...)  # With this mark, a move to the next list is a change.
-        except RuntimeError:
+        except (RuntimeError, TypeError):
             return None
         if len(parts) > MAX_PARTS:
             return None

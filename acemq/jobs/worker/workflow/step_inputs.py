@@ -15,6 +15,6 @@ _SEARCH_DEPTH = 3
 def inputs_of(value: object, depth: int = _SEARCH_DEPTH, *, most_items: int | None = None) -> Iterator[object]:
     yield value
     if depth and not issubclass(type(value), JobContext):  # The context leads to every dependency.
-        with suppress(RuntimeError):  # Another thread changes the object meanwhile.
+        with suppress(RuntimeError, TypeError):  # Another thread changes the object, or its class has no hash.
             for part in parts_of(value, most_items):
                 yield from inputs_of(part, depth - 1, most_items=most_items)

@@ -88,7 +88,7 @@ class Step(WorkflowCall):
     has_used_session: bool = False
     """Whether it has used a session or connection of the handler, or may have changed the objects in one."""
     used_sessions: set[Session | Connection] = field(default_factory=set["Session | Connection"])
-    """Those that it has certainly used."""
+    """The step has certainly used these sessions and connections."""
     locking_connections: WeakSet[Connection] = field(default_factory=WeakSet["Connection"])
     """It has written or locked rows through these, while other branches ran."""
     snapshot: DependencySnapshot | None = None
