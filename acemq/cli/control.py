@@ -16,7 +16,7 @@ from acemq.cli.command import NO_AUDIT, command
 from acemq.cli.exit_codes import ExitCode, PartlyDone, confirm
 from acemq.cli.finder import operator
 from acemq.cli.logs import printable
-from acemq.cli.options import By, Yes, duration
+from acemq.cli.options import By, Yes, bounds, duration
 from acemq.cli.output import Output
 from acemq.errors import ConfigurationError, ConnectionFailedError
 from acemq.jobs import Jobs
@@ -45,7 +45,7 @@ Wait = Annotated[
 ]
 QueueName = Annotated[str, typer.Argument(metavar="QUEUE", help="A queue, or an ordered queue with all partitions.")]
 OrderedName = Annotated[str, typer.Argument(metavar="NAME", help="The ordered queue, such as ledger.")]
-Partition = Annotated[int, typer.Argument(metavar="PARTITION", min=0, help="Number of the partition.")]
+Partition = Annotated[int, typer.Argument(metavar="PARTITION", help="Number of the partition.", **bounds(0))]
 
 ACT_CODES = "0, 1, 2, 3, 4, 5"
 NEEDS_ALL = 'The processes need control="all", or ACEMQ_CONTROL=all.'

@@ -17,7 +17,7 @@ from acemq._util.urls import read_variable
 from acemq.cli.command import command
 from acemq.cli.finder import operator
 from acemq.cli.logs import TEXT_FORMAT, PrintableFormatter
-from acemq.cli.options import By
+from acemq.cli.options import By, bounds
 from acemq.cli.overview import check_any_source
 from acemq.cli.sources import SourcesAccess
 from acemq.errors import ConfigurationError
@@ -47,7 +47,7 @@ def serve_deck(
     host: Annotated[
         str, typer.Option(metavar="ADDRESS", help=f"Address to listen on. Another one needs {TOKEN_VARIABLE}.")
     ] = "127.0.0.1",
-    port: Annotated[int, typer.Option(min=0, max=65_535, help="Port to listen on. 0 takes a free one.")] = 8642,
+    port: Annotated[int, typer.Option(help="Port to listen on. 0 takes a free one.", **bounds(0, 65_535))] = 8642,
     role: Annotated[Literal["view", "operate", "purge"], typer.Option(help="Role of each operator.")] = "purge",
     by: By = None,
     title: Annotated[str, typer.Option(metavar="TEXT", help="Shown on each page, such as 'shop, production'.")] = "",

@@ -4,11 +4,19 @@ from __future__ import annotations
 
 import re
 from datetime import timedelta
-from typing import Annotated
+from typing import Annotated, Any
 
 import typer
 
+from acemq._util.inspection import signature_of
 from acemq.stores import MAX_ATTEMPTS
+
+_BOUND_NAMES = ("ge", "le") if "ge" in signature_of(typer.Option).parameters else ("min", "max")
+
+
+def bounds(lowest: float, highest: float | None = None) -> dict[str, Any]:
+    """Return the arguments that limit a number. Newer versions of typer have renamed them."""
+    return dict(zip(_BOUND_NAMES, (lowest, highest), strict=True))
 
 
 def duration(text: str | timedelta) -> timedelta:

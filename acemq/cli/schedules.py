@@ -11,6 +11,7 @@ import typer
 from acemq.cli.command import command
 from acemq.cli.exit_codes import ExitCode, confirm
 from acemq.cli.jobs.access import By, Limit, StoreAccess, operator
+from acemq.cli.options import bounds
 from acemq.cli.output import Output, format_value, to_json
 from acemq.errors import ConfigurationError
 from acemq.jobs import Occurrence
@@ -74,7 +75,7 @@ def show(store: StoreAccess, name: Name) -> None:
 def list_next(
     store: StoreAccess,
     name: Name,
-    count: Annotated[int, typer.Option("--count", min=1, max=200, help="Number of due times.")] = 5,
+    count: Annotated[int, typer.Option("--count", help="Number of due times.", **bounds(1, 200))] = 5,
 ) -> None:
     """List the next due times of a schedule, in its zone and in UTC."""
     record, times = store.run(lambda jobs: ops.next_times(jobs, name, count))

@@ -13,7 +13,7 @@ from acemq.cli.command import command
 from acemq.cli.control import ACT_CODES, NEEDS_ALL, Wait, run_act
 from acemq.cli.exit_codes import confirm
 from acemq.cli.logs import printable
-from acemq.cli.options import By, Yes
+from acemq.cli.options import By, Yes, bounds
 from acemq.ops import control
 from acemq.ops.control import ANSWER_WAIT
 
@@ -23,7 +23,8 @@ streams = typer.Typer(
 
 StreamName = Annotated[str, typer.Argument(metavar="STREAM", help="The stream, such as audit.")]
 Offset = Annotated[
-    int, typer.Argument(metavar="OFFSET", min=0, help="Where the reader has stopped, as `acemq overview` shows it.")
+    int,
+    typer.Argument(metavar="OFFSET", help="Where the reader has stopped, as `acemq overview` shows it.", **bounds(0)),
 ]
 
 

@@ -13,7 +13,7 @@ import typer
 from acemq.cli.access import Access
 from acemq.cli.finder import SourceFinder
 from acemq.cli.finder import operator as operator
-from acemq.cli.options import PREFIX, TEN_SECONDS, Json, Prefix, ProgramName, Schema, Timeout, Wide
+from acemq.cli.options import PREFIX, TEN_SECONDS, Json, Prefix, ProgramName, Schema, Timeout, Wide, bounds
 from acemq.cli.options import By as By
 from acemq.cli.settings import JOBS_VARIABLE
 from acemq.errors import ConfigurationError, ConnectionFailedError, StoreUnavailableError, UnknownQueueError
@@ -33,7 +33,7 @@ StoreUrl = Annotated[
 ]
 JobId = Annotated[str, typer.Argument(metavar="ID", help="Id of a job.")]
 Note = Annotated[str, typer.Option("--note", metavar="TEXT", help="The reason, which is kept in the audit.")]
-Limit = Annotated[int, typer.Option("--limit", min=1, max=200, help="Number of rows, the newest first.")]
+Limit = Annotated[int, typer.Option("--limit", help="Number of rows, the newest first.", **bounds(1, 200))]
 
 
 class StoreAccess(Access):

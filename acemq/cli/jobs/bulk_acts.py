@@ -15,7 +15,7 @@ from acemq.cli.exit_codes import ExitCode, confirm
 from acemq.cli.jobs.access import By, Note, StoreAccess, operator
 from acemq.cli.jobs.changing import Delay, NewPriority
 from acemq.cli.jobs.reading import OfFault, OfGroup, OfLock, OfQueue, OfReason, OfTag, OfTask
-from acemq.cli.options import Yes, duration
+from acemq.cli.options import Yes, bounds, duration
 from acemq.cli.output import counted
 from acemq.errors import ConfigurationError
 from acemq.jobs import Jobs
@@ -95,7 +95,7 @@ def requeue_jobs(
     dry_run: DryRun = False,
     yes: Yes = False,
     rate: Annotated[
-        float | None, typer.Option(min=SLOWEST_PER_SECOND, metavar="N", help="Jobs that become due each second.")
+        float | None, typer.Option(metavar="N", help="Jobs that become due each second.", **bounds(SLOWEST_PER_SECOND))
     ] = None,
     inspected: Annotated[
         bool, typer.Option("--inspected", help="Also requeue jobs that may be half done. Check their effects.")

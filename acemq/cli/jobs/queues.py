@@ -11,7 +11,7 @@ from msgspec.structs import asdict
 from acemq.cli.command import command
 from acemq.cli.exit_codes import ExitCode
 from acemq.cli.jobs.access import By, Note, StoreAccess, operator
-from acemq.cli.options import duration
+from acemq.cli.options import bounds, duration
 from acemq.cli.output import counted, format_value
 from acemq.errors import ConfigurationError
 from acemq.jobs import Jobs
@@ -65,7 +65,7 @@ def _row(report: ops.QueueReport) -> tuple[object, ...]:
 def list_groups(
     store: StoreAccess,
     queue: QueueName,
-    limit: Annotated[int, typer.Option(min=1, max=200, help="Number of groups.")] = 10,
+    limit: Annotated[int, typer.Option(help="Number of groups.", **bounds(1, 200))] = 10,
 ) -> None:
     """List the groups of a queue that have the most unfinished jobs."""
 

@@ -10,6 +10,7 @@ import typer
 from acemq._drivers import django
 from acemq.app import App, Run, program_of
 from acemq.app.no_broker import NO_BROKER_URL
+from acemq.cli.options import bounds
 from acemq.cli.run import arguments
 from acemq.cli.run.launcher import Launcher
 from acemq.errors import ConfigurationError
@@ -25,7 +26,9 @@ commands = typer.Typer()
 def work(
     program: Annotated[str, typer.Argument(metavar="MODULE:NAME", help="Your Jobs, such as shop.jobs:jobs.")],
     queues: Annotated[list[str], typer.Argument(metavar="QUEUE...", help="Names of queues, such as default.")],
-    concurrency: Annotated[int, typer.Option(min=1, metavar="N", help="Jobs that run at once in a process.")] = 10,
+    concurrency: Annotated[
+        int, typer.Option(metavar="N", help="Jobs that run at once in a process.", **bounds(1))
+    ] = 10,
     drain: arguments.Drain = None,
     kill_after: arguments.KillAfter = None,
     until_idle: Annotated[

@@ -11,7 +11,7 @@ from typing import Annotated, Any
 import typer
 
 from acemq.cli.logs import LogFormat
-from acemq.cli.options import duration
+from acemq.cli.options import bounds, duration
 
 _SIZE = re.compile(r"(\d{1,15}(?:\.\d+)?) ?([kmgt])(i?b?)", re.IGNORECASE)
 
@@ -55,11 +55,11 @@ Host = Annotated[
     ),
 ]
 ProcessCount = Annotated[
-    int, typer.Option(min=1, metavar="N", help="Run several processes, and replace those that fail.")
+    int, typer.Option(metavar="N", help="Run several processes, and replace those that fail.", **bounds(1))
 ]
 MaxJobs = Annotated[
     int | None,
-    typer.Option(min=1, metavar="N", help="Replace a process after this many jobs and messages. Default: never."),
+    typer.Option(metavar="N", help="Replace a process after this many jobs and messages. Default: never.", **bounds(1)),
 ]
 MaxMemory = Annotated[
     int | None,
