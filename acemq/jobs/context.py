@@ -255,9 +255,12 @@ class JobContext:
         With `retry=RetryPolicy(…)`, the step has its own attempts, and the job is suspended between them. The handler
         gets only the last error, which ends the job unless it is caught. A handler's dependencies roll back at that
         suspension, which waits for parallel steps. That wait does not count towards `give_up_after`. The retry comes
-        sooner only if acemq sees that the dependencies are unchanged and all sessions empty. A waiting retry may close
-        the connection of a session to free its locks, so roll back if you cancel the step.
-        If `call` has a parameter `retry`, it gets the policy instead.
+        sooner only if acemq sees that the dependencies are unchanged and all sessions empty. If `call` has a parameter
+        `retry`, it gets the policy instead.
+
+        While a rollback waits for steps, acemq may close the SQLAlchemy connection of a dependency to free its locks.
+        It does so if only failed steps have taken them, if the running steps are stuck on their tables, or in the last
+        tenth of the time limit. It never frees other locks, such as those on a driver's own connection.
 
         Steps may run side by side. If one fails, `asyncio.gather` lets the others end, but a `TaskGroup` cancels them,
         and the next attempt repeats them. On SQLite, run no step inside your own write transaction. An edit of the

@@ -154,10 +154,10 @@ class JobRun:
         if self.cancelled is None:
             self._stop_timer()
             if not self._waits_for_child:
-                self._timer = self._worker.clock.call_later(self._time_left, partial(self.cancel, CancelReason.TIMEOUT))
+                self._timer = self._worker.clock.call_later(self.time_left, partial(self.cancel, CancelReason.TIMEOUT))
 
     @property
-    def _time_left(self) -> float:
+    def time_left(self) -> float:
         limit = self.task.defaults.timeout.total_seconds() + self.extra_seconds
         return self.began_at + limit - self._worker.clock.monotonic()
 
@@ -386,7 +386,9 @@ class JobRun:
 
     def _late_steps(self) -> LateSteps | None:
         """Return the steps that have outlasted the handler, if they could use a session of it."""
-        if (workflow := self._workflow) is None or not (workflow.steps.running and has_sqlalchemy()):
+        if (workflow := self._workflow) is None or not has_sqlalchemy():
+            return None
+        if not (workflow.steps.running or workflow.steps.deadlock_watch):
             return None
         from acemq.jobs.worker.late_steps import LateSteps
 
@@ -469,7 +471,7 @@ class JobRun:
             self._waits_for_child = False
             self.began_at += clock.monotonic() - asked_at
             self._set_time_limit()
-        return await children.run(child, self.job, self, self._time_left)
+        return await children.run(child, self.job, self, self.time_left)
 
     async def _call_in_thread(self, call: Callable[[], object]) -> object:
         self._thread = thread = self._worker.threads.start(call)

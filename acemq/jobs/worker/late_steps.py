@@ -42,15 +42,20 @@ class LateSteps:
             await self._steps.finish_session_users()
             if self._run.cancelled not in (None, CancelReason.SHUTDOWN):
                 await self._run.wait_for_threads()
+        await self._steps.stop_deadlock_watch()
         if not will_commit:
             self._close_sessions()
         elif self._has_half_step:
             raise asyncio.CancelledError
 
     def finish_sync(self, *, will_commit: bool) -> None:
-        """This frees no locks, as the thread of a failed step may still use its connection."""
+        """This frees no locks at once, as the thread of a failed step may still use its connection."""
+        if (watch := self._steps.deadlock_watch) is not None:
+            watch.has_plain_handler_failed = not will_commit
         while self._must_wait():
             futures.wait(self._steps.session_users)
+        if watch is not None and (dropping := watch.stop()):
+            futures.wait([dropping])
         if not will_commit:
             self._close_sessions()
         elif self._has_half_step:
@@ -80,6 +85,8 @@ class LateSteps:
 
     def _close_sessions(self) -> None:
         """SQLAlchemy lets a closed session begin anew, and a step would then commit only the rest of its work."""
+        if not self._late:
+            return
         with_objects = [session for session in self._sessions if session.identity_map or session.new]
         for step in self._steps.running:
             step.closed_sessions = self._sessions if step.has_used_session else with_objects

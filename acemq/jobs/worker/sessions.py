@@ -6,15 +6,15 @@ import sys
 from collections.abc import Container, Iterable
 from weakref import WeakKeyDictionary, WeakSet, ref
 
-from sqlalchemy import Connection, event
+from sqlalchemy import Connection, Engine, RootTransaction, event
 from sqlalchemy.engine.interfaces import DBAPICursor
-from sqlalchemy.orm import ORMExecuteState, Session
+from sqlalchemy.orm import Session
 from sqlalchemy.pool import SingletonThreadPool, StaticPool
 from sqlalchemy.util import greenlet_spawn
 
 from acemq._drivers.sql.caller_transaction import is_outside_transaction
 from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
-from acemq._drivers.sql.write_statements import is_write, takes_locks
+from acemq._drivers.sql.write_statements import is_write, locked_tables
 from acemq.jobs.worker.open_writes import writes_of_running_step
 from acemq.jobs.worker.workflow.steps import RUNNING_STEP
 
@@ -22,6 +22,8 @@ _GUARDED: WeakSet[Session | Connection] = WeakSet()
 _OWNERS: WeakKeyDictionary[Connection, ref[Session]] = WeakKeyDictionary()
 _DROPPABLE: WeakSet[Connection] = WeakSet()
 """Each serves one transaction, in which only steps have taken locks. A lock of the handler may guard a running step."""
+_LOCKED: WeakKeyDictionary[RootTransaction, set[str]] = WeakKeyDictionary()
+"""The tables in which a transaction has locks. One that a dependency has begun may have unknown ones."""
 _FINISH = "acemq.finish"
 """Key in the `info` of a session."""
 
@@ -52,25 +54,35 @@ def guard_writes(dependencies: Iterable[object]) -> None:
     """
     for each in dependencies:
         if isinstance(connection := _sync_part(each, "sync_connection"), Connection):
-            _guard(connection)
+            _guard_open(connection)
         elif (session := _session_of(each)) and session not in _GUARDED:
             _GUARDED.add(session)
             event.listen(session, "after_begin", _after_begin)
             event.listen(session, "after_transaction_create", _note_use)
             event.listen(session, "after_attach", _note_use)
-            if session.bind is not None and session.in_transaction():  # It may have its connection already.
-                event.listen(session, "do_orm_execute", _before_execute)
+            for connection in _connections_of(session):
+                _guard_open(connection, session)
 
 
 def _after_begin(session: Session, transaction: object, connection: Connection) -> None:
     _guard(connection, session)
-    has_one_connection = isinstance(connection.engine.pool, StaticPool | SingletonThreadPool)
-    if not (has_one_connection or isinstance(session.bind, Connection)):
+    if not (_is_only_connection(connection) or isinstance(session.bind, Connection)):
         _DROPPABLE.add(connection)
 
 
-def _before_execute(state: ORMExecuteState) -> None:
-    _guard(state.session.connection(dict(state.bind_arguments)), state.session)
+def _is_only_connection(connection: Connection) -> bool:
+    return isinstance(connection.engine.pool, StaticPool | SingletonThreadPool)
+
+
+def _guard_open(connection: Connection, owner: Session | None = None) -> None:
+    if connection not in _GUARDED:
+        _note_locks(connection, set())
+    _guard(connection, owner)
+
+
+def _note_locks(connection: Connection, tables: set[str]) -> None:
+    if (transaction := connection.get_transaction()) is not None:
+        _LOCKED.setdefault(transaction, set()).update(tables)
 
 
 def _guard(connection: Connection, owner: Session | None = None) -> None:
@@ -92,11 +104,13 @@ def _note_use(session: Session, *_: object) -> None:
 
 
 def _before_statement(connection: Connection, cursor: DBAPICursor, statement: str, *_: object) -> None:
+    if tables := locked_tables(statement):
+        _note_locks(connection, tables)
     if (step := RUNNING_STEP.get()) is not None:
         step.mark_as_session_user(_owner_of(connection) or connection)
-        if step.has_siblings and takes_locks(statement):
+        if step.has_siblings and tables:
             step.outermost.locking_connections.add(connection)
-    elif connection in _DROPPABLE and takes_locks(statement):
+    elif tables:
         _DROPPABLE.discard(connection)
 
 
@@ -112,6 +126,34 @@ def _after_statement(connection: Connection, cursor: DBAPICursor, statement: str
 
 def droppable_among(connections: Iterable[Connection], owners: Container[Session | None]) -> list[Connection]:
     return [each for each in connections if _owner_of(each) in owners and each.in_transaction() and each in _DROPPABLE]
+
+
+def locks_held_by(dependencies: Iterable[object], *, without: Container[object]) -> dict[Connection, set[str]]:
+    """Return the connections that may hold locks, each with the tables that it is known to have locked."""
+    return {
+        each: _LOCKED[transaction]
+        for dependency in dependencies
+        for each in _connections_of(dependency)
+        if (transaction := each.get_transaction()) is not None and transaction in _LOCKED
+        if not (each.invalidated or _is_only_connection(each) or each in without or _owner_of(each) in without)
+    }
+
+
+def engines_of(dependencies: Iterable[object]) -> set[Engine]:
+    engines: set[Engine] = set()
+    for dependency in dependencies:
+        engines.update(each.engine for each in _connections_of(dependency))
+        if (session := _session_of(dependency)) and session.bind is not None:
+            engines.add(session.bind.engine)
+    return engines
+
+
+def _connections_of(dependency: object) -> set[Connection]:
+    if isinstance(connection := _sync_part(dependency, "sync_connection"), Connection):
+        return {connection}
+    if (session := _session_of(dependency)) is None or (transaction := session.get_transaction()) is None:
+        return set()
+    return {connection for connection, *_ in transaction._connections.copy().values()}  # pyright: ignore[reportPrivateUsage]
 
 
 async def drop(connections: Iterable[Connection]) -> None:

@@ -51,6 +51,9 @@ class StepDependencies:
         positions = injection.current_plan().with_cleanup() if injection else ()
         return [each for at, each in enumerate(self._run.dependencies) if at in positions]
 
+    def yielded_connections(self) -> list[object]:
+        return connections_in(self._yielded())
+
     def watching(self, step: Step) -> AbstractContextManager[None]:
         """Return the context of one attempt."""
         if not self._run.dependencies:
@@ -116,7 +119,7 @@ class StepDependencies:
         if failed.locking_connections:
             from acemq.jobs.worker.sessions import drop, droppable_among, sessions_among
 
-            yielded = sessions_among(connections_in(self._yielded()))
+            yielded = sessions_among(self.yielded_connections())
             unused = [each for each in yielded if not any(each in step.used_sessions for step in running)]
             await drop(droppable_among(failed.locking_connections, unused))
 

@@ -18,7 +18,7 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._util.aio import shield_from_anyio, wait_until_done
-from acemq._util.inspection import is_async
+from acemq._util.inspection import has_sqlalchemy, is_async
 from acemq.core.reasons import is_unanswered
 from acemq.core.retry import RetryPolicy
 from acemq.errors import AcemqError, FatalError, HandlerTypeError, JobError, JobStoppedError, UnreadableResultError
@@ -44,6 +44,7 @@ if TYPE_CHECKING:
     from sqlalchemy import Connection
     from sqlalchemy.orm import Session
 
+    from acemq.jobs.worker.deadlocks import DeadlockWatch, RunningStatement
     from acemq.jobs.worker.job_run import JobRun
     from acemq.jobs.worker.leftovers import DependencySnapshot
     from acemq.jobs.worker.open_writes import StepWrites
@@ -91,6 +92,7 @@ class Step(WorkflowCall):
     """The step has certainly used these sessions and connections."""
     locking_connections: WeakSet[Connection] = field(default_factory=WeakSet["Connection"])
     """It has written or locked rows through these, while other branches ran."""
+    statements: dict[Connection, RunningStatement] = field(default_factory=dict["Connection", "RunningStatement"])
     snapshot: DependencySnapshot | None = None
     """The dependencies before its current attempt, if it may be retried beside other steps."""
     has_siblings: bool = False
@@ -118,6 +120,7 @@ class Steps:
     def __init__(self, run: JobRun, worker: WorkerContext, journal: Journal, names: Names, turns: BranchTurns) -> None:
         self._run, self._worker, self._journal, self._names, self._turns = run, worker, journal, names, turns
         self.dependencies = StepDependencies(run, journal.entries, worker.store)
+        self.deadlock_watch: DeadlockWatch | None = None
         self._threads: set[asyncio.Future[object]] = set()
         self._waits: set[asyncio.Future[None]] = set()
         self._returns: dict[Step, Future[None]] = {}
@@ -247,6 +250,14 @@ class Steps:
                 self.dependencies.warn_of_late_retry(step, self.running)
             await self._turns.for_end_of(step, wait)
         await self._turns.for_start(step)
+        if step.has_siblings or self._turns.running:
+            self._watch_for_deadlocks()
+
+    def _watch_for_deadlocks(self) -> None:
+        if self.deadlock_watch is None and self._run.dependencies and has_sqlalchemy():
+            from acemq.jobs.worker.deadlocks import DeadlockWatch
+
+            self.deadlock_watch = DeadlockWatch(self._run, self, self._worker.clock)
 
     @contextmanager
     def within(self, step: Step) -> Generator[None]:
@@ -458,6 +469,12 @@ class Steps:
         return list(self._returns)
 
     @property
+    def is_rollback_waiting(self) -> bool:
+        """After a failure, a task group waits for the threads of the steps that it has cancelled."""
+        is_cancelling = any(step.task is not None and step.task.cancelling() for step in self.running)
+        return self.dependencies.awaits_rollback or self._turns.needs_new_run or is_cancelling
+
+    @property
     def session_users(self) -> list[Future[None]]:
         return [end for step, end in self._returns.copy().items() if step.has_used_session]
 
@@ -465,6 +482,11 @@ class Steps:
         """Wait only for the functions that use the handler's session. Records and other steps may need its locks."""
         while (returns := self.session_users) and not self._run.is_over:
             await self._finish(asyncio.wrap_future(returns.pop()))
+
+    async def stop_deadlock_watch(self) -> None:
+        dropping = self.deadlock_watch.stop() if self.deadlock_watch else None
+        while dropping is not None and not (dropping.done() or self._run.is_over):
+            await self._finish(asyncio.wrap_future(dropping))
 
     async def _finish(self, work: asyncio.Future[None]) -> None:
         try:
@@ -480,6 +502,8 @@ class Steps:
 
     def abandon(self) -> None:
         """Stop waiting for steps, as the run is over."""
+        if self.deadlock_watch is not None:
+            self.deadlock_watch.close()
         for thread in self._threads:
             self._worker.threads.abandon(thread, self._run.job.task)
         for wait in self._waits:
