@@ -12,16 +12,13 @@ _IS_IN_TRANSACTION: dict[str, Callable[[Any], bool]] = {
     "asyncpg.PoolConnectionProxy": lambda each: each.is_in_transaction(),
     "psycopg.BaseConnection": lambda each: each.info.transaction_status != 0,
     "psycopg2.connection": lambda each: each.info.transaction_status != 0,
+    "sqlalchemy.AsyncConnection": lambda each: each.in_transaction(),
+    "sqlalchemy.AsyncSession": lambda each: each.in_transaction(),
+    "sqlalchemy.Connection": lambda each: each.in_transaction(),
+    "sqlalchemy.Session": lambda each: each.in_transaction(),
     "sqlite3.Connection": lambda each: each.in_transaction,
 }
 """MySQL's drivers are missing, as their status is out of date after an error or a result."""
-_CONNECTIONS = {
-    *_IS_IN_TRANSACTION,
-    "sqlalchemy.AsyncConnection",
-    "sqlalchemy.AsyncSession",
-    "sqlalchemy.Connection",
-    "sqlalchemy.Session",
-}
 _STATELESS_CLIENTS = {
     "aiohttp.ClientSession",
     "asyncpg.Pool",
@@ -40,11 +37,11 @@ def is_connection(value: object) -> bool:
 
 
 def is_driver_connection(value: object) -> bool:
-    return _kind_of(value) in _IS_IN_TRANSACTION
+    return is_connection(value) and not _kind_of(value).startswith("sqlalchemy.")
 
 
 def is_in_transaction(connection: object) -> bool | None:
-    """Returns `None` if the driver's connection cannot tell."""
+    """Returns `None` if the connection cannot tell."""
     try:
         return _IS_IN_TRANSACTION[_kind_of(connection)](connection)
     except Exception:  # Each driver has its own error for a closed connection.
@@ -68,7 +65,7 @@ def is_stateless_client(value: object) -> bool:
 
 
 def _kind_of(value: object) -> str:
-    return min(_names_of(type(value).__mro__) & _CONNECTIONS, default="")
+    return min(_names_of(type(value).__mro__) & _IS_IN_TRANSACTION.keys(), default="")
 
 
 @lru_cache(maxsize=1024)

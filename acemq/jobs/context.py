@@ -258,9 +258,9 @@ class JobContext:
         sooner only if acemq sees that the dependencies are unchanged and all sessions empty. If `call` has a parameter
         `retry`, it gets the policy instead.
 
-        While a rollback waits for steps, acemq may close the SQLAlchemy connection of a dependency to free its locks.
-        It does so if only failed steps have taken them, if the running steps are stuck on their tables, or in the last
-        tenth of the time limit. It never frees other locks, such as those on a driver's own connection.
+        After an error in the handler, its dependencies stay open for the running steps that were given them. To free
+        the locks that such a step needs, acemq may close a SQLAlchemy connection that awaits its rollback. So roll back
+        if you cancel a step. It cannot free other locks, such as those on a driver's own connection.
 
         Steps may run side by side. If one fails, `asyncio.gather` lets the others end, but a `TaskGroup` cancels them,
         and the next attempt repeats them. On SQLite, run no step inside your own write transaction. An edit of the

@@ -3,28 +3,27 @@
 import asyncio
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import asynccontextmanager, suppress
+from contextlib import ExitStack, asynccontextmanager
 
 import pytest
-from sqlalchemy import create_engine, insert, select, text
-from sqlalchemy.exc import IntegrityError
+from sqlalchemy import create_engine, insert, make_url, select, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
-from sqlalchemy.orm import Session
 
 from acemq import Depends, JobContext, Jobs, MemoryJobStore, RetryPolicy
-from acemq._drivers.sql.write_statements import locked_tables
-from acemq.jobs.worker import deadlocks
-from tests.jobs.test_steps_left_running import Base, Entry
-from tests.waiting import LIMIT_SECONDS
+from acemq._drivers.sql import lock_waits
+from acemq._drivers.sql.lock_waits import blocked_by
+from acemq.jobs.worker import deadlocks, step_statements
+from tests.jobs.test_steps_left_running import Entry
+from tests.waiting import LIMIT_SECONDS, until_async
 
 FIVE = insert(Entry).values(cents=5)
 TWICE = RetryPolicy.fixed(2, 0)
-WARNING = "closes a connection of its dependencies"
+WARNING = "closes a connection that awaits its rollback"
 
 
 @pytest.fixture
 def jobs(monkeypatch):
-    monkeypatch.setattr(deadlocks, "STUCK_SECONDS", 0.05)
+    monkeypatch.setattr(step_statements, "STUCK_SECONDS", 0.05)
     monkeypatch.setattr(deadlocks, "_LOOK_SECONDS", 0.02)
     return Jobs(MemoryJobStore())
 
@@ -33,7 +32,7 @@ def jobs(monkeypatch):
 async def postgres(postgres_url):
     engine = create_async_engine(postgres_url)
     async with engine.begin() as connection:
-        await connection.run_sync(Base.metadata.create_all)
+        await connection.run_sync(Entry.__table__.create)
     yield engine
     await engine.dispose()
 
@@ -41,7 +40,7 @@ async def postgres(postgres_url):
 @pytest.fixture
 def sqlite(tmp_path):
     engine = create_engine(f"sqlite:///{tmp_path}/books.db", connect_args={"timeout": LIMIT_SECONDS})
-    Base.metadata.create_all(engine)
+    Entry.__table__.create(engine)
     with engine.begin() as connection:
         connection.execute(text("CREATE TABLE fees (cents int)"))
     yield engine
@@ -150,81 +149,88 @@ async def test_a_thread_gets_the_lock_of_a_failed_step(jobs, sqlite, handler):
     assert charges == [5]
 
 
-@pytest.mark.parametrize("case", ["other table", "no failure", "busy step", "after statement", "after error"])
+@pytest.mark.parametrize("case", ["slow", "no failure", "given"])
 async def test_a_lock_that_may_guard_a_step_is_kept(jobs, postgres, caplog, case):
-    errors, has_paid, may_fail = [] if case == "no failure" else [OSError()], asyncio.Event(), asyncio.Event()
+    errors = [] if case == "no failure" else [OSError()]
 
     async def dependency():
         async with AsyncSession(postgres) as session:
             yield session
 
     async def mail():
-        await may_fail.wait()
         if errors:
             raise errors.pop()
 
     async def pay():
         async with postgres.connect() as own:
-            if case.startswith("after"):
-                with suppress(IntegrityError):
-                    await own.execute(insert(Entry).values([(1,), (1 if case == "after error" else 2,)]))
-                may_fail.set()
-                await asyncio.sleep(0.3)
-            else:
-                may_fail.set()
-                await own.execute(text("INSERT INTO entries SELECT 1 FROM pg_sleep(0.3)"))
-        has_paid.set()
+            await own.execute(text("INSERT INTO entries SELECT 1 FROM pg_sleep(0.5)") if case == "slow" else FIVE)
+
+    async def release(session):
+        await asyncio.sleep(0.5)
+        await session.rollback()
 
     @jobs.task("t", keep_result=60)
     async def task(job: JobContext, session=Depends(dependency)) -> None:
-        await session.execute(text("SELECT pg_advisory_xact_lock(7)") if case == "other table" else FIVE)
-        busy = [job.step("ship", has_paid.wait)] if case == "busy step" else []
-        await asyncio.gather(job.step("mail", mail, retry=TWICE), job.step("pay", pay), *busy)
+        await session.execute(FIVE)
+        branches = [job.step("mail", mail, retry=TWICE), job.step("pay", pay)]
+        if case != "slow":
+            branches.append(job.step("release", release, session) if case == "given" else release(session))
+        await asyncio.gather(*branches)
 
     await complete(jobs, task)
     assert WARNING not in caplog.text
 
 
-@pytest.mark.parametrize("locker", ["dependency", "handler", "running step", "nobody"])
-async def test_locks_are_given_up_before_the_time_limit_would_repeat_a_step(sim, sqlite, locker):
-    seen = []
+@pytest.mark.parametrize("server", ["postgres_url", "mariadb_url"])
+async def test_the_server_tells_who_waits_for_a_lock(request, server):
+    url = make_url(request.getfixturevalue(server))
+    engine = create_engine(url.set(drivername="postgresql+psycopg" if "postgres" in server else "mysql+pymysql"))
+    Entry.__table__.create(engine)
+    with engine.begin() as connection:
+        connection.execute(FIVE)
 
-    def dependency():
-        with Session(sqlite) as session:
-            if locker == "dependency":
-                session.execute(FIVE)
-            yield session
+    def lock(connection):
+        connection.execute(select(Entry).with_for_update())
+        connection.rollback()
 
-    async def book():
-        raise OSError("the bank did not answer")
+    async def are_both_seen():
+        await asyncio.sleep(0.2)  # InnoDB renews its answer only after 0.1 s without a question.
+        return await blocked_by(holder, [idle, *waiters]) == waiters
 
-    async def pay(connection):
-        if locker == "running step":
-            connection.execute(FIVE)
-        for seconds in (44, 3):
-            await sim.sleep(seconds)
-            seen.append(connection.invalidated)
-
-    @sim.jobs.task("t", timeout=50)
-    async def task(job: JobContext, session=Depends(dependency)):
-        session.execute(FIVE if locker == "handler" else select(Entry)).close()
-        await asyncio.gather(job.step("book", book, retry=TWICE), job.step("pay", pay, session.connection()))
-
-    await task.enqueue()
-    await sim.jobs.work("default")
-    await sim.advance(49)
-    assert seen == [False, locker in ("dependency", "handler")]
+    with ExitStack() as stack:
+        stack.callback(engine.dispose)
+        idle, *waiters = (stack.enter_context(engine.connect()) for _ in range(3))
+        with ThreadPoolExecutor() as pool, engine.connect() as holder:
+            holder.execute(select(Entry).with_for_update())
+            pool.map(lock, waiters)
+            await until_async(are_both_seen)
+            assert await blocked_by(idle, waiters) == []
 
 
-@pytest.mark.parametrize(
-    ("statement", "tables"),
-    [
-        ('UPDATE shop."Orders" SET paid = true', {"orders"}),
-        ("INSERT INTO `totals`(cents) SELECT sum(cents) FROM orders", {"totals"}),
-        ("SELECT * FROM orders JOIN items ON true FOR UPDATE", {"orders", "items"}),
-        ("SELECT pg_advisory_xact_lock(7)", {""}),
-        ("SELECT * FROM orders", set()),
-    ],
-)
-def test_the_tables_that_a_statement_locks(statement, tables):
-    assert locked_tables(statement) == tables
+async def test_the_locks_of_a_failed_step_are_freed_if_the_server_does_not_tell(jobs, postgres, monkeypatch, caplog):
+    monkeypatch.setattr(lock_waits, "_WAITS_ON_POSTGRESQL", "SELECT forbidden")
+    has_failed = asyncio.Event()
+
+    async def dependency():
+        async with postgres.connect() as connection:
+            yield connection
+
+    async def book(connection):
+        if not has_failed.is_set():
+            await connection.execute(FIVE)
+            has_failed.set()
+            raise OSError("the bank did not answer")
+
+    async def pay():
+        await has_failed.wait()
+        async with postgres.begin() as own:
+            await own.execute(text("SELECT pg_sleep(0.2)"))
+            assert WARNING not in caplog.text
+            await own.execute(FIVE)
+
+    @jobs.task("t", retry=RetryPolicy.none(), keep_result=60)
+    async def task(job: JobContext, connection=Depends(dependency)) -> None:
+        await asyncio.gather(job.step("book", book, connection, retry=TWICE), job.step("pay", pay))
+
+    await complete(jobs, task)
+    assert WARNING in caplog.text

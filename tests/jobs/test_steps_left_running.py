@@ -177,8 +177,8 @@ async def test_dependencies_do_not_wait_for_a_record_that_needs_their_lock(sim, 
     assert (calls, (await handle.get()).state) == (["commit", "record"], "succeeded")
 
 
-@pytest.mark.parametrize(("then", "state"), [("returns", "succeeded"), ("fails", "dead")])
-async def test_a_step_that_was_left_running_gets_the_lock_of_a_dependency(sim, then, state):
+@pytest.mark.parametrize(("then", "seconds", "state"), [("returns", 6, "succeeded"), ("fails", 9, "dead")])
+async def test_a_step_that_was_left_running_gets_the_lock_of_a_dependency(sim, then, seconds, state):
     calls, tasks, lock = [], [], asyncio.Lock()
 
     async def session():
@@ -198,7 +198,7 @@ async def test_a_step_that_was_left_running_gets_the_lock_of_a_dependency(sim, t
 
     handle = await task.enqueue()
     await sim.jobs.work("default")
-    await sim.advance(6)
+    await sim.advance(seconds)
     assert (calls, (await handle.get()).state) == (["ship"], state)
 
 
@@ -282,7 +282,7 @@ async def test_a_step_that_was_not_known_to_use_the_session_commits_nothing_and_
     async def book():
         parts = hidden.get()
         parts["entry"].cents = -5
-        await sim.sleep(6)
+        await sim.sleep(35)
         try:
             parts["session"].add(Entry(cents=5))
             parts["session"].commit()
@@ -297,7 +297,7 @@ async def test_a_step_that_was_not_known_to_use_the_session_commits_nothing_and_
 
     await task.enqueue()
     await sim.jobs.work("default")
-    await sim.advance(20)
+    await sim.advance(80)
     with engine.connect() as connection:
         assert sorted(connection.scalars(select(Entry.cents))) == [-5, 5]
     assert refusals == ["step 'book' uses the session of a handler that has ended"]

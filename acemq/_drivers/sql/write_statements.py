@@ -15,7 +15,6 @@ _LOCK = re.compile(
     r"\bFOR\s+(?:UPDATE|SHARE|KEY|NO)\b|\bLOCK\s|advisory_(?:xact_)?lock|GET_LOCK|^BEGIN\s+(?:IMMEDIATE|EXCLUSIVE)",
     re.IGNORECASE,
 )
-_SOURCE = re.compile(rf"\b(?:FROM|JOIN|TABLES?)\s+{_NAME}", re.IGNORECASE)
 _TEMPORARY_TABLE = re.compile(rf"\s*CREATE\s+TEMP(?:ORARY)?\s+TABLE\s+{_NAME}", re.IGNORECASE)
 _ON_COMMIT_DROP = re.compile(r"\bON\s+COMMIT\s+DROP\b", re.IGNORECASE)
 
@@ -24,12 +23,8 @@ def is_write(statement: str) -> bool:
     return _WRITE.search(statement) is not None
 
 
-def locked_tables(statement: str) -> set[str]:
-    """Return the names without quotes and schemas. An empty name stands for locks outside of tables."""
-    names = [name for _, name in _WRITE.findall(statement)]
-    if _LOCK.search(statement):
-        names += _SOURCE.findall(statement) or [""]
-    return {name.rpartition(".")[2].strip('"`)').lower() for name in names}
+def takes_locks(statement: str) -> bool:
+    return is_write(statement) or _LOCK.search(statement) is not None
 
 
 def has_changed_rows(connection: Connection, cursor: DBAPICursor, statement: str) -> bool:

@@ -47,6 +47,7 @@ from acemq.jobs.worker.dependency_results import read_dependency_results
 from acemq.jobs.worker.end_in_transaction import EndInTransaction
 from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned, GivenUp, decide, is_sure_retry, with_failed_steps
 from acemq.jobs.worker.idempotency_claim import ClaimOfJob
+from acemq.jobs.worker.late_steps import LateSteps
 from acemq.jobs.worker.plain_context import PlainContext
 from acemq.jobs.worker.step_dependencies import connections_in
 from acemq.jobs.worker.versions import take_over
@@ -59,7 +60,6 @@ if TYPE_CHECKING:
     from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
     from sqlalchemy.orm import Session
 
-    from acemq.jobs.worker.late_steps import LateSteps
     from acemq.jobs.worker.left_jobs import LeftJobs
     from acemq.jobs.worker.open_writes import OpenWrites
     from acemq.jobs.worker.sessions import FinishInSession
@@ -375,24 +375,19 @@ class JobRun:
         except GeneratorExit:  # The garbage collector ends a handler that was left behind.
             raise
         except BaseException:
-            if late_steps := self._late_steps():
-                await late_steps.finish(will_commit=False)
+            if late_steps := self._late_steps(will_commit=False):
+                await late_steps.finish()
                 self._raise_fault()
             raise
-        if late_steps := self._late_steps():
-            await late_steps.finish(will_commit=is_success(result))
+        if late_steps := self._late_steps(will_commit=is_success(result)):
+            await late_steps.finish()
             self._raise_fault()
         return result
 
-    def _late_steps(self) -> LateSteps | None:
-        """Return the steps that have outlasted the handler, if they could use a session of it."""
-        if (workflow := self._workflow) is None or not has_sqlalchemy():
+    def _late_steps(self, *, will_commit: bool) -> LateSteps | None:
+        if (workflow := self._workflow) is None or not (workflow.steps.running or workflow.steps.deadlock_watch):
             return None
-        if not (workflow.steps.running or workflow.steps.deadlock_watch):
-            return None
-        from acemq.jobs.worker.late_steps import LateSteps
-
-        return LateSteps(self, workflow.steps, workflow.steps.dependencies.connections)
+        return LateSteps(self, workflow.steps, self._worker.clock, will_commit=will_commit)
 
     async def until_suspended(
         self, function: Callable[..., Awaitable[object]], /, *args: object, **kwargs: object
@@ -441,8 +436,10 @@ class JobRun:
             raise
         finally:
             context.close()
-            if self.dependencies and (late_steps := self._late_steps()):
-                late_steps.finish_sync(will_commit=not has_failed and is_success(result))
+            if self.dependencies and (
+                late_steps := self._late_steps(will_commit=not has_failed and is_success(result))
+            ):
+                late_steps.finish_sync()
             self._raise_fault()
 
     def _raise_fault(self) -> None:

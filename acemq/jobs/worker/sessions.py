@@ -6,7 +6,7 @@ import sys
 from collections.abc import Container, Iterable
 from weakref import WeakKeyDictionary, WeakSet, ref
 
-from sqlalchemy import Connection, Engine, RootTransaction, event
+from sqlalchemy import Connection, RootTransaction, event
 from sqlalchemy.engine.interfaces import DBAPICursor
 from sqlalchemy.orm import Session
 from sqlalchemy.pool import SingletonThreadPool, StaticPool
@@ -14,16 +14,18 @@ from sqlalchemy.util import greenlet_spawn
 
 from acemq._drivers.sql.caller_transaction import is_outside_transaction
 from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
-from acemq._drivers.sql.write_statements import is_write, locked_tables
+from acemq._drivers.sql.write_statements import is_write, takes_locks
 from acemq.jobs.worker.open_writes import writes_of_running_step
-from acemq.jobs.worker.workflow.steps import RUNNING_STEP
+from acemq.jobs.worker.step_statements import note_statement_end, note_statement_start
+from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
 
 _GUARDED: WeakSet[Session | Connection] = WeakSet()
 _OWNERS: WeakKeyDictionary[Connection, ref[Session]] = WeakKeyDictionary()
 _DROPPABLE: WeakSet[Connection] = WeakSet()
 """Each serves one transaction, in which only steps have taken locks. A lock of the handler may guard a running step."""
-_LOCKED: WeakKeyDictionary[RootTransaction, set[str]] = WeakKeyDictionary()
-"""The tables in which a transaction has locks. One that a dependency has begun may have unknown ones."""
+_LOCKING: WeakSet[RootTransaction] = WeakSet()
+_PREPARED: WeakSet[Connection] = WeakSet()
+"""A dependency has run statements on these connections of its session, such as `SET LOCAL`."""
 _FINISH = "acemq.finish"
 """Key in the `info` of a session."""
 
@@ -54,35 +56,21 @@ def guard_writes(dependencies: Iterable[object]) -> None:
     """
     for each in dependencies:
         if isinstance(connection := _sync_part(each, "sync_connection"), Connection):
-            _guard_open(connection)
+            _guard(connection)
         elif (session := _session_of(each)) and session not in _GUARDED:
             _GUARDED.add(session)
             event.listen(session, "after_begin", _after_begin)
             event.listen(session, "after_transaction_create", _note_use)
             event.listen(session, "after_attach", _note_use)
-            for connection in _connections_of(session):
-                _guard_open(connection, session)
+            for connection in connections_of([session]):
+                _PREPARED.add(connection)
+                _guard(connection, session)
 
 
 def _after_begin(session: Session, transaction: object, connection: Connection) -> None:
     _guard(connection, session)
-    if not (_is_only_connection(connection) or isinstance(session.bind, Connection)):
+    if not (is_only_connection(connection) or isinstance(session.bind, Connection)):
         _DROPPABLE.add(connection)
-
-
-def _is_only_connection(connection: Connection) -> bool:
-    return isinstance(connection.engine.pool, StaticPool | SingletonThreadPool)
-
-
-def _guard_open(connection: Connection, owner: Session | None = None) -> None:
-    if connection not in _GUARDED:
-        _note_locks(connection, set())
-    _guard(connection, owner)
-
-
-def _note_locks(connection: Connection, tables: set[str]) -> None:
-    if (transaction := connection.get_transaction()) is not None:
-        _LOCKED.setdefault(transaction, set()).update(tables)
 
 
 def _guard(connection: Connection, owner: Session | None = None) -> None:
@@ -104,18 +92,21 @@ def _note_use(session: Session, *_: object) -> None:
 
 
 def _before_statement(connection: Connection, cursor: DBAPICursor, statement: str, *_: object) -> None:
-    if tables := locked_tables(statement):
-        _note_locks(connection, tables)
+    is_locking = takes_locks(statement)
+    if is_locking and (transaction := connection.get_transaction()) is not None:
+        _LOCKING.add(transaction)
     if (step := RUNNING_STEP.get()) is not None:
         step.mark_as_session_user(_owner_of(connection) or connection)
-        if step.has_siblings and tables:
+        note_statement_start(connection, cursor, statement)
+        if step.has_siblings and is_locking:
             step.outermost.locking_connections.add(connection)
-    elif tables:
+    elif is_locking:
         _DROPPABLE.discard(connection)
 
 
 def _after_statement(connection: Connection, cursor: DBAPICursor, statement: str, *_: object) -> None:
     """Before the first write, a rollback loses nothing. A handler may well catch the error of a duplicate there."""
+    note_statement_end(connection)
     if writes := writes_of_running_step():
         writes.note_temporary_table(statement)
     if is_write(statement) and _may_roll_back(connection):
@@ -124,36 +115,20 @@ def _after_statement(connection: Connection, cursor: DBAPICursor, statement: str
             writes.note_statement(connection, cursor, statement)
 
 
+def has_locks(connection: Connection) -> bool:
+    return connection.in_transaction() and not connection.invalidated and connection.get_transaction() in _LOCKING
+
+
+def is_prepared(session: Session) -> bool:
+    return any(each in _PREPARED for each in connections_of([session]))
+
+
+def is_only_connection(connection: Connection) -> bool:
+    return isinstance(connection.engine.pool, StaticPool | SingletonThreadPool)
+
+
 def droppable_among(connections: Iterable[Connection], owners: Container[Session | None]) -> list[Connection]:
     return [each for each in connections if _owner_of(each) in owners and each.in_transaction() and each in _DROPPABLE]
-
-
-def locks_held_by(dependencies: Iterable[object], *, without: Container[object]) -> dict[Connection, set[str]]:
-    """Return the connections that may hold locks, each with the tables that it is known to have locked."""
-    return {
-        each: _LOCKED[transaction]
-        for dependency in dependencies
-        for each in _connections_of(dependency)
-        if (transaction := each.get_transaction()) is not None and transaction in _LOCKED
-        if not (each.invalidated or _is_only_connection(each) or each in without or _owner_of(each) in without)
-    }
-
-
-def engines_of(dependencies: Iterable[object]) -> set[Engine]:
-    engines: set[Engine] = set()
-    for dependency in dependencies:
-        engines.update(each.engine for each in _connections_of(dependency))
-        if (session := _session_of(dependency)) and session.bind is not None:
-            engines.add(session.bind.engine)
-    return engines
-
-
-def _connections_of(dependency: object) -> set[Connection]:
-    if isinstance(connection := _sync_part(dependency, "sync_connection"), Connection):
-        return {connection}
-    if (session := _session_of(dependency)) is None or (transaction := session.get_transaction()) is None:
-        return set()
-    return {connection for connection, *_ in transaction._connections.copy().values()}  # pyright: ignore[reportPrivateUsage]
 
 
 async def drop(connections: Iterable[Connection]) -> None:
@@ -167,6 +142,21 @@ async def drop(connections: Iterable[Connection]) -> None:
 
 def sessions_among(values: Iterable[object]) -> list[Session]:
     return [session for each in values if (session := _session_of(each)) is not None]
+
+
+def connections_of(values: Iterable[object]) -> set[Connection]:
+    """Return the connections among the values, and those that their sessions have now."""
+    found: set[Connection] = set()
+    for each in values:
+        if isinstance(connection := _sync_part(each, "sync_connection"), Connection):
+            found.add(connection)
+        elif (session := _session_of(each)) and (transaction := session.get_transaction()):
+            found.update(entry[0] for entry in transaction._connections.copy().values())  # pyright: ignore[reportPrivateUsage]
+    return found
+
+
+def has_used(step: Step, dependency: object) -> bool:
+    return (_session_of(dependency) or _sync_part(dependency, "sync_connection")) in step.used_sessions
 
 
 def _may_roll_back(connection: Connection) -> bool:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import logging
 import threading
-from collections.abc import Container, Hashable, Sequence
+from collections.abc import Container, Hashable, Iterator, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from functools import cached_property
 from typing import TYPE_CHECKING, cast
 
-from acemq._drivers.resources import is_connection, is_driver_connection, is_in_transaction
+from acemq._drivers.resources import is_connection, is_driver_connection, is_in_transaction, is_stateless_client
 from acemq._util.inspection import has_sqlalchemy
 from acemq._util.object_parts import attributes_of
 from acemq.jobs.stores import JobStore
@@ -54,6 +54,35 @@ class StepDependencies:
     def yielded_connections(self) -> list[object]:
         return connections_in(self._yielded())
 
+    @property
+    def failed_steps(self) -> list[Step]:
+        return [step for step in self._unfinished.copy() if not step.is_running]
+
+    def is_given_to(self, step: Step) -> bool:
+        """Whether the call of the step leads to something that the cleanup may close."""
+        yielded = [each for each in self._yielded() if each is not None]
+        within = [each for each in _with_attributes(yielded) if is_connection(each) or is_stateless_client(each)]
+        return not {*map(id, yielded + within)}.isdisjoint(map(id, _with_attributes(list(inputs_of(step.call)))))
+
+    def may_have_written(self, step: Step) -> bool:
+        drivers = filter(is_driver_connection, self.connections)
+        return step.has_used_session or any(_may_have_used(step, each) for each in drivers)
+
+    def abandoned_connections(self) -> list[object]:
+        """Return the sessions and connections that a failed step has left in a transaction."""
+        in_transaction = filter(is_in_transaction, self.yielded_connections())
+        return [each for each in in_transaction if any(_may_have_used(step, each) for step in self.failed_steps)]
+
+    @property
+    def has_locks(self) -> bool:
+        """Any transaction of a driver counts, as its statements are unknown."""
+        in_transaction = list(filter(is_in_transaction, self.yielded_connections()))
+        if not in_transaction or any(map(is_driver_connection, in_transaction)):
+            return bool(in_transaction)
+        from acemq.jobs.worker.sessions import connections_of, has_locks
+
+        return any(map(has_locks, connections_of(in_transaction)))
+
     def watching(self, step: Step) -> AbstractContextManager[None]:
         """Return the context of one attempt."""
         if not self._run.dependencies:
@@ -67,7 +96,7 @@ class StepDependencies:
 
     def _pass_sessions_to(self, step: Step) -> None:
         """A step that goes on in the transaction of a failed one, as after a savepoint, must keep its connection."""
-        if failed := [each for each in self._unfinished.copy() if each.locking_connections and not each.is_running]:
+        if failed := [each for each in self.failed_steps if each.locking_connections]:
             from acemq.jobs.worker.sessions import droppable_among, sessions_among
 
             given = sessions_among(connections_given_to(step))
@@ -127,7 +156,7 @@ class StepDependencies:
         if running:
             log.warning(
                 "job %s retries step %r only after step %r has ended, as the handler's dependencies may hold "
-                "uncommitted work. Roll back inside the step to free its locks, and let no step wait for another",
+                "uncommitted work. If the step takes locks, roll back inside it, and let no step wait for another",
                 self._run.job.job.id,
                 failed.name,
                 running[0].name,
@@ -138,14 +167,24 @@ def connections_given_to(step: Step) -> list[object]:
     return connections_in(list(inputs_of(step.call)))
 
 
-def connections_in(level: Sequence[object]) -> list[object]:
-    found: dict[int, object] = {}
+def connections_in(values: Sequence[object]) -> list[object]:
+    return list({id(each): each for each in _with_attributes(values) if is_connection(each)}.values())
+
+
+def _with_attributes(level: Sequence[object]) -> Iterator[object]:
     for _ in range(_ATTRIBUTE_DEPTH):
         level = [each for each in level if isinstance(cast("object", type(each)), Hashable)]  # For the caches.
-        found |= {id(each): each for each in level if is_connection(each)}
-        owners = [each for each in level if id(each) not in found and not keeps_no_work(each)]
+        yield from level
+        owners = [each for each in level if not (is_connection(each) or keeps_no_work(each))]
         level = [each for owner in owners for each in attributes_of(owner)][:MAX_PARTS]
-    return list(found.values())
+
+
+def _may_have_used(step: Step, connection: object) -> bool:
+    if is_driver_connection(connection):
+        return connection in connections_given_to(step)
+    from acemq.jobs.worker.sessions import has_used
+
+    return has_used(step, connection)
 
 
 def _is_given(connection: object, step: Step) -> bool:

@@ -5,12 +5,14 @@ from __future__ import annotations
 import asyncio
 import copy
 import inspect
+import logging
 from collections.abc import Callable, Generator, Sequence
 from concurrent.futures import Future
 from contextlib import AbstractContextManager, contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
+from functools import partial
 from typing import TYPE_CHECKING, Any, NoReturn
 from weakref import WeakSet
 
@@ -44,10 +46,13 @@ if TYPE_CHECKING:
     from sqlalchemy import Connection
     from sqlalchemy.orm import Session
 
-    from acemq.jobs.worker.deadlocks import DeadlockWatch, RunningStatement
+    from acemq.jobs.worker.deadlocks import DeadlockWatch
     from acemq.jobs.worker.job_run import JobRun
     from acemq.jobs.worker.leftovers import DependencySnapshot
     from acemq.jobs.worker.open_writes import StepWrites
+    from acemq.jobs.worker.step_statements import RunningStatement
+
+log = logging.getLogger("acemq")
 
 MAX_EQUAL_RETRY_NOTES = 20
 """Each run reads all notes, so endless retries get only so many once their pause has stopped growing."""
@@ -121,6 +126,7 @@ class Steps:
         self._run, self._worker, self._journal, self._names, self._turns = run, worker, journal, names, turns
         self.dependencies = StepDependencies(run, journal.entries, worker.store)
         self.deadlock_watch: DeadlockWatch | None = None
+        self._next_return: asyncio.Future[None] | None = None
         self._threads: set[asyncio.Future[object]] = set()
         self._waits: set[asyncio.Future[None]] = set()
         self._returns: dict[Step, Future[None]] = {}
@@ -254,10 +260,15 @@ class Steps:
             self._watch_for_deadlocks()
 
     def _watch_for_deadlocks(self) -> None:
-        if self.deadlock_watch is None and self._run.dependencies and has_sqlalchemy():
+        if (
+            self.deadlock_watch is None
+            and self._run.dependencies
+            and has_sqlalchemy()
+            and self.dependencies.connections
+        ):
             from acemq.jobs.worker.deadlocks import DeadlockWatch
 
-            self.deadlock_watch = DeadlockWatch(self._run, self, self._worker.clock)
+            self.deadlock_watch = DeadlockWatch(self._journal.job.id, self)
 
     @contextmanager
     def within(self, step: Step) -> Generator[None]:
@@ -273,7 +284,14 @@ class Steps:
         finally:
             step.is_running = False
             self._returns.pop(step).set_result(None)
+            if self._run.dependencies:
+                with suppress(RuntimeError):  # The event loop has ended.
+                    self._worker.loop.call_soon_threadsafe(self._note_return)
             RUNNING_STEP.reset(token)
+
+    def _note_return(self) -> None:
+        if self._next_return is not None:
+            _end(self._next_return)
 
     def enqueueing_once(self, step: str) -> AbstractContextManager[None]:
         return ChildIds(step, self._run.task.defaults.version, self._worker, self._journal, self._refuse).in_force()
@@ -313,7 +331,12 @@ class Steps:
             self._names.free(name)
         step.inner.clear()
         step.inner_failures.clear()
-        if self.dependencies.awaits_rollback and self.session_users:
+        if self._turns.is_decided_without_caller and self._run.cancelled is None and step.outer is None:
+            text = "step %r of job %s has failed after the end of its handler"
+            log.warning(
+                text, step.name, self._journal.job.id, exc_info=self._worker.runtime.report.shown(outcome.error)
+            )
+        if self.dependencies.awaits_rollback and any(each.has_used_session for each in self.running):
             await self.dependencies.release_locks(step, self.running)
         if step.retry is None or not isinstance(outcome.error, Exception) or self._run.cancelled is not None:
             return outcome
@@ -472,16 +495,18 @@ class Steps:
     def is_rollback_waiting(self) -> bool:
         """After a failure, a task group waits for the threads of the steps that it has cancelled."""
         is_cancelling = any(step.task is not None and step.task.cancelling() for step in self.running)
-        return self.dependencies.awaits_rollback or self._turns.needs_new_run or is_cancelling
+        return self._turns.needs_new_run or (is_cancelling and bool(self._turns.failures))
 
     @property
-    def session_users(self) -> list[Future[None]]:
-        return [end for step, end in self._returns.copy().items() if step.has_used_session]
+    def returns(self) -> list[Future[None]]:
+        return list(self._returns.values())
 
-    async def finish_session_users(self) -> None:
-        """Wait only for the functions that use the handler's session. Records and other steps may need its locks."""
-        while (returns := self.session_users) and not self._run.is_over:
-            await self._finish(asyncio.wrap_future(returns.pop()))
+    async def until_next_return(self, seconds: float) -> None:
+        """Wait only for a function, as its record may need the locks of a dependency."""
+        self._next_return = wait = self._worker.loop.create_future()
+        timer = self._worker.clock.call_later(seconds, partial(_end, wait))
+        await self._finish(wait)
+        timer.cancel()
 
     async def stop_deadlock_watch(self) -> None:
         dropping = self.deadlock_watch.stop() if self.deadlock_watch else None

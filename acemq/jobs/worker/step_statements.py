@@ -1,0 +1,53 @@
+"""Follows the statements that steps run through SQLAlchemy, to tell which of them may wait for a lock."""
+
+from __future__ import annotations
+
+import time
+from functools import cache
+from typing import NamedTuple
+
+import sqlalchemy as sa
+from sqlalchemy import Connection, event
+
+from acemq._drivers.sql.write_statements import takes_locks
+from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
+
+STUCK_SECONDS = 3.0
+"""By default, SQLite gives up its wait for a lock after 5 s."""
+
+
+class RunningStatement(NamedTuple):
+    text: str
+    began_at: float
+
+
+def stuck_connections(step: Step, *, only_locking: bool) -> list[Connection]:
+    """A statement that has failed counts until the next one, or the end of its transaction."""
+    return [
+        connection
+        for connection, statement in step.statements.copy().items()
+        if time.monotonic() - statement.began_at >= STUCK_SECONDS and connection.in_transaction()
+        if not only_locking or takes_locks(statement.text)
+    ]
+
+
+@cache
+def follow_own_connections() -> None:
+    """Tracers listen to the statements of an engine, and a new listener there would break a thread that calls them."""
+    event.listen(sa.Engine, "engine_connect", _after_connect)
+
+
+def _after_connect(connection: Connection) -> None:
+    if RUNNING_STEP.get() is not None:
+        event.listen(connection, "before_cursor_execute", note_statement_start)
+        event.listen(connection, "after_cursor_execute", note_statement_end)
+
+
+def note_statement_start(connection: Connection, cursor: object, statement: str, *_: object) -> None:
+    if (step := RUNNING_STEP.get()) is not None:
+        step.outermost.statements[connection] = RunningStatement(statement, time.monotonic())
+
+
+def note_statement_end(connection: Connection, *_: object) -> None:
+    if (step := RUNNING_STEP.get()) is not None:
+        step.outermost.statements.pop(connection, None)
