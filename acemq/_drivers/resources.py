@@ -40,8 +40,12 @@ def is_driver_connection(value: object) -> bool:
     return is_connection(value) and not _kind_of(value).startswith("sqlalchemy.")
 
 
+def is_sqlite_connection(value: object) -> bool:
+    return _kind_of(value) in ("aiosqlite.Connection", "sqlite3.Connection")
+
+
 def is_in_transaction(connection: object) -> bool | None:
-    """Returns `None` if the connection cannot tell."""
+    """Returns `None` if the connection cannot tell. SQLite's drivers block while another thread runs a statement."""
     try:
         return _IS_IN_TRANSACTION[_kind_of(connection)](connection)
     except Exception:  # Each driver has its own error for a closed connection.

@@ -6,6 +6,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 from contextvars import ContextVar
+from functools import partial
 from io import StringIO
 from types import SimpleNamespace
 
@@ -16,6 +17,7 @@ from sqlalchemy.orm import Session
 
 from acemq import Depends, JobContext, Jobs, MemoryJobStore, RetryPolicy
 from acemq.jobs.worker import late_steps, step_statements
+from acemq.jobs.worker.step_dependencies import connections_given_to
 from tests.waiting import LIMIT_SECONDS
 
 HIDDEN = ContextVar("hidden")
@@ -32,12 +34,17 @@ def engine(tmp_path):
 
 
 @pytest.fixture(params=["session", "connection", "driver"])
-def database(request, engine):
+def kind(request):
+    return request.param
+
+
+@pytest.fixture
+def database(kind, engine):
     connect = {
         "session": lambda: Session(engine),
         "connection": engine.connect,
         "driver": lambda: sqlite3.connect(engine.url.database),
-    }[request.param]
+    }[kind]
 
     def database():
         with closing(connect()) as value:
@@ -61,15 +68,26 @@ async def fail(*databases):
     raise OSError("the bank did not answer")
 
 
+WITH_DRIVER = {
+    ("client", None, False): [2, 40],
+    ("client", None, True): [2],
+    ("client", "failed step", False): [2],
+    ("service", None, False): [2, 40],
+    ("service", "failed step", False): [2, 40],
+    (None, None, False): [],
+}
+"""SQLite's driver tells neither whose transaction it has, nor, while it may be busy, whether it has one."""
+
+
 @pytest.mark.parametrize(
     ("given", "writer", "is_caught", "open_at"),
     [
-        ("client", None, False, [2, 40]),
+        ("client", None, False, [2, 40, 75]),
         ("client", None, True, [2, 40]),
         ("client", "handler", False, [2, 40]),
         ("client", "handler", True, [2]),
         ("client", "failed step", False, [2, 40]),
-        ("service", None, False, [2, 40]),
+        ("service", None, False, [2, 40, 75]),
         ("service", "failed step", False, []),
         (None, None, False, [2]),
         (None, None, True, []),
@@ -77,7 +95,9 @@ async def fail(*databases):
         (None, "failed step", False, []),
     ],
 )
-async def test_the_cleanup_waits_for_a_step_that_may_need_it(sim, database, given, writer, is_caught, open_at):
+async def test_the_cleanup_waits_for_a_step_that_may_need_it(sim, database, kind, given, writer, is_caught, open_at):
+    if kind == "driver":
+        open_at = WITH_DRIVER.get((given, writer, is_caught), open_at)
     is_open = {}
 
     async def pay(_):
@@ -99,6 +119,38 @@ async def test_the_cleanup_waits_for_a_step_that_may_need_it(sim, database, give
     await sim.jobs.work("default")
     await sim.advance(79)
     assert is_open == {at: at in open_at for at in (2, 40, 75)}
+
+
+def test_the_search_for_dependencies_does_not_read_all_data_of_a_step():
+    first, last = Session(), Session()
+    step = SimpleNamespace(call=partial(print, [first, *range(1000), last]))
+    assert connections_given_to(step) == [first]
+
+
+async def test_a_busy_connection_of_sqlite_is_not_asked_as_that_would_block_the_event_loop(sim):
+    calls = []
+
+    class Connection(sqlite3.Connection):
+        in_transaction = property(lambda _: calls.append("asked"))
+
+    def database():
+        with closing(Connection(":memory:")) as connection:
+            yield connection
+
+    async def work(database, seconds):
+        await sim.sleep(seconds)
+        calls.append(seconds)
+        if seconds == 2:
+            await fail()
+
+    @sim.jobs.task("busy", retry=RetryPolicy.none())
+    async def task(job: JobContext, database=Depends(database)):
+        await asyncio.gather(*(job.step(f"work {each}", work, database, each) for each in (1, 2, 5)))
+
+    await task.enqueue()
+    await sim.jobs.work("default")
+    await sim.advance(9)
+    assert calls == [1, 2, 5, "asked"]
 
 
 async def test_a_step_cannot_go_on_without_the_settings_of_its_session(sim, engine, caplog):

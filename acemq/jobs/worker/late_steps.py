@@ -11,6 +11,7 @@ from concurrent import futures
 from math import inf
 from typing import TYPE_CHECKING
 
+from acemq._drivers.resources import is_driver_connection, is_sqlite_connection
 from acemq._util.inspection import has_sqlalchemy
 from acemq.core.clock import Clock
 from acemq.errors import JobStoppedError
@@ -22,7 +23,8 @@ if TYPE_CHECKING:
     from acemq.jobs.worker.job_run import JobRun
 
 _SHORT_WAIT_SECONDS = 30.0
-"""By default, MySQL gives up its wait for a lock after 50 s."""
+_SQLITE_WAIT_SECONDS = 3.0
+"""By default, MySQL gives up its wait for a lock after 50 s, and SQLite after 5 s."""
 _LONG_WAIT_SHARE = 0.9
 """A step that has waited for the cleanup gets the rest of the run's time."""
 _LOOK_SECONDS = 1.0
@@ -80,19 +82,25 @@ class LateSteps:
 
     def _must_wait(self) -> bool:
         """After `finish_in`, the record of an inner step may wait for the lock that the cleanup releases."""
+        if self._run.is_finishing or not (running := self._steps.running):
+            return False
         waited = self._clock.monotonic() - self._began_at
-        return not self._run.is_finishing and any(waited < self._seconds_for(step) for step in self._steps.running)
+        abandoned = self._dependencies.abandoned_connections(running)
+        return any(waited < self._seconds_for(step, abandoned) for step in running)
 
-    def _seconds_for(self, step: Step) -> float:
+    def _seconds_for(self, step: Step, abandoned: list[object]) -> float:
         if step.has_used_session:
             return inf
-        abandoned = self._dependencies.abandoned_connections()
+        may_block = bool(abandoned) or self._dependencies.has_locks
         if not self._dependencies.is_given_to(step):  # It may still reach one, as through a context variable.
-            is_cleanup_urgent = self._will_commit or self._run.cancelled or abandoned or self._dependencies.has_locks
-            return 0 if is_cleanup_urgent else self._short_wait
+            return 0 if may_block or self._will_commit or self._run.cancelled else self._short_wait
+        if not may_block:
+            return self._long_wait if self._will_commit else inf
         if any(each in abandoned for each in connections_given_to(step)):  # It would commit a failed step's writes.
             return 0
-        if self._will_commit and self._dependencies.has_locks:
+        if any(map(is_driver_connection, abandoned)):  # Only the cleanup frees its locks.
+            return _SQLITE_WAIT_SECONDS if any(map(is_sqlite_connection, abandoned)) else self._short_wait
+        if self._will_commit and not self._dependencies.may_have_written(step):
             return 0 if _is_stuck(step) else self._short_wait
         return self._long_wait
 

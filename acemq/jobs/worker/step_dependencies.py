@@ -9,7 +9,13 @@ from contextlib import AbstractContextManager, nullcontext
 from functools import cached_property
 from typing import TYPE_CHECKING, cast
 
-from acemq._drivers.resources import is_connection, is_driver_connection, is_in_transaction, is_stateless_client
+from acemq._drivers.resources import (
+    is_connection,
+    is_driver_connection,
+    is_in_transaction,
+    is_sqlite_connection,
+    is_stateless_client,
+)
 from acemq._util.inspection import has_sqlalchemy
 from acemq._util.object_parts import attributes_of
 from acemq.jobs.stores import JobStore
@@ -62,21 +68,26 @@ class StepDependencies:
         """Whether the call of the step leads to something that the cleanup may close."""
         yielded = [each for each in self._yielded() if each is not None]
         within = [each for each in _with_attributes(yielded) if is_connection(each) or is_stateless_client(each)]
-        return not {*map(id, yielded + within)}.isdisjoint(map(id, _with_attributes(list(inputs_of(step.call)))))
+        return not {*map(id, yielded + within)}.isdisjoint(map(id, _with_attributes(_inputs_of(step))))
 
     def may_have_written(self, step: Step) -> bool:
         drivers = filter(is_driver_connection, self.connections)
         return step.has_used_session or any(_may_have_used(step, each) for each in drivers)
 
-    def abandoned_connections(self) -> list[object]:
+    def abandoned_connections(self, running: Sequence[Step]) -> list[object]:
         """Return the sessions and connections that a failed step has left in a transaction."""
-        in_transaction = filter(is_in_transaction, self.yielded_connections())
-        return [each for each in in_transaction if any(_may_have_used(step, each) for step in self.failed_steps)]
+        return [
+            each
+            for each in self.yielded_connections()
+            if any(_may_have_used(step, each) for step in self.failed_steps)
+            if not any(_may_have_used(step, each) for step in running) and is_in_transaction(each)
+        ]
 
     @property
     def has_locks(self) -> bool:
-        """Any transaction of a driver counts, as its statements are unknown."""
-        in_transaction = list(filter(is_in_transaction, self.yielded_connections()))
+        """Any transaction of a driver counts, as its statements are unknown. SQLite's may be too busy to ask."""
+        yielded = self.yielded_connections()
+        in_transaction = [each for each in yielded if is_sqlite_connection(each) or is_in_transaction(each)]
         if not in_transaction or any(map(is_driver_connection, in_transaction)):
             return bool(in_transaction)
         from acemq.jobs.worker.sessions import connections_of, has_locks
@@ -124,8 +135,8 @@ class StepDependencies:
             self._run.open_writes.warn_if_open(step)
         if not self._run.dependencies or (task := self._run.task.name) in _WARNED:
             return
-        drivers = filter(is_driver_connection, self.connections)
-        if any(is_in_transaction(each) and _is_given(each, step) for each in drivers):
+        given = [each for each in self.connections if is_driver_connection(each) and _is_given(each, step)]
+        if any(self._is_idle(each) and is_in_transaction(each) for each in given):
             _WARNED.add(task)
             log.warning(
                 "step %r of task %r has ended with an open transaction. If it has written, a later failure or crash "
@@ -133,6 +144,11 @@ class StepDependencies:
                 step.name,
                 task,
             )
+
+    def _is_idle(self, connection: object) -> bool:
+        """One without a cleanup may also serve other jobs."""
+        is_in_use = any(step.is_running and _may_have_used(step, connection) for step in self._unfinished.copy())
+        return not is_in_use and connection in self.yielded_connections()
 
     async def prepare_rollback(self, running: Sequence[Step]) -> None:
         """The handler has failed, and its cleanup is about to wait for these steps."""
@@ -163,8 +179,12 @@ class StepDependencies:
             )
 
 
+def _inputs_of(step: Step) -> list[object]:
+    return list(inputs_of(step.call, most_items=_MAX_ITEMS))
+
+
 def connections_given_to(step: Step) -> list[object]:
-    return connections_in(list(inputs_of(step.call)))
+    return connections_in(_inputs_of(step))
 
 
 def connections_in(values: Sequence[object]) -> list[object]:
@@ -188,4 +208,4 @@ def _may_have_used(step: Step, connection: object) -> bool:
 
 
 def _is_given(connection: object, step: Step) -> bool:
-    return any(each is connection for each in inputs_of(step.call, most_items=_MAX_ITEMS))
+    return any(each is connection for each in _inputs_of(step))
