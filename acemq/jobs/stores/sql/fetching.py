@@ -39,6 +39,7 @@ from acemq.jobs.stores.sql.turns import SUBQUEUE_KEY, Lane, Turns, in_turns, old
 from acemq.jobs.values import FencedId, Fetched, FetchedJob, JobFetchRequest, RateLimit
 
 SUBQUEUES_PER_STATEMENT = 100
+_SIZE_STEP = 20
 
 # A circuit breaker has one of these states.
 CLOSED = 0
@@ -248,9 +249,17 @@ def _first_jobs(
     """Return the first pending jobs of each sub-queue, due or not, without locking them."""
     return [
         {**row, "subqueue": chunk[row["number"]]}
-        for chunk in chunks(subqueues, SUBQUEUES_PER_STATEMENT)
+        for chunk in map(_padded, chunks(subqueues, SUBQUEUES_PER_STATEMENT))
         for row in tx.all(_select_firsts(tx.tables, len(chunk), finds_groups), {**_keys(chunk), "most": most})
     ]
+
+
+def _padded(subqueues: Sequence[Subqueue]) -> Sequence[Subqueue]:
+    """Add empty sub-queues. Each size needs its own statement, and SQLite stays locked while a long one is compiled."""
+    if len(subqueues) <= _SIZE_STEP:
+        return subqueues
+    empty = msgspec.structs.replace(subqueues[0], queue="")
+    return [*subqueues, *[empty] * (-len(subqueues) % _SIZE_STEP)]
 
 
 def _take(tx: JobTransaction, rows: Sequence[Row], request: JobFetchRequest, *, is_limited: bool) -> Sequence[str]:
