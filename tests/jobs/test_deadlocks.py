@@ -149,6 +149,34 @@ async def test_a_thread_gets_the_lock_of_a_failed_step(jobs, sqlite, handler):
     assert charges == [5]
 
 
+@pytest.mark.usefixtures("jobs")
+async def test_the_record_of_a_step_gets_the_file_that_a_failed_one_has_locked(sqlite):
+    jobs, has_begun, has_failed, mails = Jobs(str(sqlite.url)), asyncio.Event(), asyncio.Event(), []
+
+    def dependency():
+        with sqlite.connect() as connection:
+            yield connection
+
+    async def book(connection):
+        await has_begun.wait()
+        if not has_failed.is_set():
+            await asyncio.to_thread(connection.execute, FIVE)
+            has_failed.set()
+            raise OSError("the bank did not answer")
+
+    async def mail():
+        has_begun.set()
+        await has_failed.wait()
+        mails.append("sent")
+
+    @jobs.task("t", retry=RetryPolicy.none(), keep_result=60)
+    async def task(job: JobContext, connection=Depends(dependency)) -> None:
+        await asyncio.gather(job.step("book", book, connection, retry=TWICE), job.step("mail", mail))
+
+    await complete(jobs, task)
+    assert mails == ["sent"]
+
+
 @pytest.mark.parametrize("case", ["slow", "no failure", "given"])
 async def test_a_lock_that_may_guard_a_step_is_kept(jobs, postgres, caplog, case):
     errors = [] if case == "no failure" else [OSError()]

@@ -7,6 +7,8 @@ and one of these holds:
 - The server says that the statement waits for the transaction.
 - Both write to one file of SQLite.
 - Both take locks, and a failed step has taken some of the transaction's. Its commit would have freed them all.
+
+The job store may share a file of SQLite, so there the locks of a failed step need no stuck statement.
 """
 
 from __future__ import annotations
@@ -56,8 +58,13 @@ class DeadlockWatch:
             await asyncio.sleep(_LOOK_SECONDS)
             for holder in self._idle_transactions():
                 blocked = await self._steps_blocked_by(holder)
-                if blocked and holder in self._idle_transactions() and not self._is_given_to_others(holder, blocked):
-                    await self._drop(holder, blocked[0])
+                is_in_the_way = blocked or (holder.dialect.name == "sqlite" and self._has_failed_locks(holder))
+                if (
+                    is_in_the_way
+                    and holder in self._idle_transactions()
+                    and not self._is_given_to_others(holder, blocked)
+                ):
+                    await self._drop(holder)
 
     def _idle_transactions(self) -> list[Connection]:
         """Return the connections that only wait for their rollback."""
@@ -69,12 +76,16 @@ class DeadlockWatch:
 
     async def _steps_blocked_by(self, holder: Connection) -> list[Step]:
         is_sqlite = holder.dialect.name == "sqlite"
-        if is_sqlite or any(holder in step.locking_connections for step in self._steps.dependencies.failed_steps):
+        if is_sqlite or self._has_failed_locks(holder):
             writers = self._stuck_beside(holder, only_locking=True) if has_locks(holder) else {}
             if writers or is_sqlite:
                 return list(writers.values())
         stuck = self._stuck_beside(holder, only_locking=False)
         return [stuck[each] for each in await blocked_by(holder, stuck)] if stuck else []
+
+    def _has_failed_locks(self, holder: Connection) -> bool:
+        failed = self._steps.dependencies.failed_steps
+        return has_locks(holder) and any(holder in step.locking_connections for step in failed)
 
     def _stuck_beside(self, holder: Connection, *, only_locking: bool) -> dict[Connection, Step]:
         return {
@@ -89,13 +100,13 @@ class DeadlockWatch:
         others = (step for step in self._steps.running if step.outermost not in blocked)
         return any(holder in connections_of(connections_given_to(step)) for step in others)
 
-    async def _drop(self, holder: Connection, blocked: Step) -> None:
+    async def _drop(self, holder: Connection) -> None:
         with self._lock:
             if self._is_stopped:
                 return
             self._dropping = dropping = Future[None]()
-        text = "job %s closes a connection that awaits its rollback, as step %r waits for its locks"
-        log.warning(text, self._job_id, blocked.name)
+        text = "job %s closes a connection that awaits its rollback, as other steps need its locks"
+        log.warning(text, self._job_id)
         try:
             await drop([holder])
         finally:
