@@ -8,11 +8,12 @@ from contextlib import ExitStack, asynccontextmanager
 import pytest
 from sqlalchemy import create_engine, insert, make_url, select, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.orm import Session
 
 from acemq import Depends, JobContext, Jobs, MemoryJobStore, RetryPolicy
 from acemq._drivers.sql import lock_waits
 from acemq._drivers.sql.lock_waits import blocked_by
-from acemq.jobs.worker import deadlocks, step_statements
+from acemq.jobs.worker import deadlocks, late_steps, step_statements
 from tests.jobs.test_steps_left_running import Entry
 from tests.waiting import LIMIT_SECONDS, until_async
 
@@ -111,7 +112,7 @@ async def test_a_step_gets_the_lock_that_a_failed_one_would_have_released(jobs, 
     assert (charges, len(runs), caplog.text.count(WARNING)) == ([5], 2, 1)
 
 
-@pytest.mark.parametrize("handler", ["plain", "task group"])
+@pytest.mark.parametrize("handler", ["plain", "task group", "with own lock"])
 async def test_a_thread_gets_the_lock_of_a_failed_step(jobs, sqlite, handler):
     has_charged, has_lock, charges = threading.Event(), threading.Event(), []
 
@@ -121,7 +122,8 @@ async def test_a_thread_gets_the_lock_of_a_failed_step(jobs, sqlite, handler):
 
     def book(connection):
         has_charged.wait(LIMIT_SECONDS)
-        connection.execute(FIVE)
+        if handler != "with own lock":
+            connection.execute(FIVE)
         if not has_lock.is_set():
             has_lock.set()
             raise OSError("the bank did not answer")
@@ -140,6 +142,8 @@ async def test_a_thread_gets_the_lock_of_a_failed_step(jobs, sqlite, handler):
             step.result()
 
     async def grouped(job: JobContext, one=Depends(dependency), other=Depends(dependency, use_cache=False)) -> None:
+        if handler == "with own lock":
+            one.execute(FIVE)
         async with asyncio.TaskGroup() as group:
             group.create_task(job.step("book", book, one))
             group.create_task(job.step("pay", pay, other))
@@ -175,6 +179,64 @@ async def test_the_record_of_a_step_gets_the_file_that_a_failed_one_has_locked(s
 
     await complete(jobs, task)
     assert mails == ["sent"]
+
+
+async def test_no_connection_is_closed_under_the_thread_of_a_failed_step(jobs, sqlite):
+    has_lock, has_ended, threads, is_closed = threading.Event(), threading.Event(), [], []
+
+    def dependency():
+        with Session(sqlite) as session:
+            yield session
+
+    def load(session):
+        session.execute(FIVE)
+        has_lock.set()
+        has_ended.wait(0.3)
+        is_closed.append(session.connection().invalidated)
+        has_ended.set()
+
+    async def book(session):
+        if not threads:
+            threads.append(asyncio.create_task(asyncio.to_thread(load, session)))
+            await asyncio.to_thread(has_lock.wait, LIMIT_SECONDS)
+            raise TimeoutError
+
+    @jobs.task("t", keep_result=60)
+    async def task(job: JobContext, session=Depends(dependency)) -> None:
+        booking = job.step("book", book, session, retry=TWICE)
+        await asyncio.gather(booking, job.step("mail", has_ended.wait, LIMIT_SECONDS))
+
+    await complete(jobs, task)
+    assert is_closed == [False]
+
+
+async def test_the_cleanup_frees_a_lock_that_mysql_does_not_report(jobs, mariadb_url, monkeypatch):
+    monkeypatch.setattr(late_steps, "_SHORT_WAIT_SECONDS", 0.05)
+    engine, errors, loads = create_async_engine(make_url(mariadb_url).set(drivername="mysql+asyncmy")), [OSError()], []
+
+    async def dependency():
+        async with AsyncSession(engine) as session:
+            yield session
+
+    async def book():
+        if errors:
+            raise errors.pop()
+
+    async def load(unused_session):
+        loads.append("began")
+        async with engine.begin() as own:
+            await own.execute(text("TRUNCATE entries"))
+
+    @jobs.task("t", retry=TWICE, keep_result=60)
+    async def task(job: JobContext, session=Depends(dependency)) -> None:
+        await session.execute(select(Entry))
+        await asyncio.gather(job.step("load", load, session), job.step("book", book))
+
+    async with engine.begin() as connection:
+        await connection.run_sync(Entry.__table__.create)
+    await complete(jobs, task)
+    await engine.dispose()
+    assert loads == ["began"]
 
 
 @pytest.mark.parametrize("case", ["slow", "no failure", "given"])

@@ -70,7 +70,7 @@ class DeadlockWatch:
         """Return the connections that only wait for their rollback."""
         if self._is_stopped or not (self.has_handler_failed or self._steps.is_rollback_waiting):
             return []
-        in_use = connections_of(each for step in self._steps.running for each in step.used_sessions.copy())
+        in_use = connections_of(self._steps.dependencies.sessions_in_use(self._steps.running))
         idle = connections_of(self._steps.dependencies.yielded_connections()) - in_use
         return [each for each in idle if each.in_transaction() and not (each.invalidated or is_only_connection(each))]
 

@@ -52,6 +52,7 @@ from acemq.jobs.worker.plain_context import PlainContext
 from acemq.jobs.worker.step_dependencies import connections_in
 from acemq.jobs.worker.versions import take_over
 from acemq.jobs.worker.workflow.branches import HANDLER_CALL, Branches, Suspended, is_suspension
+from acemq.jobs.worker.workflow.steps import RUNNING_STEP
 from acemq.jobs.worker.workflow.workflow import Workflow
 
 if TYPE_CHECKING:
@@ -254,6 +255,9 @@ class JobRun:
         calls: set[Future[None]] = vars(self).setdefault("_executor_calls", set())
         calls.add(end)
         end.add_done_callback(calls.discard)
+        if (step := RUNNING_STEP.get()) is not None:
+            step.outermost.thread_calls.add(end)
+            end.add_done_callback(step.outermost.thread_calls.discard)
 
     async def wait_for_threads(self) -> None:
         """Wait for the calls in thread pools that a cancellation has left running. A retry would run beside them."""

@@ -64,6 +64,11 @@ class StepDependencies:
     def failed_steps(self) -> list[Step]:
         return [step for step in self._unfinished.copy() if not step.is_running]
 
+    def sessions_in_use(self, running: Sequence[Step]) -> set[object]:
+        """A failed step may have left a thread running, and sqlite3 crashes if it is closed during a statement."""
+        users = [*running, *(step for step in self.failed_steps if step.thread_calls)]
+        return {each for step in users for each in step.used_sessions.copy()}
+
     def is_given_to(self, step: Step) -> bool:
         """Whether the call of the step leads to something that the cleanup may close."""
         yielded = [each for each in self._yielded() if each is not None]
@@ -82,6 +87,10 @@ class StepDependencies:
             if any(_may_have_used(step, each) for step in self.failed_steps)
             if not any(_may_have_used(step, each) for step in running) and is_in_transaction(each)
         ]
+
+    @property
+    def has_transaction(self) -> bool:
+        return any(not is_sqlite_connection(each) and is_in_transaction(each) for each in self.yielded_connections())
 
     @property
     def has_locks(self) -> bool:
@@ -165,7 +174,7 @@ class StepDependencies:
             from acemq.jobs.worker.sessions import drop, droppable_among, sessions_among
 
             yielded = sessions_among(self.yielded_connections())
-            unused = [each for each in yielded if not any(each in step.used_sessions for step in running)]
+            unused = [each for each in yielded if each not in self.sessions_in_use(running)]
             await drop(droppable_among(failed.locking_connections, unused))
 
     def warn_of_late_retry(self, failed: Step, running: Sequence[Step]) -> None:

@@ -20,13 +20,17 @@ class RunningStatement(NamedTuple):
     text: str
     began_at: float
 
+    @property
+    def age(self) -> float:
+        return time.monotonic() - self.began_at
+
 
 def stuck_connections(step: Step, *, only_locking: bool) -> list[Connection]:
     """A statement that has failed counts until the next one, or the end of its transaction."""
     return [
         connection
         for connection, statement in step.statements.copy().items()
-        if time.monotonic() - statement.began_at >= STUCK_SECONDS and connection.in_transaction()
+        if statement.age >= STUCK_SECONDS and connection.in_transaction()
         if not only_locking or takes_locks(statement.text)
     ]
 

@@ -98,6 +98,8 @@ class Step(WorkflowCall):
     locking_connections: WeakSet[Connection] = field(default_factory=WeakSet["Connection"])
     """It has written or locked rows through these, while other branches ran."""
     statements: dict[Connection, RunningStatement] = field(default_factory=dict["Connection", "RunningStatement"])
+    thread_calls: set[Future[None]] = field(default_factory=set[Future[None]])
+    """Its calls that still run in a thread pool. They may outlast its failure."""
     snapshot: DependencySnapshot | None = None
     """The dependencies before its current attempt, if it may be retried beside other steps."""
     has_siblings: bool = False
