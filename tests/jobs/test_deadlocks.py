@@ -31,7 +31,7 @@ def jobs(monkeypatch):
 
 @pytest.fixture
 async def postgres(postgres_url):
-    engine = create_async_engine(postgres_url)
+    engine = create_async_engine(make_url(postgres_url).set(drivername="postgresql+psycopg"))
     async with engine.begin() as connection:
         await connection.run_sync(Entry.__table__.create)
     yield engine

@@ -11,7 +11,7 @@ from types import SimpleNamespace
 
 import httpx
 import pytest
-from sqlalchemy import create_engine, insert, select
+from sqlalchemy import create_engine, insert, make_url, select
 from sqlalchemy.exc import PendingRollbackError
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
@@ -327,7 +327,8 @@ async def test_the_wait_for_other_steps_does_not_use_up_the_time_of_a_retry(sim)
 
 @pytest.mark.parametrize("is_in_repository", [False, True])
 async def test_a_failed_attempt_keeps_no_lock_from_another_step(postgres_url, is_in_repository):
-    engine, jobs, has_failed = create_async_engine(postgres_url), Jobs(MemoryJobStore()), asyncio.Event()
+    engine = create_async_engine(make_url(postgres_url).set(drivername="postgresql+psycopg"))
+    jobs, has_failed = Jobs(MemoryJobStore()), asyncio.Event()
 
     async def dependency():
         async with AsyncSession(engine) as session, session.begin():
