@@ -23,8 +23,10 @@ def duration(text: str | timedelta) -> timedelta:
     if isinstance(text, timedelta):  # typer passes defaults through this function, too
         return text
     found = re.fullmatch(r"(\d+(?:\.\d+)?)(ms|s|m|h|d)", text)
-    if found is None or not float(found[1]):
+    if found is None:
         raise typer.BadParameter(f"invalid time {text!r}; write 30s, 10m, 2h or 1d")
+    if not float(found[1]):
+        raise typer.BadParameter(f"time {text!r} must be more than zero; write 30s, 10m, 2h or 1d")
     unit = {"ms": "milliseconds", "s": "seconds", "m": "minutes", "h": "hours", "d": "days"}[found[2]]
     try:
         return timedelta(**{unit: float(found[1])})

@@ -212,6 +212,7 @@ async def test_where_nobody_can_be_asked_nothing_is_done_without_yes(
         (("--rate", "0"), "rate=0 must be more than 0"),
         (("--batch", "0"), "batch=0"),
         (("--within", "soon"), "invalid time 'soon'"),
+        (("--within", "0s"), "'0s' must be more than zero"),
     ],
 )
 async def test_a_replay_that_would_go_wrong_is_refused_and_nothing_moves(
