@@ -13,7 +13,7 @@ from sqlalchemy.orm import Session
 from acemq import Depends, JobContext, Jobs, MemoryJobStore, RetryPolicy
 from acemq._drivers.sql import lock_waits
 from acemq._drivers.sql.lock_waits import blocked_by
-from acemq.jobs.worker import deadlocks, late_steps, step_statements
+from acemq.jobs.worker import deadlocks, step_statements
 from tests.jobs.test_steps_left_running import Entry
 from tests.waiting import LIMIT_SECONDS, until_async
 
@@ -208,35 +208,6 @@ async def test_no_connection_is_closed_under_the_thread_of_a_failed_step(jobs, s
 
     await complete(jobs, task)
     assert is_closed == [False]
-
-
-async def test_the_cleanup_frees_a_lock_that_mysql_does_not_report(jobs, mariadb_url, monkeypatch):
-    monkeypatch.setattr(late_steps, "_SHORT_WAIT_SECONDS", 0.05)
-    engine, errors, loads = create_async_engine(make_url(mariadb_url).set(drivername="mysql+asyncmy")), [OSError()], []
-
-    async def dependency():
-        async with AsyncSession(engine) as session:
-            yield session
-
-    async def book():
-        if errors:
-            raise errors.pop()
-
-    async def load(unused_session):
-        loads.append("began")
-        async with engine.begin() as own:
-            await own.execute(text("TRUNCATE entries"))
-
-    @jobs.task("t", retry=TWICE, keep_result=60)
-    async def task(job: JobContext, session=Depends(dependency)) -> None:
-        await session.execute(select(Entry))
-        await asyncio.gather(job.step("load", load, session), job.step("book", book))
-
-    async with engine.begin() as connection:
-        await connection.run_sync(Entry.__table__.create)
-    await complete(jobs, task)
-    await engine.dispose()
-    assert loads == ["began"]
 
 
 @pytest.mark.parametrize("case", ["slow", "no failure", "given"])

@@ -16,7 +16,7 @@ from sqlalchemy import create_engine, text
 from sqlalchemy.orm import Session
 
 from acemq import Depends, JobContext, Jobs, MemoryJobStore, RetryPolicy
-from acemq.jobs.worker import late_steps, step_statements
+from acemq.jobs.worker import step_statements
 from acemq.jobs.worker.step_dependencies import connections_given_to
 from tests.waiting import LIMIT_SECONDS
 
@@ -70,7 +70,6 @@ async def fail(*databases):
 
 WITH_DRIVER = {
     ("client", None, False): [2, 40],
-    ("client", None, True): [2],
     ("client", "failed step", False): [2],
     ("service", None, False): [2, 40],
     ("service", "failed step", False): [2, 40],
@@ -85,7 +84,7 @@ WITH_DRIVER = {
         ("client", None, False, [2, 40, 75]),
         ("client", None, True, [2, 40]),
         ("client", "handler", False, [2, 40]),
-        ("client", "handler", True, [2]),
+        ("client", "handler", True, [2, 40]),
         ("client", "failed step", False, [2, 40]),
         ("service", None, False, [2, 40, 75]),
         ("service", "failed step", False, []),
@@ -119,6 +118,32 @@ async def test_the_cleanup_waits_for_a_step_that_may_need_it(sim, database, kind
     await sim.jobs.work("default")
     await sim.advance(79)
     assert is_open == {at: at in open_at for at in (2, 40, 75)}
+
+
+async def test_a_step_that_has_rolled_back_is_not_blamed_for_a_later_transaction(sim, database):
+    is_closed = []
+
+    async def book(database):
+        try:
+            await fail(database)
+        finally:
+            database.rollback()
+
+    async def pay(client):
+        await sim.sleep(40)
+        is_closed.append(client.is_closed)
+
+    @sim.jobs.task("t", retry=RetryPolicy.none())
+    async def task(job: JobContext, database=Depends(database), gateway=Depends(gateway)):
+        try:
+            await asyncio.gather(job.step("pay", pay, gateway.client), job.step("book", book, database))
+        finally:
+            write(database)
+
+    await task.enqueue()
+    await sim.jobs.work("default")
+    await sim.advance(50)
+    assert is_closed == [False]
 
 
 def test_the_search_for_dependencies_does_not_read_all_data_of_a_step():
@@ -176,7 +201,6 @@ async def test_a_step_cannot_go_on_without_the_settings_of_its_session(sim, engi
 
 async def test_a_commit_does_not_wait_for_a_step_that_needs_its_lock(engine, monkeypatch):
     monkeypatch.setattr(step_statements, "STUCK_SECONDS", 0.05)
-    monkeypatch.setattr(late_steps, "_SHORT_WAIT_SECONDS", 10 * LIMIT_SECONDS)
     jobs = Jobs(MemoryJobStore())
 
     def connection():

@@ -94,16 +94,14 @@ class LateSteps:
         may_block = bool(abandoned) or self._dependencies.has_locks
         if not self._dependencies.is_given_to(step):  # It may still reach one, as through a context variable.
             return 0 if may_block or self._will_commit or self._run.cancelled else self._short_wait
-        if _is_stuck_on_mysql(step) and self._dependencies.has_transaction:
-            return 0
         if not may_block:
             return self._long_wait if self._will_commit else inf
         if any(each in abandoned for each in connections_given_to(step)):  # It would commit a failed step's writes.
             return 0
         if any(map(is_driver_connection, abandoned)):  # Only the cleanup frees its locks.
             return _SQLITE_WAIT_SECONDS if any(map(is_sqlite_connection, abandoned)) else self._short_wait
-        if self._will_commit and not self._dependencies.may_have_written(step):
-            return 0 if _is_stuck(step) else self._short_wait
+        if self._will_commit and not self._dependencies.may_have_written(step) and _is_stuck(step):
+            return 0
         return self._long_wait
 
     def _mark_session_users(self) -> None:
@@ -126,16 +124,6 @@ class LateSteps:
             from acemq.jobs.worker.closed_sessions import refuse_sessions
 
             refuse_sessions(running, self._dependencies.connections)
-
-
-def _is_stuck_on_mysql(step: Step) -> bool:
-    """MySQL tells an ordinary account of no waits for locks, and even a read keeps a `TRUNCATE` waiting."""
-    return any(
-        connection.dialect.name in ("mysql", "mariadb")
-        and connection.in_transaction()
-        and statement.age >= _SHORT_WAIT_SECONDS
-        for connection, statement in step.outermost.statements.copy().items()
-    )
 
 
 def _is_stuck(step: Step) -> bool:

@@ -45,7 +45,7 @@ class StepDependencies:
         self.awaits_rollback = False
         self._lock = threading.Lock()
         self._unfinished: set[Step] = set()
-        """The steps that have begun beside others, and have not succeeded."""
+        """The steps that have begun beside others, and have neither succeeded nor rolled back."""
 
     @cached_property
     def connections(self) -> list[object]:
@@ -87,10 +87,6 @@ class StepDependencies:
             if any(_may_have_used(step, each) for step in self.failed_steps)
             if not any(_may_have_used(step, each) for step in running) and is_in_transaction(each)
         ]
-
-    @property
-    def has_transaction(self) -> bool:
-        return any(not is_sqlite_connection(each) and is_in_transaction(each) for each in self.yielded_connections())
 
     @property
     def has_locks(self) -> bool:
@@ -137,6 +133,13 @@ class StepDependencies:
         self._unfinished.discard(step)
         if self._run.transaction is None:
             self._warn_if_open(step)
+
+    def note_failure(self, step: Step) -> None:
+        """If the step has rolled back, a later transaction on its connection is not its own."""
+        if step in self._unfinished and not step.thread_calls:
+            used = [each for each in self.yielded_connections() if _may_have_used(step, each)]
+            if all(self._is_idle(each) and not is_in_transaction(each) for each in used):
+                self._unfinished.discard(step)
 
     def _warn_if_open(self, step: Step) -> None:
         """A driver's connection does not tell whether it has written."""

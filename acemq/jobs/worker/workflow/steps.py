@@ -329,6 +329,7 @@ class Steps:
         if outcome.error is None:
             self.dependencies.note_success(step)
             return CallOutcome(await self.record(step.name, outcome.value, step.codec))
+        self.dependencies.note_failure(step)
         for name in step.inner:
             self._names.free(name)
         step.inner.clear()
