@@ -37,6 +37,7 @@ UNSEEN = {
     "acemq/contrib/django/task_results.py",
     "acemq/contrib/django/watch.py",
     "acemq/core/codec/avro/making.py",
+    "acemq/core/dependencies/left_sessions.py",
     "acemq/jobs/worker/sessions.py",
     "acemq/patterns/unit_of_work/other_sessions.py",
     "acemq/patterns/unit_of_work/transaction.py",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+import sys
 from collections import deque
 from collections.abc import Iterable
 from contextlib import suppress
@@ -14,6 +15,8 @@ from numbers import Number
 from pathlib import PurePath
 from re import Pattern
 from types import (
+    BuiltinMethodType,
+    CoroutineType,
     EllipsisType,
     FunctionType,
     GetSetDescriptorType,
@@ -53,8 +56,12 @@ def parts_of(value: Any, most_items: int | None = None) -> list[object]:
     if kind is FunctionType:
         enclosed = gc.get_referents(*value.__closure__ or ())
         return [*enclosed, *(value.__defaults__ or ()), *(value.__kwdefaults__ or {}).values()]
-    if kind is MethodType:
+    if issubclass(kind, MethodType | BuiltinMethodType):
         return [value.__self__]
+    if issubclass(kind, getattr(sys.modules.get("sqlite3"), "Cursor", ())):
+        return [value.connection]
+    if kind is CoroutineType:
+        return [*(value.cr_frame.f_locals.values() if value.cr_frame else ()), value.cr_await]
     if issubclass(kind, partial):
         return [value.func, *value.args, *value.keywords.values()]
     items = [item for each in _items_of(value) for item in list(islice(each, most_items))]

@@ -260,7 +260,8 @@ class JobContext:
 
         After an error in the handler, its dependencies stay open for the running steps that were given them. To free
         the locks that such a step needs, acemq may close a SQLAlchemy connection that awaits its rollback. So roll back
-        if you cancel a step. It cannot free other locks, such as those on a driver's own connection.
+        if you cancel a step. It cannot free other locks, such as those on a driver's own connection. So if locks are
+        held, the cleanup may begin under a step that still runs in the last tenth of the time limit.
 
         Steps may run side by side. If one fails, `asyncio.gather` lets the others end, but a `TaskGroup` cancels them,
         and the next attempt repeats them. On SQLite, run no step inside your own write transaction. An edit of the

@@ -6,7 +6,7 @@ from functools import partial
 
 import pytest
 
-from acemq import App, MemoryJobStore
+from acemq import App, MemoryJobStore, Topology, connect
 from acemq._util.aio import own_lookups
 from acemq.errors import StoreError
 from acemq.jobs import Jobs
@@ -17,6 +17,14 @@ from acemq.testing import JobsHarness, MessageHarness
 async def worker(store=None):
     async with Jobs(store or MemoryJobStore()) as jobs, jobs.work("default"):
         yield
+
+
+@asynccontextmanager
+async def consumer():
+    async with connect("memory://") as mq:
+        await mq.declare(Topology().queue("orders"))
+        async with mq.consume("orders", str, lambda _: None, concurrency=2):
+            yield
 
 
 def jobs_harness():
@@ -33,7 +41,7 @@ async def connecting():
         yield
 
 
-each_user = pytest.mark.parametrize("user", [worker, jobs_harness, message_harness, connecting])
+each_user = pytest.mark.parametrize("user", [worker, consumer, jobs_harness, message_harness, connecting])
 
 
 def state_of_loop():

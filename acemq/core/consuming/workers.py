@@ -6,13 +6,15 @@ import asyncio
 import logging
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import nullcontext
+from functools import partial
 from math import inf
 from typing import Any
 
 from acemq._util.aio import is_cancelled
 from acemq._util.aio.deadline import Deadline
+from acemq._util.aio.started_work import follow_started_work
 from acemq.core.consuming.due import has_expired
 from acemq.core.consuming.environment import Environment
 from acemq.core.consuming.handler_runner import HandlerRunner
@@ -114,7 +116,7 @@ class Workers:
         """Start workers until there is the full number, apart from those that are `waiting` with a failed message."""
         for number in range(len(self._tasks), self._count + waiting):
             task = self._runner.create_task(self._run(processor), f"{self._subscriber.name} worker {number}")
-            task.add_done_callback(self._ended)
+            task.add_done_callback(partial(self._ended, follow_started_work(task.get_loop())))
             self._tasks.append(task)
 
     async def _run(self, processor: Processor) -> None:
@@ -169,7 +171,8 @@ class Workers:
                     self._end_isolation()
                 settlements.note_progress()
 
-    def _ended(self, worker: asyncio.Task[None]) -> None:
+    def _ended(self, restore_loop: Callable[[], None], worker: asyncio.Task[None]) -> None:
+        restore_loop()
         error = None if worker.cancelled() else worker.exception()
         if error is not None:
             ended = f"{self.ended} of {len(self._tasks)} workers have ended"

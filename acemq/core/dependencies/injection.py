@@ -12,7 +12,9 @@ from types import CoroutineType
 from typing import Any, TypeAlias
 
 from acemq._util.aio.no_loop import run_at_once
+from acemq._util.inspection import is_async
 from acemq.core.ack import Ack, Verdict
+from acemq.core.dependencies.left_work import prepare_for_left_work, with_left_work
 from acemq.core.dependencies.loop_task import LoopTask
 from acemq.core.dependencies.overrides import OVERRIDES
 from acemq.core.dependencies.plan import Arguments, DependencyCall, DependencyPlan, Planner
@@ -40,6 +42,8 @@ class Injection:
         self._parameters = tuple(parameters)
         self._supplied = supplied
         self.declared_plan = Planner(function, self._parameters, supplied, overridden=False).plan
+        if is_async(function):
+            prepare_for_left_work()
 
     def current_plan(self) -> DependencyPlan:
         """Return the plan of the next run, with the dependencies that a test has replaced."""
@@ -67,6 +71,7 @@ class Injection:
         if plan is None:
             plan = self.current_plan() if OVERRIDES else self.declared_plan
         entered: list[tuple[DependencyCall, Any]] = []
+        yielded: list[object] = []
         result: Any = None
         error: BaseException | None = None
         refusal: BaseException | None = None
@@ -92,10 +97,12 @@ class Injection:
                 values.append(value)
                 if generator is not None:
                     entered.append((each, generator))
+                    yielded.append(value)
             if task is not None:
                 succeeded(values[0], None)  # raises if the set-up has outlasted the run; nothing cancels a thread
             result = call(*first, **_named(plan.arguments, values))
             if _is_coroutine(result) or _is_awaitable(result):
+                result = with_left_work(result, yielded, is_success) if yielded else result
                 result = await result if task is None else task.wait_for(result)
             if entered and not succeeded(values[0], result):
                 error = refusal = AcemqError(f"the run {_describe_failure(result)}, so its work must not be committed")

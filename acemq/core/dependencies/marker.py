@@ -32,6 +32,11 @@ def Depends(dependency: Callable[..., Any] | None = None, *, use_cache: bool = T
     A dependency can ask for the current `Message`, `Batch`, `UnitOfWork` or `JobContext` by annotation. Generators end
     in the reverse order of their start, and a failed run stays failed even if they swallow its error. Set-up and
     clean-up count towards the time limit. With `process=True`, a task's dependencies are called in the child process.
+
+    An `async` function may fail and leave threads or tasks behind, as after an error in `gather`. The clean-up waits up
+    to 30 s for those that were given its session or connection; after a cancellation, tasks get 3 s. If they have
+    already written through SQLAlchemy, they get an error. Otherwise they can commit, and the retry repeats their work;
+    so let the dependency commit. Await all such work before you return.
     """
     check_switch("use_cache", use_cache)
     return Dependency(dependency, use_cache)

@@ -7,7 +7,6 @@ import inspect
 import logging
 import threading
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from concurrent.futures import Future
 from contextlib import suppress
 from contextvars import Context
 from datetime import datetime, timedelta
@@ -17,6 +16,7 @@ from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, cast
 
 from acemq._util.aio import shield_from_anyio, shielded, start_eagerly
 from acemq._util.aio.run_scope import run_scope
+from acemq._util.aio.started_work import STARTED_WORK, StartedWork
 from acemq._util.inspection import has_sqlalchemy
 from acemq.core.ack import Ack
 from acemq.core.clock import Timer, sleep
@@ -51,8 +51,7 @@ from acemq.jobs.worker.late_steps import LateSteps
 from acemq.jobs.worker.plain_context import PlainContext
 from acemq.jobs.worker.step_dependencies import connections_in
 from acemq.jobs.worker.versions import take_over
-from acemq.jobs.worker.workflow.branches import HANDLER_CALL, Branches, Suspended, is_suspension
-from acemq.jobs.worker.workflow.steps import RUNNING_STEP
+from acemq.jobs.worker.workflow.branches import HANDLER_CALL, Branches, Suspended, is_suspension, note_branch
 from acemq.jobs.worker.workflow.workflow import Workflow
 
 if TYPE_CHECKING:
@@ -134,11 +133,11 @@ class JobRun:
     _task: asyncio.Task[None] | None = None
     _thread: asyncio.Future[object] | None = None
     _left: asyncio.Future[object] | None = None
-    _executor_calls: set[Future[None]] | frozenset[Future[None]] = frozenset()
     _timer: Timer | None = None
 
     def __init__(self, worker: WorkerContext, job: FetchedJob, task: Task[..., Any], now: float, on_end: OnEnd) -> None:
         self._worker, self.job, self.task, self._on_end = worker, job, task, on_end
+        self._started = StartedWork(on_task=note_branch)
         self.renewed_at = now
         """The moment before the last call that began or renewed its lease, by the worker's clock."""
 
@@ -188,6 +187,13 @@ class JobRun:
         if self._task is not None and self._thread is None and not self._worker.loop_ends:
             self._task.cancel()
 
+    def end_if_only_cleanup_remains(self) -> None:
+        """A stopping worker gives such a job back. Its dependencies stay open for the threads and tasks."""
+        steps = self._workflow.steps.running if self._workflow else []
+        only_waits = self._started.waiters and all(step.started.waiters for step in steps)
+        if only_waits and self.cancelled is CancelReason.SHUTDOWN and self._thread is None:
+            self._end(asyncio.CancelledError())
+
     def leave(self) -> None:
         """Ignore the handler from now on."""
         self.ended_at = self._worker.clock.monotonic()
@@ -217,6 +223,7 @@ class JobRun:
     async def _run(self, left_jobs: LeftJobs) -> None:
         self._has_entered = True
         kind = JobContext if self.task.is_async else PlainContext
+        STARTED_WORK.set(self._started)
         CURRENT_JOB.set(context := kind(self.job, self, self._worker.clock.now()))
         try:
             if self.cancelled is not None:
@@ -250,22 +257,13 @@ class JobRun:
             await self.wait_for_threads()
         return result
 
-    def follow(self, end: Future[None]) -> None:
-        """Note a call that the handler has left to a thread pool."""
-        calls: set[Future[None]] = vars(self).setdefault("_executor_calls", set())
-        calls.add(end)
-        end.add_done_callback(calls.discard)
-        if (step := RUNNING_STEP.get()) is not None:
-            step.outermost.thread_calls.add(end)
-            end.add_done_callback(step.outermost.thread_calls.discard)
-
     async def wait_for_threads(self) -> None:
         """Wait for the calls in thread pools that a cancellation has left running. A retry would run beside them."""
-        for end in self._executor_calls.copy():
-            while not self.is_over and not end.done():
+        for call in self._started.calls.copy():
+            while not self.is_over and not call.end.done():
                 self._left = self._worker.loop.create_future()
                 with suppress(asyncio.CancelledError), shield_from_anyio():  # the run has the reason
-                    await asyncio.wait((asyncio.wrap_future(end), self._left), return_when="FIRST_COMPLETED")
+                    await asyncio.wait((asyncio.wrap_future(call.end), self._left), return_when="FIRST_COMPLETED")
 
     @property
     def is_suspended(self) -> bool:

@@ -6,14 +6,13 @@ import asyncio
 from collections.abc import Callable
 from contextlib import ExitStack
 
-from acemq.jobs.worker.executors import follow_executor_calls
-from acemq.jobs.worker.workflow.branches import follow_new_tasks
+from acemq._util.aio.started_work import follow_started_work
 from acemq.jobs.worker.workflow.timers import follow_timers
 
 
 def follow_handlers(loop: asyncio.AbstractEventLoop) -> Callable[[], None]:
     """Make the loop tell each run of its handler's threads, tasks and timers. Returns a function that ends this."""
     ends = ExitStack()
-    for follow in (follow_executor_calls, follow_new_tasks, follow_timers):
+    for follow in (follow_started_work, follow_timers):
         ends.callback(follow(loop))
     return ends.close

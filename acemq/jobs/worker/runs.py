@@ -334,6 +334,8 @@ class Runs:
 
     def leave(self) -> tuple[str, ...]:
         """Give up the handlers that still run, so that they can write nothing. Returns the ids of their jobs."""
+        for run in self.unfinished():
+            run.end_if_only_cleanup_remains()
         left = [run for run in self.unfinished() if run.has_begun]
         for run in left:
             run.leave()

@@ -52,13 +52,13 @@ class StepDependencies:
         """The sessions and connections among the dependencies and their attributes."""
         return connections_in(self._run.dependencies)
 
-    def _yielded(self) -> list[object]:
+    def yielded(self) -> list[object]:
         injection = self._run.task.arguments.dependencies
         positions = injection.current_plan().with_cleanup() if injection else ()
         return [each for at, each in enumerate(self._run.dependencies) if at in positions]
 
     def yielded_connections(self) -> list[object]:
-        return connections_in(self._yielded())
+        return connections_in(self.yielded())
 
     @property
     def failed_steps(self) -> list[Step]:
@@ -66,12 +66,12 @@ class StepDependencies:
 
     def sessions_in_use(self, running: Sequence[Step]) -> set[object]:
         """A failed step may have left a thread running, and sqlite3 crashes if it is closed during a statement."""
-        users = [*running, *(step for step in self.failed_steps if step.thread_calls)]
+        users = [*running, *(step for step in self.failed_steps if step.started.calls)]
         return {each for step in users for each in step.used_sessions.copy()}
 
     def is_given_to(self, step: Step) -> bool:
         """Whether the call of the step leads to something that the cleanup may close."""
-        yielded = [each for each in self._yielded() if each is not None]
+        yielded = [each for each in self.yielded() if each is not None]
         within = [each for each in _with_attributes(yielded) if is_connection(each) or is_stateless_client(each)]
         return not {*map(id, yielded + within)}.isdisjoint(map(id, _with_attributes(_inputs_of(step))))
 
@@ -107,7 +107,7 @@ class StepDependencies:
         if step.has_siblings:
             self._unfinished.add(step)
         if step.retry is not None and step.has_siblings:
-            step.snapshot = DependencySnapshot(self._run.dependencies, self._yielded())
+            step.snapshot = DependencySnapshot(self._run.dependencies, self.yielded())
         return self._open_writes().watching(step) if has_sqlalchemy() else nullcontext()
 
     def _pass_sessions_to(self, step: Step) -> None:
@@ -136,7 +136,7 @@ class StepDependencies:
 
     def note_failure(self, step: Step) -> None:
         """If the step has rolled back, a later transaction on its connection is not its own."""
-        if step in self._unfinished and not step.thread_calls:
+        if step in self._unfinished and not step.started.calls:
             used = [each for each in self.yielded_connections() if _may_have_used(step, each)]
             if all(self._is_idle(each) and not is_in_transaction(each) for each in used):
                 self._unfinished.discard(step)

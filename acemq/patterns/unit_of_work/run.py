@@ -20,6 +20,7 @@ from acemq.core.consuming import (
     is_accepted,
 )
 from acemq.core.dependencies import DependencyPlan, Succeeded
+from acemq.core.dependencies.left_work import with_left_work
 from acemq.core.message import Message
 from acemq.errors import FatalError
 from acemq.patterns.unit_of_work.function import UNIT, OnceFunction
@@ -181,7 +182,8 @@ class OnceRun:
         others = self._work.others
         others.add_dependencies(self._values)
         try:
-            answer = await self._function.call(self.claimed, self._values[UNIT], **dependencies)
+            call = self._function.call(self.claimed, self._values[UNIT], **dependencies)
+            answer = await (with_left_work(call, self._values, is_accepted) if self._function.is_async else call)
         except BaseException:
             others.end()
             raise

@@ -1,8 +1,4 @@
-"""The tasks of one call of a handler, and how a suspension ends them.
-
-asyncio does not say which tasks a task has started, so a worker wraps the event loop's `create_task` while it runs.
-Outside of jobs that changes nothing.
-"""
+"""The tasks of one call of a handler, and how a suspension ends them."""
 
 from __future__ import annotations
 
@@ -15,7 +11,6 @@ from hashlib import blake2b
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 
-from acemq._util.aio.loop_methods import wrap_method
 from acemq.core.reasons import flatten_errors
 from acemq.jobs.context import CURRENT_JOB, run_of
 
@@ -41,16 +36,9 @@ def is_suspension(error: BaseException) -> bool:
     return all(isinstance(each, Suspended | asyncio.CancelledError) for each in flatten_errors(error))
 
 
-def follow_new_tasks(loop: asyncio.AbstractEventLoop) -> Callable[[], None]:
-    """Make the loop tell each run of the tasks that its handler starts. Returns a function that ends this."""
-    return wrap_method(loop, "create_task", _create_task)
-
-
-def _create_task(create: Callable[..., AnyTask], /, *args: Any, **options: Any) -> AnyTask:
-    task = create(*args, **options)
-    if CURRENT_JOB.get() is not None and (branches := current_branches()) is not None:
+def note_branch(task: AnyTask) -> None:
+    if (branches := current_branches()) is not None:
         branches.note_new(task)
-    return task
 
 
 def current_branches() -> Branches | None:

@@ -20,7 +20,9 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._util.aio import shield_from_anyio, wait_until_done
+from acemq._util.aio.started_work import STARTED_WORK, StartedWork
 from acemq._util.inspection import has_sqlalchemy, is_async
+from acemq.core.dependencies.left_work import with_left_work
 from acemq.core.reasons import is_unanswered
 from acemq.core.retry import RetryPolicy
 from acemq.errors import AcemqError, FatalError, HandlerTypeError, JobError, JobStoppedError, UnreadableResultError
@@ -98,8 +100,8 @@ class Step(WorkflowCall):
     locking_connections: WeakSet[Connection] = field(default_factory=WeakSet["Connection"])
     """It has written or locked rows through these, while other branches ran."""
     statements: dict[Connection, RunningStatement] = field(default_factory=dict["Connection", "RunningStatement"])
-    thread_calls: set[Future[None]] = field(default_factory=set[Future[None]])
-    """Its calls that still run in a thread pool. They may outlast its failure."""
+    started: StartedWork = field(default_factory=lambda: StartedWork(STARTED_WORK.get()))
+    """It has the step's calls in thread pools, which may outlast a failure."""
     snapshot: DependencySnapshot | None = None
     """The dependencies before its current attempt, if it may be retried beside other steps."""
     has_siblings: bool = False
@@ -275,6 +277,7 @@ class Steps:
     @contextmanager
     def within(self, step: Step) -> Generator[None]:
         token = RUNNING_STEP.set(step)
+        work_token = STARTED_WORK.set(step.started)
         step.is_running = True
         self._returns[step] = Future()
         try:
@@ -289,6 +292,7 @@ class Steps:
             if self._run.dependencies:
                 with suppress(RuntimeError):  # The event loop has ended.
                     self._worker.loop.call_soon_threadsafe(self._note_return)
+            STARTED_WORK.reset(work_token)
             RUNNING_STEP.reset(token)
 
     def _note_return(self) -> None:
@@ -303,7 +307,10 @@ class Steps:
             with self.within(step):
                 returned = step.call() if is_async(step.call) else await self._call_in_thread(step)
                 # A lambda or a plain decorator around an `async def` has not done the work yet.
-                return CallOutcome(await returned if inspect.isawaitable(returned) else returned)
+                if inspect.isawaitable(returned):
+                    yielded = self.dependencies.yielded()
+                    returned = await (with_left_work(returned, yielded) if yielded else returned)
+                return CallOutcome(returned)
         except Exception as error:
             return CallOutcome(error=error)
 

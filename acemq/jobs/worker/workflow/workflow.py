@@ -10,6 +10,7 @@ from concurrent import futures
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
+from acemq._util.aio.started_work import STARTED_WORK
 from acemq.core.dependencies import is_success
 from acemq.core.retry import RetryPolicy
 from acemq.errors import FatalError, JobError, JobStoppedError, LeaseLostError
@@ -86,6 +87,8 @@ class Workflow:
         if self._run.transaction is not None:
             raise FatalError(f"{what} comes after finish_in(), which has ended the job; call that last")
         self.turns.follow_timers()
+        if (work := STARTED_WORK.get()) is not None:
+            work.has_steps = True
         try:
             await self.journal.read()
         except asyncio.CancelledError:

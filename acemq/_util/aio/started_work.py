@@ -1,0 +1,135 @@
+"""Follows the tasks that a handler starts, and its calls in thread pools, as by `asyncio.to_thread`.
+
+Both go on when the handler ends, and asyncio does not say whose they are. So workers and consumers wrap the event
+loop's `create_task` and `run_in_executor`. Outside of handlers that changes nothing.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+import sys
+import threading
+from collections.abc import Callable, Generator
+from concurrent.futures import Executor, Future, ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
+from contextvars import ContextVar
+from functools import partial
+from typing import Any, TypeAlias
+from weakref import WeakSet
+
+from acemq._util.aio.loop_methods import wrap_method
+
+OnTask: TypeAlias = Callable[[asyncio.Task[Any]], None]
+
+STARTED_WORK: ContextVar[StartedWork | None] = ContextVar("acemq_started_work", default=None)
+
+
+class StartedWork:
+    """The work that one job, handler or step has started."""
+
+    tasks: WeakSet[asyncio.Task[Any]] | None = None
+    has_steps = False
+    """Its tasks are the branches of a workflow, which has its own rules for them."""
+    loop_thread: int | None = None
+    """This is set if the cleanup of dependencies follows."""
+    waiters = 0
+    """So many handlers and steps within it have ended, and only wait for their work."""
+
+    def __init__(self, outer: StartedWork | None = None, on_task: OnTask | None = None) -> None:
+        self._outer = outer
+        self._on_task: OnTask | None = on_task if outer is None else outer._on_task
+        self.calls: set[PoolCall] = set()
+        """The unfinished calls, also those of inner handlers and steps."""
+
+    def with_outer(self) -> list[StartedWork]:
+        return [self] if self._outer is None else [self, *self._outer.with_outer()]
+
+    @contextmanager
+    def awaited(self) -> Generator[None]:
+        for each in self.with_outer():
+            each.waiters += 1
+        try:
+            yield
+        finally:
+            for each in self.with_outer():
+                each.waiters -= 1
+
+    def add_task(self, task: asyncio.Task[Any]) -> None:
+        if self.tasks is None:
+            self.tasks = WeakSet()
+        self.tasks.add(task)
+        if self._on_task is not None:
+            self._on_task(task)
+
+
+class PoolCall:
+    def __init__(self, work: StartedWork, function: Callable[[], object]) -> None:
+        self._work = work
+        self.function = function
+        self.end: Future[None] = Future()
+        self._thread = 0
+        for each in work.with_outer():
+            each.calls.add(self)
+
+    def done(self) -> bool:
+        return self.end.done()
+
+    def is_within(self, package: str) -> bool:
+        """Whether its thread is now in a function of this package."""
+        frame = sys._current_frames().get(self._thread)  # pyright: ignore[reportPrivateUsage]
+        while frame is not None and not str(frame.f_globals.get("__name__")).startswith(f"{package}."):
+            frame = frame.f_back
+        return frame is not None
+
+    def run(self) -> object:
+        if not self.end.set_running_or_notify_cancel():
+            return None
+        self._thread = threading.get_ident()
+        token = STARTED_WORK.set(self._work)  # `run_in_executor` passes no context on.
+        try:
+            return self.function()
+        finally:
+            STARTED_WORK.reset(token)
+            self._forget()
+            self.end.set_result(None)
+
+    def drop_unless_begun(self, *_: object) -> None:
+        if self.end.cancel():
+            self._forget()
+
+    def _forget(self) -> None:
+        for each in self._work.with_outer():
+            each.calls.discard(self)
+
+
+def follow_started_work(loop: asyncio.AbstractEventLoop) -> Callable[[], None]:
+    """Make the loop add tasks and calls to `STARTED_WORK`. Returns a function that ends this."""
+    ends = ExitStack()
+    ends.callback(wrap_method(loop, "create_task", _create_task))
+    ends.callback(wrap_method(loop, "run_in_executor", _run_in_executor))
+    return ends.close
+
+
+def _create_task(create: Callable[..., asyncio.Task[Any]], /, *args: Any, **options: Any) -> asyncio.Task[Any]:
+    task = create(*args, **options)
+    if (work := STARTED_WORK.get()) is not None:
+        work.add_task(task)
+    return task
+
+
+def _run_in_executor(
+    submit: Callable[..., asyncio.Future[Any]], executor: Executor | None, func: Callable[..., Any], *args: Any
+) -> asyncio.Future[Any]:
+    work = STARTED_WORK.get()
+    # The look-up of a host has no effect, and other executors may pickle the function.
+    if work is None or func is socket.getaddrinfo or not isinstance(executor, ThreadPoolExecutor | None):
+        return submit(executor, func, *args)
+    call = PoolCall(work, partial(func, *args))
+    try:
+        outcome = submit(executor, call.run)
+    except BaseException:
+        call.drop_unless_begun()
+        raise
+    outcome.add_done_callback(call.drop_unless_begun)
+    return outcome

@@ -1,0 +1,84 @@
+"""Refuses a SQLAlchemy session to the threads and tasks that a failed handler or step has left behind.
+
+Its writes are to be rolled back, as the retry repeats them. A session without writes stays usable: its commit may tell
+the retry that a payment was made.
+"""
+
+from __future__ import annotations
+
+import re
+import threading
+from contextlib import suppress
+from typing import Any
+from weakref import WeakKeyDictionary, WeakSet, ref
+
+from sqlalchemy import Connection, event
+from sqlalchemy.orm import ORMExecuteState, Session, SessionTransaction, SessionTransactionOrigin
+
+from acemq._util.aio.started_work import STARTED_WORK, StartedWork
+from acemq.errors import AcemqError
+
+_READ = re.compile(r"\s*select\b", re.IGNORECASE)
+_TRANSACTIONS: WeakKeyDictionary[Connection, ref[SessionTransaction]] = WeakKeyDictionary()
+_WRITTEN: WeakSet[SessionTransaction] = WeakSet()
+_REFUSED: WeakKeyDictionary[Session | Connection, WeakSet[StartedWork]] = WeakKeyDictionary()
+
+
+def follow_writes() -> None:
+    event.listen(Session, "after_begin", _after_begin)
+
+
+def _after_begin(session: Session, _: object, connection: Connection) -> None:
+    """A listener takes time, so a handler without threads and tasks gets none."""
+    if (work := STARTED_WORK.get()) is None or work.loop_thread is None:
+        return
+    if (work.tasks or work.loop_thread != threading.get_ident()) and (transaction := session.get_transaction()):
+        _TRANSACTIONS[connection] = ref(transaction)
+        event.listen(connection, "before_cursor_execute", _before_statement)
+
+
+def _before_statement(connection: Connection, cursor: object, statement: str, *_: object) -> None:
+    if not _READ.match(statement) and (transaction := _TRANSACTIONS[connection]()):
+        _WRITTEN.add(transaction)
+
+
+def refuse_if_written(session: Any, work: StartedWork) -> None:
+    """A bare connection and a `begin()` block count as written, as neither outlasts the cleanup."""
+    kind: type = type(session)  # pyright: ignore[reportUnknownVariableType]
+    if issubclass(kind, Connection):
+        _REFUSED.setdefault(session, WeakSet()).add(work)
+        event.listen(session, "commit", _before_commit_of_connection)
+    elif issubclass(kind, Session) and _has_written(session):
+        _REFUSED.setdefault(session, WeakSet()).add(work)
+        event.listen(session, "do_orm_execute", _before_execute)
+        for name in ("before_attach", "before_flush", "before_commit"):
+            event.listen(session, name, _raise_if_refused)
+
+
+def _has_written(session: Session) -> bool:
+    if (transaction := session.get_transaction()) is None:
+        return False
+    with suppress(RuntimeError):  # A thread changes the objects just now.
+        is_block = transaction.origin is SessionTransactionOrigin.BEGIN
+        return is_block or transaction in _WRITTEN or bool(session.new or session.dirty or session.deleted)
+    return True
+
+
+def _before_execute(state: ORMExecuteState) -> None:
+    _raise_if_refused(state.session)
+
+
+def _before_commit_of_connection(connection: Connection) -> None:
+    try:
+        _raise_if_refused(connection)
+    except AcemqError:
+        connection.dialect.do_rollback(connection.connection)  # SQLAlchemy sends none after a commit that has raised.
+        raise
+
+
+def _raise_if_refused(session: Session | Connection, *_: object) -> None:
+    if STARTED_WORK.get() in _REFUSED[session]:
+        raise AcemqError(
+            "this transaction is rolled back, as the handler or step that has started this work has failed; "
+            "let it wait for its threads and tasks, or give them sessions of their own"
+        )

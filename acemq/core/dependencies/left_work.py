@@ -1,0 +1,122 @@
+"""Keeps a session open for the threads and tasks that its handler leaves behind, as after an error in `gather`.
+
+If it were closed under them, they would commit half of their work, keep its locks, or crash its driver. The wait has
+an end, as they may hang in a call that has nothing to do with the session.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import threading
+from collections.abc import Awaitable, Callable, Sequence
+from functools import cache
+from typing import Any, TypeAlias, TypeVar
+
+from acemq._util.aio import is_cancelled, shield_from_anyio
+from acemq._util.aio.started_work import STARTED_WORK, PoolCall, StartedWork
+from acemq._util.inspection import has_sqlalchemy
+from acemq.core.dependencies.session_search import SessionSearch
+
+T = TypeVar("T")
+Left: TypeAlias = PoolCall | asyncio.Task[Any]
+
+log = logging.getLogger("acemq")
+
+_WAIT_SECONDS = 30.0
+_CANCELLED_WAIT_SECONDS = 3.0
+"""A job is abandoned 5 s after its cancellation. It waits for its threads anyway, so this limit is for tasks."""
+_LOOK_SECONDS = 0.5
+
+
+def prepare_for_left_work() -> None:
+    """Call this early, as a new listener fails the sessions that are within another listener of that event."""
+    if has_sqlalchemy():
+        _follow_writes()
+
+
+@cache
+def _follow_writes() -> None:
+    from acemq.core.dependencies.left_sessions import follow_writes
+
+    follow_writes()
+
+
+async def with_left_work(
+    call: Awaitable[T], dependencies: Sequence[object], is_success: Callable[[T], bool] = lambda _: True
+) -> T:
+    """Await the call, and return when the dependencies may be cleaned up."""
+    prepare_for_left_work()
+    token = STARTED_WORK.set(work := StartedWork(STARTED_WORK.get()))
+    work.loop_thread = threading.get_ident()
+    try:
+        result = await call
+    except GeneratorExit:  # The garbage collector ends a handler that was left behind.
+        raise
+    except BaseException:
+        STARTED_WORK.reset(token)
+        await _LeftWork(work, dependencies, has_failed=True).finish()
+        raise
+    STARTED_WORK.reset(token)
+    if (has_failed := not is_success(result)) or work.calls:
+        await _LeftWork(work, dependencies, has_failed=has_failed).finish()
+    return result
+
+
+class _LeftWork:
+    """A success waits only for the threads that have the session itself, as any wait can turn it into a timeout."""
+
+    def __init__(self, work: StartedWork, dependencies: Sequence[object], *, has_failed: bool) -> None:
+        self._work, self._has_failed = work, has_failed
+        self._search = SessionSearch(dependencies, only_direct=not has_failed)
+        self._loop = asyncio.get_running_loop()
+        self._began_at = self._loop.time()
+        self._has_warned = False
+        self._cancellation: asyncio.CancelledError | None = None
+
+    async def finish(self) -> None:
+        checked: set[Left] = set()
+        self._refuse_sessions()
+        while self._search.sessions and (unchecked := self._left() - checked):
+            checked |= unchecked
+            for each in unchecked:
+                if self._may_wait_for(each) and self._search.is_given_to(_code_of(each)):
+                    await self._wait_for(each)
+        self._refuse_sessions()
+        if self._cancellation is not None:
+            raise self._cancellation
+
+    def _left(self) -> set[Left]:
+        return {*self._work.calls.copy(), *(self._work.tasks or ())}
+
+    def _may_wait_for(self, left: Left) -> bool:
+        waited = self._loop.time() - self._began_at
+        if left.done():
+            return False
+        if isinstance(left, PoolCall):
+            return waited < _WAIT_SECONDS or left.is_within("sqlalchemy")
+        limit = _CANCELLED_WAIT_SECONDS if is_cancelled() else _WAIT_SECONDS
+        return self._has_failed and not self._work.has_steps and waited < limit
+
+    async def _wait_for(self, left: Left) -> None:
+        end = asyncio.wrap_future(left.end) if isinstance(left, PoolCall) else left
+        with self._work.awaited(), shield_from_anyio():
+            while self._may_wait_for(left):
+                try:
+                    await asyncio.wait([end], timeout=_LOOK_SECONDS)
+                except asyncio.CancelledError as cancellation:
+                    self._cancellation = cancellation
+                if not (left.done() or self._has_warned):
+                    self._has_warned = True
+                    log.warning("a handler or step has ended, but waits for a thread or task that has its session")
+
+    def _refuse_sessions(self) -> None:
+        if self._has_failed and has_sqlalchemy():
+            from acemq.core.dependencies.left_sessions import refuse_if_written
+
+            for each in self._search.sessions:
+                refuse_if_written(each, self._work)
+
+
+def _code_of(left: Left) -> object:
+    return left.function if isinstance(left, PoolCall) else left.get_coro()

@@ -1,0 +1,73 @@
+"""Finds the sessions among dependencies, and tells whether a call or coroutine was given one.
+
+Here a session is anything with a transaction: also a connection, or a unit of work.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Iterable
+from contextlib import suppress
+from contextvars import copy_context
+
+from acemq._util.object_parts import is_constant, parts_of
+
+_MAX_ITEMS = 10
+_MAX_PARTS = 200
+_LIBRARIES = ("acemq.", "aiosqlite.", "asyncio.", "logging", "sqlalchemy.", "uvloop")
+"""Beyond their own attributes, the objects of these packages lead to the sessions of others."""
+
+
+class SessionSearch:
+    def __init__(self, dependencies: Iterable[object], *, only_direct: bool) -> None:
+        """With `only_direct`, a call must have the session as an argument or enclosed variable."""
+        self._only_direct = only_direct
+        self._in_context = list(filter(_is_session, copy_context().values()))
+        self.sessions = list(filter(_is_session, _nearest([*dependencies, *self._in_context], _parts_of).values()))
+        self._without_session: dict[int, object] = {}
+        """Thousands of calls may share one large client."""
+
+    def is_given_to(self, code: object) -> bool:
+        inputs = _nearest([code], _arguments_of if self._only_direct else _parts_of, self._without_session)
+        if any(id(each) in inputs for each in self.sessions):
+            return True
+        if not self._only_direct and (self._in_context or any(map(_is_state_of_row, inputs.values()))):
+            return True
+        self._without_session |= inputs
+        return False
+
+
+def _nearest(
+    values: Iterable[object], parts: Callable[[object], list[object]], known: Container[int] = ()
+) -> dict[int, object]:
+    """Return by id the values and the nearest objects that they lead to."""
+    queue = list(values)
+    found = {id(each): each for each in queue}
+    for value in queue:
+        if len(found) >= _MAX_PARTS:
+            break
+        with suppress(RuntimeError, TypeError):  # A thread changes the object, or its class has no hash.
+            for each in parts(value):
+                if not (id(each) in found or id(each) in known or is_constant(each)):
+                    found[id(each)] = each
+                    queue.append(each)
+    return found
+
+
+def _arguments_of(value: object) -> list[object]:
+    return _parts_of(value) if callable(value) else []
+
+
+def _parts_of(value: object) -> list[object]:
+    parts = parts_of(value, _MAX_ITEMS)
+    return list(filter(_is_session, parts)) if str(type(value).__module__).startswith(_LIBRARIES) else parts
+
+
+def _is_session(value: object) -> bool:
+    """asyncpg has no `rollback`."""
+    members = map(vars, type(value).__mro__)
+    return any(callable(each.get("rollback")) or "is_in_transaction" in each for each in members)
+
+
+def _is_state_of_row(value: object) -> bool:
+    """A row of SQLAlchemy knows its session only by a number."""
+    return type(value).__name__ == "InstanceState"

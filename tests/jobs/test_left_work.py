@@ -1,0 +1,301 @@
+"""A session that an `async` handler has passed to a thread or task, and then left behind."""
+
+import asyncio
+import sqlite3
+import threading
+from contextlib import closing, contextmanager, suppress
+from contextvars import ContextVar
+from types import SimpleNamespace
+
+import anyio
+import pytest
+from asgiref.sync import sync_to_async
+from sqlalchemy import create_engine, event, select, text
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.orm import Session
+
+from acemq import AcemqError, Ack, App, Depends, JobContext, Jobs, MemoryJobStore, RetryPolicy, Topology, connect
+from acemq.core.dependencies import left_work
+from tests.jobs.test_steps_left_running import Entry
+from tests.waiting import LIMIT_SECONDS, until
+
+TWICE = RetryPolicy.fixed(2, 0)
+WHOLE = ["debit", "credit"]
+CURRENT = ContextVar("session")
+
+
+class Ledger:
+    """Its first transfer pauses after the debit, until acemq waits for it or closes its session."""
+
+    def __init__(self, engine, caplog):
+        self.engine, self._caplog = engine, caplog
+        self.open = lambda: Session(engine)
+        self.has_debited, self.go_on = threading.Event(), threading.Event()
+        self.cleanups = self.transfers = 0
+
+    def session(self):
+        try:
+            with closing(self.open()) as session:
+                yield session
+                session.commit()
+        finally:
+            self.cleanups += 1
+            self.go_on.set()
+
+    def transfer(self, session, commits=True):
+        as_statement = str if isinstance(session, sqlite3.Connection) else text
+        try:
+            session.execute(as_statement("INSERT INTO entries (side) VALUES ('debit')"))
+            self.has_debited.set()
+            self.go_on.wait(LIMIT_SECONDS)
+            session.execute(as_statement("INSERT INTO entries (side) VALUES ('credit')"))
+            if commits:
+                session.commit()
+        finally:
+            self.transfers += 1
+
+    async def time_out_once(self, work):
+        work = asyncio.ensure_future(work)
+        await until(self.has_debited.is_set)
+        await asyncio.wait_for(work, None if self.go_on.is_set() else 0)
+
+    @property
+    def is_awaited(self):
+        return "waits for a thread or task" in self._caplog.text
+
+    async def entries_after(self, runs):
+        await until(lambda: self.cleanups or self.is_awaited)
+        self.go_on.set()
+        await until(lambda: self.cleanups == self.transfers == runs)
+        with self.engine.connect() as connection:
+            return connection.scalars(text("SELECT side FROM entries")).all()
+
+
+@pytest.fixture
+def ledger(tmp_path, caplog, monkeypatch):
+    monkeypatch.setattr(left_work, "_LOOK_SECONDS", 0.01)
+    engine = create_engine(f"sqlite:///{tmp_path}/books.db", connect_args={"timeout": LIMIT_SECONDS})
+    with engine.begin() as connection:
+        connection.execute(text("CREATE TABLE entries (side text, cents int)"))
+    ledger = Ledger(engine, caplog)
+    yield ledger
+    ledger.go_on.set()
+    engine.dispose()
+
+
+@pytest.fixture
+def jobs():
+    return Jobs(MemoryJobStore())
+
+
+def by_context(call, session):
+    CURRENT.set(session)
+    return asyncio.to_thread(lambda: call(CURRENT.get()))
+
+
+def in_repository(call, session):
+    service = SimpleNamespace(repository=SimpleNamespace(session=session))
+    return sync_to_async(lambda: call(service.repository.session), thread_sensitive=False)()
+
+
+def in_executor(call, session):
+    return asyncio.get_running_loop().run_in_executor(None, call, session)
+
+
+def by_anyio(call, session):
+    return anyio.to_thread.run_sync(call, session, abandon_on_cancel=True)
+
+
+@pytest.mark.parametrize("in_thread", [asyncio.to_thread, by_context, in_repository, in_executor, by_anyio])
+@pytest.mark.parametrize("kind", ["session", "connection"])
+async def test_a_message_is_booked_whole_and_once(ledger, kind, in_thread):
+    if kind == "connection":
+        ledger.open = ledger.engine.connect
+
+    async def handler(order: str, session=Depends(ledger.session)):
+        await ledger.time_out_once(in_thread(ledger.transfer, session))
+
+    async with connect("memory://") as mq:
+        await mq.declare(Topology().queue("orders", dead_letter=True))
+        await mq.send("orders", "o-1")
+        async with mq.consume("orders", str, handler, retry=TWICE):
+            assert await ledger.entries_after(runs=2) == WHOLE
+
+
+async def test_the_handler_rolls_back_only_after_the_thread_of_its_step(jobs, ledger):
+    async def pay(session):
+        await ledger.time_out_once(asyncio.to_thread(ledger.transfer, session, commits=False))
+
+    @jobs.task("t")
+    async def task(job: JobContext, session=Depends(ledger.session)):
+        try:
+            await job.step("pay", pay, session)
+        except TimeoutError:
+            session.rollback()
+
+    async with jobs, jobs.work("default"):
+        await task.enqueue()
+        assert await ledger.entries_after(runs=1) == []
+
+
+@pytest.mark.parametrize("kind", ["session", "driver"])
+async def test_a_handler_that_catches_its_timeout_commits_all_of_the_work(jobs, ledger, kind):
+    if kind == "driver":
+        ledger.open = lambda: sqlite3.connect(ledger.engine.url.database, check_same_thread=False)
+
+    def transfer(session):
+        with session.begin() if kind == "session" else session:
+            ledger.transfer(session, commits=False)
+
+    @jobs.task("t")
+    async def task(session=Depends(ledger.session)):
+        with suppress(TimeoutError):
+            await ledger.time_out_once(asyncio.to_thread(transfer, session))
+
+    async with jobs, jobs.work("default"):
+        await task.enqueue()
+        assert await ledger.entries_after(runs=1) == WHOLE
+
+
+async def test_a_returned_failure_stops_the_commit_in_a_session_of_the_context(jobs, ledger):
+    def ambient():
+        with contextmanager(ledger.session)() as session:
+            CURRENT.set(session)
+            yield
+
+    @jobs.task("t", retry=TWICE)
+    async def task(ambient=Depends(ambient)):
+        try:
+            await ledger.time_out_once(asyncio.to_thread(ledger.transfer, CURRENT.get()))
+        except TimeoutError:
+            return Ack.retry()
+
+    async with jobs, jobs.work("default"):
+        await task.enqueue()
+        assert await ledger.entries_after(runs=2) == WHOLE
+
+
+@pytest.mark.parametrize("earlier", ["nothing", "read", "begin and read", "add", "read and add"])
+async def test_a_thread_may_record_its_payment_if_the_rollback_takes_nothing_from_it(jobs, ledger, earlier):
+    def pay(session):
+        if "begin" in earlier:
+            session.begin()
+        if "read" in earlier:
+            session.execute(select(1))
+        if "add" in earlier:
+            session.add(Entry(cents=5))
+        ledger.has_debited.set()
+        ledger.go_on.wait(LIMIT_SECONDS)
+        ledger.transfer(session)
+
+    @jobs.task("t", retry=RetryPolicy.none())
+    async def task(session=Depends(ledger.session)):
+        await ledger.time_out_once(asyncio.to_thread(pay, session))
+
+    async with jobs, jobs.work("default"):
+        await task.enqueue()
+        assert await ledger.entries_after(runs=1) == (WHOLE if earlier in ("nothing", "read") else [])
+
+
+@pytest.mark.parametrize("handler", ["with dependency", "once"])
+@pytest.mark.parametrize("debits", ["before the failure", "after it"])
+async def test_the_session_outlasts_a_task_that_gather_leaves_behind(ledger, handler, debits):
+    engine = create_async_engine(ledger.engine.url.set(drivername="sqlite+aiosqlite"))
+    app, events = App("memory://", name="books", database=engine), []
+    app.declare(Topology().queue("orders", dead_letter=True))
+
+    async def database():
+        async with AsyncSession(engine) as session:
+            yield session
+
+    async def transfer(session):
+        try:
+            await session.execute(
+                text("SELECT 1" if debits == "after it" else "INSERT INTO entries VALUES ('debit', 5)")
+            )
+            event.listen(session.sync_session, "after_transaction_end", lambda *_: events.append("rolled back"))
+            ledger.has_debited.set()
+            await until(lambda: events or ledger.is_awaited)
+            await session.execute(text("INSERT INTO entries VALUES ('credit', 5)"))
+            events.append("written")
+        except AcemqError:
+            events.append("refused")
+
+    async def mail():
+        await until(ledger.has_debited.is_set)
+        raise OSError("the mail server did not answer")
+
+    async def with_dependency(order: str, session=Depends(database)):
+        await asyncio.gather(transfer(session), mail())
+
+    @app.once()
+    async def once(order: str, unit):
+        await asyncio.gather(transfer(unit.session), mail())
+
+    app.consume("orders", str, retry=RetryPolicy.none())(once if handler == "once" else with_dependency)
+    await app.create_tables()
+    async with app.lifespan():
+        await app.mq.send("orders", "o-1")
+        await until(lambda: len(events) >= 2)
+    await engine.dispose()
+    assert events[1] == "rolled back"
+    if handler != "once":
+        assert events[0] == ("written" if debits == "after it" else "refused")
+
+
+@pytest.mark.parametrize("has_failed", [False, True])
+async def test_a_thread_that_may_have_a_driver_delays_only_a_failure_and_not_for_ever(
+    jobs, ledger, caplog, monkeypatch, has_failed
+):
+    monkeypatch.setattr(left_work, "_WAIT_SECONDS", 0.5)
+    ledger.open = lambda: sqlite3.connect(":memory:")
+
+    def ask(service):
+        ledger.has_debited.set()
+        ledger.go_on.wait()
+
+    @jobs.task("t", retry=RetryPolicy.none())
+    async def task(connection=Depends(ledger.session)):
+        with suppress(() if has_failed else TimeoutError):
+            await ledger.time_out_once(asyncio.to_thread(ask, SimpleNamespace(run=connection.cursor().execute)))
+
+    async with jobs, jobs.work("default"):
+        await task.enqueue()
+        await until(lambda: ledger.cleanups)
+    assert ("waits for a thread" in caplog.text) == has_failed
+
+
+@pytest.mark.parametrize("shape", ["handler", "step", "beside a plain step"])
+async def test_a_stop_gives_the_job_back_and_commits_nothing(jobs, ledger, shape):
+    async def pay(session):
+        await asyncio.to_thread(ledger.transfer, session)
+
+    @jobs.task("t")
+    async def task(job: JobContext, session=Depends(ledger.session)):
+        others = [job.step("mail", ledger.go_on.wait, LIMIT_SECONDS)] if shape == "beside a plain step" else []
+        await asyncio.gather(*others, pay(session) if shape == "handler" else job.step("pay", pay, session))
+
+    async with jobs, jobs.work("default") as worker:
+        handle = await task.enqueue()
+        await until(ledger.has_debited.is_set)
+        stop = await worker.close(0)
+        assert stop.abandoned == ((handle.id,) if shape == "beside a plain step" else ())
+        assert await ledger.entries_after(runs=1) == []
+        assert (await handle.get()).state == ("running" if stop.abandoned else "pending")
+
+
+async def test_no_other_thread_delays_the_cleanup(jobs, ledger, caplog):
+    def render(*_):
+        ledger.has_debited.set()
+        ledger.go_on.wait(LIMIT_SECONDS)
+
+    @jobs.task("t", retry=RetryPolicy.none())
+    async def task(job: JobContext, session=Depends(ledger.session)):
+        session.execute(text("SELECT 1"))
+        await ledger.time_out_once(asyncio.to_thread(render, job, ledger.engine))
+
+    async with jobs, jobs.work("default"):
+        await task.enqueue()
+        await until(lambda: ledger.cleanups or "waits for a thread" in caplog.text)
+        ledger.go_on.set()
+    assert "waits for a thread" not in caplog.text
