@@ -14,8 +14,21 @@ from sqlalchemy import create_engine, event, select, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
 
-from acemq import AcemqError, Ack, App, Depends, JobContext, Jobs, MemoryJobStore, RetryPolicy, Topology, connect
+from acemq import (
+    AcemqError,
+    Ack,
+    App,
+    Depends,
+    FatalError,
+    JobContext,
+    Jobs,
+    MemoryJobStore,
+    RetryPolicy,
+    Topology,
+    connect,
+)
 from acemq.core.dependencies import left_work
+from tests.jobs.cluster import end_of
 from tests.jobs.test_steps_left_running import Entry
 from tests.waiting import LIMIT_SECONDS, until
 
@@ -226,6 +239,7 @@ async def test_the_session_outlasts_a_task_that_gather_leaves_behind(ledger, han
         raise OSError("the mail server did not answer")
 
     async def with_dependency(order: str, session=Depends(database)):
+        await session.execute(select(1))
         await asyncio.gather(transfer(session), mail())
 
     @app.once()
@@ -238,9 +252,8 @@ async def test_the_session_outlasts_a_task_that_gather_leaves_behind(ledger, han
         await app.mq.send("orders", "o-1")
         await until(lambda: len(events) >= 2)
     await engine.dispose()
-    assert events[1] == "rolled back"
-    if handler != "once":
-        assert events[0] == ("written" if debits == "after it" else "refused")
+    is_refused = handler != "once" and debits == "before the failure"  # Under `once`, no task can commit.
+    assert events == ["refused" if is_refused else "written", "rolled back"]
 
 
 @pytest.mark.parametrize("has_failed", [False, True])
@@ -299,3 +312,64 @@ async def test_no_other_thread_delays_the_cleanup(jobs, ledger, caplog):
         await until(lambda: ledger.cleanups or "waits for a thread" in caplog.text)
         ledger.go_on.set()
     assert "waits for a thread" not in caplog.text
+
+
+async def test_a_thread_that_outlasts_the_wait_is_refused_and_not_awaited_again(jobs, ledger, caplog, monkeypatch):
+    monkeypatch.setattr(left_work, "_WAIT_SECONDS", 0.5)
+
+    def pay(row):
+        ledger.has_debited.set()
+        ledger.go_on.wait(LIMIT_SECONDS)
+        ledger.transfer(CURRENT.get()[0])
+
+    async def step():
+        await ledger.time_out_once(asyncio.to_thread(pay, Entry(cents=5)))
+
+    @jobs.task("t", retry=RetryPolicy.none())
+    async def task(job: JobContext, session=Depends(ledger.session)):
+        CURRENT.set([session])
+        await job.step("pay", step)
+
+    async with jobs, jobs.work("default"):
+        await task.enqueue()
+        await until(lambda: ledger.cleanups)
+        assert await ledger.entries_after(runs=1) == []
+    assert caplog.text.count("waits for a thread") == 1
+
+
+@pytest.mark.parametrize("receiver", ["job", "message"])
+async def test_the_wait_turns_no_fatal_error_into_a_timeout(jobs, ledger, receiver):
+    tasks, errors = [], []
+
+    def database():
+        try:
+            yield Session()
+        except BaseException as error:
+            errors.append(type(error))
+
+    async def handler(order: str, session=Depends(database)):
+        tasks.append(asyncio.create_task(asyncio.sleep(0.2, session)))
+        raise FatalError("the payment is in doubt")
+
+    task = jobs.task("t", timeout=0.05)(handler)
+    async with connect("memory://") as mq, jobs, jobs.work("default"):
+        await mq.declare(Topology().queue("orders", dead_letter=True))
+        async with mq.consume("orders", str, handler, handler_timeout=0.05):
+            await (task.enqueue("o-1") if receiver == "job" else mq.send("orders", "o-1"))
+            await until(lambda: errors)
+    assert (errors, tasks[0].done()) == ([FatalError], True)
+
+
+async def test_a_task_that_never_ends_does_not_get_its_job_abandoned(jobs, ledger, monkeypatch):
+    monkeypatch.setattr(left_work, "_CANCELLED_WAIT_SECONDS", 0.01)
+    tasks = []
+
+    @jobs.task("t", timeout=0.05, retry=RetryPolicy.none())
+    async def task(session=Depends(ledger.session)):
+        tasks.append(asyncio.create_task(asyncio.sleep(10 * LIMIT_SECONDS, session)))
+        await asyncio.shield(tasks[0])
+
+    async with jobs, jobs.work("default"):
+        await end_of(handle := await task.enqueue())
+        tasks[0].cancel()
+        assert not (await handle.get()).abandoned

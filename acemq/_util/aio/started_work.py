@@ -8,8 +8,6 @@ from __future__ import annotations
 
 import asyncio
 import socket
-import sys
-import threading
 from collections.abc import Callable, Generator
 from concurrent.futures import Executor, Future, ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
@@ -31,8 +29,10 @@ class StartedWork:
     tasks: WeakSet[asyncio.Task[Any]] | None = None
     has_steps = False
     """Its tasks are the branches of a workflow, which has its own rules for them."""
-    loop_thread: int | None = None
-    """This is set if the cleanup of dependencies follows."""
+    has_cleanup = False
+    """Whether the cleanup of dependencies follows."""
+    is_hurried = False
+    """Its job was cancelled, and will soon be abandoned."""
     waiters = 0
     """So many handlers and steps within it have ended, and only wait for their work."""
 
@@ -68,24 +68,17 @@ class PoolCall:
         self._work = work
         self.function = function
         self.end: Future[None] = Future()
-        self._thread = 0
+        self.is_given_up = False
+        """One wait for it has run out, so outer handlers need not wait again."""
         for each in work.with_outer():
             each.calls.add(self)
 
     def done(self) -> bool:
         return self.end.done()
 
-    def is_within(self, package: str) -> bool:
-        """Whether its thread is now in a function of this package."""
-        frame = sys._current_frames().get(self._thread)  # pyright: ignore[reportPrivateUsage]
-        while frame is not None and not str(frame.f_globals.get("__name__")).startswith(f"{package}."):
-            frame = frame.f_back
-        return frame is not None
-
     def run(self) -> object:
         if not self.end.set_running_or_notify_cancel():
             return None
-        self._thread = threading.get_ident()
         token = STARTED_WORK.set(self._work)  # `run_in_executor` passes no context on.
         try:
             return self.function()

@@ -44,8 +44,8 @@ from acemq.core.consuming.run_history import LastRun
 from acemq.core.consuming.settler import Settler
 from acemq.core.consuming.shutdown import CLOSING, DrainResult, ShutdownOnce, Stage
 from acemq.core.consuming.subscriber import ConsumerState
-from acemq.core.consuming.time_limit import HandlerTimeLimit
 from acemq.core.consuming.workers import Processor
+from acemq.core.time_limit import HandlerTimeLimit
 
 __all__ = [
     "CLOSING",

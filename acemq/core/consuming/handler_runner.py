@@ -22,10 +22,10 @@ from acemq.core.consuming.claim_failures import CURRENT_CLAIM_FAILURES, ClaimFai
 from acemq.core.consuming.environment import Environment
 from acemq.core.consuming.handler import CURRENT_CALL, HandlerCall
 from acemq.core.consuming.interceptors import ConsumeChain, ConsumerInterceptors
-from acemq.core.consuming.time_limit import HandlerTimeLimit
 from acemq.core.message import CURRENT, IN_BATCH, Message
 from acemq.core.reasons import contains_error
 from acemq.core.telemetry import HANDLER_STUCK, Diagnostic, within_span
+from acemq.core.time_limit import HandlerTimeLimit
 from acemq.errors import ClosedError
 
 T = TypeVar("T")

@@ -1,13 +1,12 @@
 """Refuses a SQLAlchemy session to the threads and tasks that a failed handler or step has left behind.
 
-Its writes are to be rolled back, as the retry repeats them. A session without writes stays usable: its commit may tell
-the retry that a payment was made.
+Its writes are to be rolled back, as the retry repeats them. A session without writes stays usable while the cleanup
+waits: its commit may tell the retry that a payment was made.
 """
 
 from __future__ import annotations
 
 import re
-import threading
 from contextlib import suppress
 from typing import Any
 from weakref import WeakKeyDictionary, WeakSet, ref
@@ -29,10 +28,8 @@ def follow_writes() -> None:
 
 
 def _after_begin(session: Session, _: object, connection: Connection) -> None:
-    """A listener takes time, so a handler without threads and tasks gets none."""
-    if (work := STARTED_WORK.get()) is None or work.loop_thread is None:
-        return
-    if (work.tasks or work.loop_thread != threading.get_ident()) and (transaction := session.get_transaction()):
+    work, transaction = STARTED_WORK.get(), session.get_transaction()
+    if work and work.has_cleanup and transaction and not _is_block(transaction):
         _TRANSACTIONS[connection] = ref(transaction)
         event.listen(connection, "before_cursor_execute", _before_statement)
 
@@ -42,13 +39,13 @@ def _before_statement(connection: Connection, cursor: object, statement: str, *_
         _WRITTEN.add(transaction)
 
 
-def refuse_if_written(session: Any, work: StartedWork) -> None:
+def refuse_session(session: Any, work: StartedWork, *, only_if_written: bool) -> None:
     """A bare connection and a `begin()` block count as written, as neither outlasts the cleanup."""
     kind: type = type(session)  # pyright: ignore[reportUnknownVariableType]
     if issubclass(kind, Connection):
         _REFUSED.setdefault(session, WeakSet()).add(work)
         event.listen(session, "commit", _before_commit_of_connection)
-    elif issubclass(kind, Session) and _has_written(session):
+    elif issubclass(kind, Session) and (not only_if_written or _has_written(session)):
         _REFUSED.setdefault(session, WeakSet()).add(work)
         event.listen(session, "do_orm_execute", _before_execute)
         for name in ("before_attach", "before_flush", "before_commit"):
@@ -59,9 +56,14 @@ def _has_written(session: Session) -> bool:
     if (transaction := session.get_transaction()) is None:
         return False
     with suppress(RuntimeError):  # A thread changes the objects just now.
-        is_block = transaction.origin is SessionTransactionOrigin.BEGIN
-        return is_block or transaction in _WRITTEN or bool(session.new or session.dirty or session.deleted)
+        return (
+            _is_block(transaction) or transaction in _WRITTEN or bool(session.new or session.dirty or session.deleted)
+        )
     return True
+
+
+def _is_block(transaction: SessionTransaction) -> bool:
+    return transaction.origin is SessionTransactionOrigin.BEGIN
 
 
 def _before_execute(state: ORMExecuteState) -> None:

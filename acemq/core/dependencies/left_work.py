@@ -8,15 +8,15 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import threading
 from collections.abc import Awaitable, Callable, Sequence
 from functools import cache
 from typing import Any, TypeAlias, TypeVar
 
-from acemq._util.aio import is_cancelled, shield_from_anyio
+from acemq._util.aio import shield_from_anyio
 from acemq._util.aio.started_work import STARTED_WORK, PoolCall, StartedWork
 from acemq._util.inspection import has_sqlalchemy
 from acemq.core.dependencies.session_search import SessionSearch
+from acemq.core.time_limit import HandlerTimeLimit
 
 T = TypeVar("T")
 Left: TypeAlias = PoolCall | asyncio.Task[Any]
@@ -48,7 +48,7 @@ async def with_left_work(
     """Await the call, and return when the dependencies may be cleaned up."""
     prepare_for_left_work()
     token = STARTED_WORK.set(work := StartedWork(STARTED_WORK.get()))
-    work.loop_thread = threading.get_ident()
+    work.has_cleanup = True
     try:
         result = await call
     except GeneratorExit:  # The garbage collector ends a handler that was left behind.
@@ -64,7 +64,7 @@ async def with_left_work(
 
 
 class _LeftWork:
-    """A success waits only for the threads that have the session itself, as any wait can turn it into a timeout."""
+    """A success waits only for the threads that have the session itself, as other work may wait for its commit."""
 
     def __init__(self, work: StartedWork, dependencies: Sequence[object], *, has_failed: bool) -> None:
         self._work, self._has_failed = work, has_failed
@@ -76,32 +76,35 @@ class _LeftWork:
 
     async def finish(self) -> None:
         checked: set[Left] = set()
-        self._refuse_sessions()
+        users: list[Left] = []
+        self._refuse_sessions(only_if_written=True)
         while self._search.sessions and (unchecked := self._left() - checked):
             checked |= unchecked
             for each in unchecked:
-                if self._may_wait_for(each) and self._search.is_given_to(_code_of(each)):
+                if not each.done() and self._search.is_given_to(_code_of(each)):
+                    users.append(each)
                     await self._wait_for(each)
-        self._refuse_sessions()
+        if users:
+            self._refuse_sessions(only_if_written=all(each.done() for each in users))
         if self._cancellation is not None:
             raise self._cancellation
 
     def _left(self) -> set[Left]:
-        return {*self._work.calls.copy(), *(self._work.tasks or ())}
+        tasks = self._work.tasks if self._has_failed and not self._work.has_steps else None
+        return {*self._work.calls.copy(), *(tasks or ())}
 
     def _may_wait_for(self, left: Left) -> bool:
         waited = self._loop.time() - self._began_at
-        if left.done():
-            return False
         if isinstance(left, PoolCall):
-            return waited < _WAIT_SECONDS or left.is_within("sqlalchemy")
-        limit = _CANCELLED_WAIT_SECONDS if is_cancelled() else _WAIT_SECONDS
-        return self._has_failed and not self._work.has_steps and waited < limit
+            return waited < _WAIT_SECONDS and not left.is_given_up
+        is_hurried = any(each.is_hurried for each in self._work.with_outer())
+        return waited < (_CANCELLED_WAIT_SECONDS if is_hurried else _WAIT_SECONDS) and not self._work.has_steps
 
     async def _wait_for(self, left: Left) -> None:
+        """The time limit stands still, as a timeout would replace an outcome such as `FatalError` with a retry."""
         end = asyncio.wrap_future(left.end) if isinstance(left, PoolCall) else left
-        with self._work.awaited(), shield_from_anyio():
-            while self._may_wait_for(left):
+        with self._work.awaited(), HandlerTimeLimit.paused(), shield_from_anyio():
+            while not left.done() and self._may_wait_for(left):
                 try:
                     await asyncio.wait([end], timeout=_LOOK_SECONDS)
                 except asyncio.CancelledError as cancellation:
@@ -109,13 +112,15 @@ class _LeftWork:
                 if not (left.done() or self._has_warned):
                     self._has_warned = True
                     log.warning("a handler or step has ended, but waits for a thread or task that has its session")
+        if isinstance(left, PoolCall):
+            left.is_given_up = True
 
-    def _refuse_sessions(self) -> None:
+    def _refuse_sessions(self, *, only_if_written: bool) -> None:
         if self._has_failed and has_sqlalchemy():
-            from acemq.core.dependencies.left_sessions import refuse_if_written
+            from acemq.core.dependencies.left_sessions import refuse_session
 
             for each in self._search.sessions:
-                refuse_if_written(each, self._work)
+                refuse_session(each, self._work, only_if_written=only_if_written)
 
 
 def _code_of(left: Left) -> object:

@@ -30,7 +30,8 @@ class SessionSearch:
         inputs = _nearest([code], _arguments_of if self._only_direct else _parts_of, self._without_session)
         if any(id(each) in inputs for each in self.sessions):
             return True
-        if not self._only_direct and (self._in_context or any(map(_is_state_of_row, inputs.values()))):
+        has_row = callable(code) and any(map(_is_state_of_row, inputs.values()))  # Only a thread loads through a row.
+        if not self._only_direct and (self._in_context or has_row):
             return True
         self._without_session |= inputs
         return False

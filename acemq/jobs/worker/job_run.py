@@ -66,6 +66,8 @@ if TYPE_CHECKING:
 
 log = logging.getLogger("acemq")
 
+_CLEANUP_SECONDS = 5.0
+
 OnEnd: TypeAlias = Callable[["JobRun", object], None]
 """Takes a run that has ended, and the value or error of its handler."""
 
@@ -154,7 +156,19 @@ class JobRun:
         if self.cancelled is None:
             self._stop_timer()
             if not self._waits_for_child:
-                self._timer = self._worker.clock.call_later(self.time_left, partial(self.cancel, CancelReason.TIMEOUT))
+                self._timer = self._worker.clock.call_later(self.time_left, self._reach_time_limit)
+
+    def _reach_time_limit(self) -> None:
+        """The wait for left work has its own limit. A timeout would replace the outcome that the run already has."""
+        if self._only_awaits_left_work:
+            self.extend_time_limit(_CLEANUP_SECONDS)
+        else:
+            self.cancel(CancelReason.TIMEOUT)
+
+    @property
+    def _only_awaits_left_work(self) -> bool:
+        steps = self._workflow.steps.running if self._workflow else []
+        return all(each.waiters for each in (self._started, *(step.started for step in steps)))
 
     @property
     def time_left(self) -> float:
@@ -174,6 +188,7 @@ class JobRun:
             return
         is_first = self.cancelled is None
         self.cancelled = reason
+        self._started.is_hurried = True
         if not is_first or not self._has_entered:
             return
         self._stop_timer()
@@ -189,9 +204,7 @@ class JobRun:
 
     def end_if_only_cleanup_remains(self) -> None:
         """A stopping worker gives such a job back. Its dependencies stay open for the threads and tasks."""
-        steps = self._workflow.steps.running if self._workflow else []
-        only_waits = self._started.waiters and all(step.started.waiters for step in steps)
-        if only_waits and self.cancelled is CancelReason.SHUTDOWN and self._thread is None:
+        if self._only_awaits_left_work and self.cancelled is CancelReason.SHUTDOWN and self._thread is None:
             self._end(asyncio.CancelledError())
 
     def leave(self) -> None:
