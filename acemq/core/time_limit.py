@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Generator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from contextvars import ContextVar
 from datetime import timedelta
 
@@ -107,3 +107,7 @@ def _current_task() -> asyncio.Task[object]:
 
 
 _CURRENT: ContextVar[HandlerTimeLimit | None] = ContextVar("acemq_time_limit", default=None)
+OUTSIDE_TIME_LIMIT: ContextVar[Callable[[], AbstractContextManager[None]]] = ContextVar(
+    "acemq_outside_time_limit", default=nullcontext
+)
+"""Stops the time of the current job, which has its own kind of limit."""

@@ -3,7 +3,7 @@
 import asyncio
 import sqlite3
 import threading
-from contextlib import closing, contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
 from contextvars import ContextVar
 from types import SimpleNamespace
 
@@ -27,6 +27,7 @@ from acemq import (
     Topology,
     connect,
 )
+from acemq._util.aio.started_work import follow_started_work
 from acemq.core.dependencies import left_work
 from tests.jobs.cluster import end_of
 from tests.jobs.test_steps_left_running import Entry
@@ -373,3 +374,41 @@ async def test_a_task_that_never_ends_does_not_get_its_job_abandoned(jobs, ledge
         await end_of(handle := await task.enqueue())
         tasks[0].cancel()
         assert not (await handle.get()).abandoned
+
+
+@pytest.mark.parametrize("has_second_transaction", [False, True])
+async def test_a_statement_may_end_unless_it_could_wait_for_the_cleanup(
+    jobs, ledger, monkeypatch, has_second_transaction
+):
+    monkeypatch.setattr(left_work, "_WAIT_SECONDS", 0)
+
+    @event.listens_for(ledger.engine, "before_cursor_execute")
+    def slow_statement(*_):
+        ledger.has_debited.set()
+        ledger.go_on.wait(LIMIT_SECONDS)
+
+    @jobs.task("t", retry=RetryPolicy.none())
+    async def task(session=Depends(ledger.session), other=Depends(ledger.session, use_cache=False)):
+        if has_second_transaction:
+            other.begin()
+        await ledger.time_out_once(by_context(lambda own: own.scalar(select(1)), session))
+
+    async with jobs, jobs.work("default"):
+        await task.enqueue()
+        await until(lambda: ledger.cleanups or ledger.is_awaited)
+        ledger.go_on.set()
+    assert ledger.is_awaited != has_second_transaction
+
+
+async def test_a_cancellation_during_the_wait_reaches_the_caller(ledger):
+    async def handler():
+        await ledger.time_out_once(asyncio.to_thread(ledger.transfer, session))
+
+    with ledger.open() as session, ExitStack() as hooks:
+        hooks.callback(follow_started_work(asyncio.get_running_loop()))
+        run = asyncio.create_task(left_work.with_left_work(handler(), [session]))
+        await until(lambda: ledger.is_awaited)
+        run.cancel()
+        ledger.go_on.set()
+        await asyncio.wait([run])
+    assert (run.cancelled(), ledger.transfers) == (True, 1)

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import asyncio
 import socket
+import sys
+import threading
 from collections.abc import Callable, Generator
 from concurrent.futures import Executor, Future, ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
@@ -68,6 +70,7 @@ class PoolCall:
         self._work = work
         self.function = function
         self.end: Future[None] = Future()
+        self._thread = 0
         self.is_given_up = False
         """One wait for it has run out, so outer handlers need not wait again."""
         for each in work.with_outer():
@@ -76,9 +79,16 @@ class PoolCall:
     def done(self) -> bool:
         return self.end.done()
 
+    def is_in_method_of(self, owner: object) -> bool:
+        frame = sys._current_frames().get(self._thread)  # pyright: ignore[reportPrivateUsage]
+        while frame is not None and frame.f_locals.get("self") is not owner:
+            frame = frame.f_back
+        return frame is not None
+
     def run(self) -> object:
         if not self.end.set_running_or_notify_cancel():
             return None
+        self._thread = threading.get_ident()
         token = STARTED_WORK.set(self._work)  # `run_in_executor` passes no context on.
         try:
             return self.function()

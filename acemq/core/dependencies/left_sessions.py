@@ -7,7 +7,9 @@ waits: its commit may tell the retry that a payment was made.
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from contextlib import suppress
+from types import UnionType
 from typing import Any
 from weakref import WeakKeyDictionary, WeakSet, ref
 
@@ -17,7 +19,7 @@ from sqlalchemy.orm import ORMExecuteState, Session, SessionTransaction, Session
 from acemq._util.aio.started_work import STARTED_WORK, StartedWork
 from acemq.errors import AcemqError
 
-_READ = re.compile(r"\s*select\b", re.IGNORECASE)
+_READ = re.compile(r"\s*(select|set|show)\b", re.IGNORECASE)
 _TRANSACTIONS: WeakKeyDictionary[Connection, ref[SessionTransaction]] = WeakKeyDictionary()
 _WRITTEN: WeakSet[SessionTransaction] = WeakSet()
 _REFUSED: WeakKeyDictionary[Session | Connection, WeakSet[StartedWork]] = WeakKeyDictionary()
@@ -41,15 +43,23 @@ def _before_statement(connection: Connection, cursor: object, statement: str, *_
 
 def refuse_session(session: Any, work: StartedWork, *, only_if_written: bool) -> None:
     """A bare connection and a `begin()` block count as written, as neither outlasts the cleanup."""
-    kind: type = type(session)  # pyright: ignore[reportUnknownVariableType]
-    if issubclass(kind, Connection):
+    if _is_a(session, Connection):
         _REFUSED.setdefault(session, WeakSet()).add(work)
         event.listen(session, "commit", _before_commit_of_connection)
-    elif issubclass(kind, Session) and (not only_if_written or _has_written(session)):
+    elif _is_a(session, Session) and (not only_if_written or _has_written(session)):
         _REFUSED.setdefault(session, WeakSet()).add(work)
         event.listen(session, "do_orm_execute", _before_execute)
         for name in ("before_attach", "before_flush", "before_commit"):
             event.listen(session, name, _raise_if_refused)
+
+
+def with_transaction(sessions: Iterable[Any]) -> list[object]:
+    return [each for each in sessions if _is_a(each, Session | Connection) and each.in_transaction()]
+
+
+def _is_a(value: object, kind: type | UnionType) -> bool:
+    """A proxy would pass `isinstance`."""
+    return issubclass(type(value), kind)
 
 
 def _has_written(session: Session) -> bool:

@@ -16,7 +16,7 @@ from acemq._util.aio import shield_from_anyio
 from acemq._util.aio.started_work import STARTED_WORK, PoolCall, StartedWork
 from acemq._util.inspection import has_sqlalchemy
 from acemq.core.dependencies.session_search import SessionSearch
-from acemq.core.time_limit import HandlerTimeLimit
+from acemq.core.time_limit import OUTSIDE_TIME_LIMIT, HandlerTimeLimit
 
 T = TypeVar("T")
 Left: TypeAlias = PoolCall | asyncio.Task[Any]
@@ -83,9 +83,11 @@ class _LeftWork:
             for each in unchecked:
                 if not each.done() and self._search.is_given_to(_code_of(each)):
                     users.append(each)
-                    await self._wait_for(each)
-        if users:
-            self._refuse_sessions(only_if_written=all(each.done() for each in users))
+                    await self._wait_for(each, self._has_time_for)
+        late = [each for each in users if not each.done()]
+        self._refuse_sessions(only_if_written=not late)
+        for each in late:
+            await self._wait_for(each, self._is_in_statement)
         if self._cancellation is not None:
             raise self._cancellation
 
@@ -93,18 +95,27 @@ class _LeftWork:
         tasks = self._work.tasks if self._has_failed and not self._work.has_steps else None
         return {*self._work.calls.copy(), *(tasks or ())}
 
-    def _may_wait_for(self, left: Left) -> bool:
+    def _has_time_for(self, left: Left) -> bool:
         waited = self._loop.time() - self._began_at
         if isinstance(left, PoolCall):
             return waited < _WAIT_SECONDS and not left.is_given_up
         is_hurried = any(each.is_hurried for each in self._work.with_outer())
         return waited < (_CANCELLED_WAIT_SECONDS if is_hurried else _WAIT_SECONDS) and not self._work.has_steps
 
-    async def _wait_for(self, left: Left) -> None:
+    def _is_in_statement(self, left: Left) -> bool:
+        """A close would block the event loop. But if there is a second transaction, it may wait for that one's lock."""
+        if not (isinstance(left, PoolCall) and has_sqlalchemy()):
+            return False
+        from acemq.core.dependencies.left_sessions import with_transaction
+
+        sessions = with_transaction(self._search.sessions)
+        return len(sessions) == 1 and left.is_in_method_of(sessions[0])
+
+    async def _wait_for(self, left: Left, may_wait: Callable[[Left], bool]) -> None:
         """The time limit stands still, as a timeout would replace an outcome such as `FatalError` with a retry."""
         end = asyncio.wrap_future(left.end) if isinstance(left, PoolCall) else left
-        with self._work.awaited(), HandlerTimeLimit.paused(), shield_from_anyio():
-            while not left.done() and self._may_wait_for(left):
+        with self._work.awaited(), HandlerTimeLimit.paused(), OUTSIDE_TIME_LIMIT.get()(), shield_from_anyio():
+            while not left.done() and may_wait(left):
                 try:
                     await asyncio.wait([end], timeout=_LOOK_SECONDS)
                 except asyncio.CancelledError as cancellation:

@@ -6,8 +6,8 @@ import asyncio
 import inspect
 import logging
 import threading
-from collections.abc import Awaitable, Callable, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Generator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from contextvars import Context
 from datetime import datetime, timedelta
 from functools import partial
@@ -22,6 +22,7 @@ from acemq.core.ack import Ack
 from acemq.core.clock import Timer, sleep
 from acemq.core.dependencies import is_success
 from acemq.core.telemetry import JOB_RETRYING, JOB_SIGNAL_UNREAD, Diagnostic, within_span
+from acemq.core.time_limit import OUTSIDE_TIME_LIMIT
 from acemq.errors import FatalError, LeaseLostError, StoreError
 from acemq.jobs.context import CURRENT_JOB, CancelReason, JobContext
 from acemq.jobs.signals import describe_unread
@@ -66,7 +67,7 @@ if TYPE_CHECKING:
 
 log = logging.getLogger("acemq")
 
-_CLEANUP_SECONDS = 5.0
+_LONGEST_PAUSE_SECONDS = 60.0
 
 OnEnd: TypeAlias = Callable[["JobRun", object], None]
 """Takes a run that has ended, and the value or error of its handler."""
@@ -153,22 +154,10 @@ class JobRun:
             self._set_time_limit()
 
     def _set_time_limit(self) -> None:
-        if self.cancelled is None:
+        if self.cancelled is None and not self.is_over:
             self._stop_timer()
             if not self._waits_for_child:
-                self._timer = self._worker.clock.call_later(self.time_left, self._reach_time_limit)
-
-    def _reach_time_limit(self) -> None:
-        """The wait for left work has its own limit. A timeout would replace the outcome that the run already has."""
-        if self._only_awaits_left_work:
-            self.extend_time_limit(_CLEANUP_SECONDS)
-        else:
-            self.cancel(CancelReason.TIMEOUT)
-
-    @property
-    def _only_awaits_left_work(self) -> bool:
-        steps = self._workflow.steps.running if self._workflow else []
-        return all(each.waiters for each in (self._started, *(step.started for step in steps)))
+                self._timer = self._worker.clock.call_later(self.time_left, partial(self.cancel, CancelReason.TIMEOUT))
 
     @property
     def time_left(self) -> float:
@@ -178,6 +167,15 @@ class JobRun:
     def extend_time_limit(self, seconds: float) -> None:
         self.extra_seconds += seconds
         self._set_time_limit()
+
+    @contextmanager
+    def outside_time_limit(self) -> Generator[None]:
+        ends_at = self._worker.clock.monotonic() + _LONGEST_PAUSE_SECONDS
+        self.extend_time_limit(_LONGEST_PAUSE_SECONDS)
+        try:
+            yield
+        finally:
+            self.extend_time_limit(min(self._worker.clock.monotonic() - ends_at, 0))
 
     def cancel(self, reason: CancelReason) -> None:
         """Ask the handler to stop, and abandon it if it has not after its time to end."""
@@ -204,7 +202,9 @@ class JobRun:
 
     def end_if_only_cleanup_remains(self) -> None:
         """A stopping worker gives such a job back. Its dependencies stay open for the threads and tasks."""
-        if self._only_awaits_left_work and self.cancelled is CancelReason.SHUTDOWN and self._thread is None:
+        steps = self._workflow.steps.running if self._workflow else []
+        only_waits = all(each.waiters for each in (self._started, *(step.started for step in steps)))
+        if only_waits and self.cancelled is CancelReason.SHUTDOWN and self._thread is None:
             self._end(asyncio.CancelledError())
 
     def leave(self) -> None:
@@ -237,6 +237,7 @@ class JobRun:
         self._has_entered = True
         kind = JobContext if self.task.is_async else PlainContext
         STARTED_WORK.set(self._started)
+        OUTSIDE_TIME_LIMIT.set(self.outside_time_limit)
         CURRENT_JOB.set(context := kind(self.job, self, self._worker.clock.now()))
         try:
             if self.cancelled is not None:
