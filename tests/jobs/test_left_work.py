@@ -29,6 +29,7 @@ from acemq import (
 )
 from acemq._util.aio.started_work import follow_started_work
 from acemq.core.dependencies import left_work
+from acemq.core.time_limit import OUTSIDE_TIME_LIMIT
 from tests.jobs.cluster import end_of
 from tests.jobs.test_steps_left_running import Entry
 from tests.waiting import LIMIT_SECONDS, until
@@ -376,11 +377,11 @@ async def test_a_task_that_never_ends_does_not_get_its_job_abandoned(jobs, ledge
         assert not (await handle.get()).abandoned
 
 
-@pytest.mark.parametrize("has_second_transaction", [False, True])
-async def test_a_statement_may_end_unless_it_could_wait_for_the_cleanup(
-    jobs, ledger, monkeypatch, has_second_transaction
-):
+@pytest.mark.parametrize("case", ["alone", "second transaction", "too long"])
+async def test_a_statement_may_end_unless_it_could_wait_for_the_cleanup(jobs, ledger, monkeypatch, case):
     monkeypatch.setattr(left_work, "_WAIT_SECONDS", 0)
+    if case == "too long":
+        monkeypatch.setattr(left_work, "_STATEMENT_WAIT_SECONDS", 0)
 
     @event.listens_for(ledger.engine, "before_cursor_execute")
     def slow_statement(*_):
@@ -389,7 +390,7 @@ async def test_a_statement_may_end_unless_it_could_wait_for_the_cleanup(
 
     @jobs.task("t", retry=RetryPolicy.none())
     async def task(session=Depends(ledger.session), other=Depends(ledger.session, use_cache=False)):
-        if has_second_transaction:
+        if case == "second transaction":
             other.begin()
         await ledger.time_out_once(by_context(lambda own: own.scalar(select(1)), session))
 
@@ -397,7 +398,7 @@ async def test_a_statement_may_end_unless_it_could_wait_for_the_cleanup(
         await task.enqueue()
         await until(lambda: ledger.cleanups or ledger.is_awaited)
         ledger.go_on.set()
-    assert ledger.is_awaited != has_second_transaction
+    assert ledger.is_awaited == (case == "alone")
 
 
 async def test_a_cancellation_during_the_wait_reaches_the_caller(ledger):
@@ -412,3 +413,35 @@ async def test_a_cancellation_during_the_wait_reaches_the_caller(ledger):
         ledger.go_on.set()
         await asyncio.wait([run])
     assert (run.cancelled(), ledger.transfers) == (True, 1)
+
+
+async def test_parallel_waits_stop_the_time_of_a_job_once(sim):
+    async def wait():
+        with OUTSIDE_TIME_LIMIT.get()():
+            await sim.sleep(20)
+
+    @sim.jobs.task("t", timeout=10, retry=RetryPolicy.none())
+    async def task():
+        await asyncio.gather(wait(), wait())
+        await sim.sleep(100)
+
+    handle = await task.enqueue()
+    await sim.jobs.work("default")
+    await sim.advance(28)
+    assert (await handle.get()).state == "running"
+    await sim.advance(4)
+    assert (await handle.get()).state == "dead"
+
+
+async def test_a_success_does_not_wait_for_a_task_that_waits_for_its_commit(jobs, ledger):
+    started = []
+
+    @jobs.task("t")
+    async def task(session=Depends(ledger.session)):
+        started.append(asyncio.get_running_loop().run_in_executor(None, ledger.go_on.wait, LIMIT_SECONDS))
+        started.append(asyncio.create_task(until(lambda: session and ledger.cleanups)))
+
+    async with jobs, jobs.work("default"):
+        await (await task.enqueue()).wait()
+        await asyncio.gather(*started)
+    assert not ledger.is_awaited

@@ -79,9 +79,9 @@ class PoolCall:
     def done(self) -> bool:
         return self.end.done()
 
-    def is_in_method_of(self, owner: object) -> bool:
+    def is_in_package(self, package: str) -> bool:
         frame = sys._current_frames().get(self._thread)  # pyright: ignore[reportPrivateUsage]
-        while frame is not None and frame.f_locals.get("self") is not owner:
+        while frame is not None and not frame.f_globals.get("__name__", "").startswith(f"{package}."):
             frame = frame.f_back
         return frame is not None
 

@@ -26,6 +26,8 @@ log = logging.getLogger("acemq")
 _WAIT_SECONDS = 30.0
 _CANCELLED_WAIT_SECONDS = 3.0
 """A job is abandoned 5 s after its cancellation. It waits for its threads anyway, so this limit is for tasks."""
+_STATEMENT_WAIT_SECONDS = 60.0
+"""A statement may wait for a lock that only the cleanup frees, in a dependency that acemq cannot see into."""
 _LOOK_SECONDS = 0.5
 
 
@@ -104,12 +106,13 @@ class _LeftWork:
 
     def _is_in_statement(self, left: Left) -> bool:
         """A close would block the event loop. But if there is a second transaction, it may wait for that one's lock."""
-        if not (isinstance(left, PoolCall) and has_sqlalchemy()):
+        has_time = self._loop.time() - self._began_at < _STATEMENT_WAIT_SECONDS
+        if not (has_time and isinstance(left, PoolCall) and has_sqlalchemy()):
             return False
         from acemq.core.dependencies.left_sessions import with_transaction
 
         sessions = with_transaction(self._search.sessions)
-        return len(sessions) == 1 and left.is_in_method_of(sessions[0])
+        return len(sessions) == 1 and left.is_in_package("sqlalchemy")
 
     async def _wait_for(self, left: Left, may_wait: Callable[[Left], bool]) -> None:
         """The time limit stands still, as a timeout would replace an outcome such as `FatalError` with a retry."""

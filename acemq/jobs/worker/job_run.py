@@ -67,8 +67,6 @@ if TYPE_CHECKING:
 
 log = logging.getLogger("acemq")
 
-_LONGEST_PAUSE_SECONDS = 60.0
-
 OnEnd: TypeAlias = Callable[["JobRun", object], None]
 """Takes a run that has ended, and the value or error of its handler."""
 
@@ -114,7 +112,8 @@ class JobRun:
     """Why the suspended job cannot continue until a person acts."""
     has_new_attempts = False
     """The run has recorded progress, after which the store counts it as the first attempt."""
-    extra_seconds = 0.0
+    extra_seconds = _paused_at = 0.0
+    _pauses = 0
     ended_calls: tuple[object, ...] = ()
     given_up: tuple[GivenUp, ...] = ()
     failed_steps: Sequence[str] = ()
@@ -156,13 +155,13 @@ class JobRun:
     def _set_time_limit(self) -> None:
         if self.cancelled is None and not self.is_over:
             self._stop_timer()
-            if not self._waits_for_child:
+            if not (self._waits_for_child or self._pauses):
                 self._timer = self._worker.clock.call_later(self.time_left, partial(self.cancel, CancelReason.TIMEOUT))
 
     @property
     def time_left(self) -> float:
         limit = self.task.defaults.timeout.total_seconds() + self.extra_seconds
-        return self.began_at + limit - self._worker.clock.monotonic()
+        return self.began_at + limit - (self._paused_at if self._pauses else self._worker.clock.monotonic())
 
     def extend_time_limit(self, seconds: float) -> None:
         self.extra_seconds += seconds
@@ -170,12 +169,16 @@ class JobRun:
 
     @contextmanager
     def outside_time_limit(self) -> Generator[None]:
-        ends_at = self._worker.clock.monotonic() + _LONGEST_PAUSE_SECONDS
-        self.extend_time_limit(_LONGEST_PAUSE_SECONDS)
+        if not self._pauses:
+            self._paused_at = self._worker.clock.monotonic()
+        self._pauses += 1
+        self._set_time_limit()
         try:
             yield
         finally:
-            self.extend_time_limit(min(self._worker.clock.monotonic() - ends_at, 0))
+            self._pauses -= 1
+            if not self._pauses:
+                self.extend_time_limit(self._worker.clock.monotonic() - self._paused_at)
 
     def cancel(self, reason: CancelReason) -> None:
         """Ask the handler to stop, and abandon it if it has not after its time to end."""
