@@ -12,7 +12,6 @@ from types import CoroutineType
 from typing import Any, TypeAlias
 
 from acemq._util.aio.no_loop import run_at_once
-from acemq._util.inspection import is_async
 from acemq.core.ack import Ack, Verdict
 from acemq.core.dependencies.left_work import prepare_for_left_work, with_left_work
 from acemq.core.dependencies.loop_task import LoopTask
@@ -42,8 +41,7 @@ class Injection:
         self._parameters = tuple(parameters)
         self._supplied = supplied
         self.declared_plan = Planner(function, self._parameters, supplied, overridden=False).plan
-        if is_async(function):
-            prepare_for_left_work()
+        prepare_for_left_work()
 
     def current_plan(self) -> DependencyPlan:
         """Return the plan of the next run, with the dependencies that a test has replaced."""

@@ -48,7 +48,6 @@ async def with_left_work(
     call: Awaitable[T], dependencies: Sequence[object], is_success: Callable[[T], bool] = lambda _: True
 ) -> T:
     """Await the call, and return when the dependencies may be cleaned up."""
-    prepare_for_left_work()
     token = STARTED_WORK.set(work := StartedWork(STARTED_WORK.get()))
     work.has_cleanup = True
     try:
@@ -60,7 +59,7 @@ async def with_left_work(
         await _LeftWork(work, dependencies, has_failed=True).finish()
         raise
     STARTED_WORK.reset(token)
-    if (has_failed := not is_success(result)) or work.calls:
+    if (has_failed := result is not None and not is_success(result)) or work.calls:
         await _LeftWork(work, dependencies, has_failed=has_failed).finish()
     return result
 
