@@ -16,7 +16,7 @@ def each_death_gets_one_hook(scenario, history):
 
     jobs.md: "Workers enqueue the `on_death` task once for each dead job"
     jobs.md: "whichever process has recorded it"
-    jobs.md: "may not run if an operator requeues or deletes the dead job before a worker has noticed it."
+    jobs.md: "may not run if an operator requeues or deletes the dead job before a worker notices it."
     """
     for label in dict.fromkeys([*history.labels(), *(hook.label for hook in history.hooks)]):
         deaths = _deaths(scenario, history, label)
