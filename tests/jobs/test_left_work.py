@@ -11,7 +11,8 @@ from types import SimpleNamespace
 import anyio
 import pytest
 from asgiref.sync import sync_to_async
-from sqlalchemy import create_engine, event, select, text
+from sqlalchemy import create_engine, event, make_url, select, text
+from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
 
@@ -90,6 +91,7 @@ class Ledger:
 @pytest.fixture
 def ledger(tmp_path, caplog, monkeypatch):
     monkeypatch.setattr(left_work, "_LOOK_SECONDS", 0.01)
+    monkeypatch.setattr(left_work, "_INTERRUPT_SECONDS", 0)
     engine = create_engine(f"sqlite:///{tmp_path}/books.db", connect_args={"timeout": LIMIT_SECONDS})
     with engine.begin() as connection:
         connection.execute(text("CREATE TABLE entries (side text, cents int)"))
@@ -380,8 +382,8 @@ async def test_a_task_that_never_ends_does_not_get_its_job_abandoned(jobs, ledge
         assert not (await handle.get()).abandoned
 
 
-@pytest.mark.parametrize("case", ["alone", "second transaction", "too long"])
-async def test_a_statement_may_end_unless_it_could_wait_for_the_cleanup(jobs, ledger, monkeypatch, case):
+@pytest.mark.parametrize("case", ["alone", "too long"])
+async def test_a_statement_that_cannot_be_interrupted_gets_more_time(jobs, ledger, monkeypatch, case):
     monkeypatch.setattr(left_work, "_WAIT_SECONDS", 0)
     if case == "too long":
         monkeypatch.setattr(left_work, "_STATEMENT_WAIT_SECONDS", 0)
@@ -392,9 +394,7 @@ async def test_a_statement_may_end_unless_it_could_wait_for_the_cleanup(jobs, le
         ledger.go_on.wait(LIMIT_SECONDS)
 
     @jobs.task("t", retry=RetryPolicy.none())
-    async def task(session=Depends(ledger.session), other=Depends(ledger.session, use_cache=False)):
-        if case == "second transaction":
-            other.begin()
+    async def task(session=Depends(ledger.session)):
         await ledger.time_out_once(by_context(lambda own: own.scalar(select(1)), session))
 
     async with jobs, jobs.work("default"):
@@ -448,3 +448,33 @@ async def test_a_success_does_not_wait_for_a_task_that_waits_for_its_commit(jobs
         await (await task.enqueue()).wait()
         await asyncio.gather(*started)
     assert not ledger.is_awaited
+
+
+@pytest.mark.parametrize(
+    ("server", "driver", "slow", "running"),
+    [
+        ("postgres_url", "postgresql+psycopg", "pg_sleep", "SELECT query FROM pg_stat_activity"),
+        ("mariadb_url", "mysql+pymysql", "sleep", "SELECT info FROM information_schema.processlist"),
+    ],
+    ids=["psycopg", "pymysql"],
+)
+async def test_a_statement_that_outlasts_the_wait_is_interrupted(jobs, ledger, request, server, driver, slow, running):
+    request.getfixturevalue("monkeypatch").setattr(left_work, "_WAIT_SECONDS", 0)
+    engine = create_engine(make_url(request.getfixturevalue(server)).set(drivername=driver))
+    ledger.open, statement, calls = lambda: Session(engine), f"SELECT {slow}({LIMIT_SECONDS}) AS report", []
+
+    def is_running():
+        with engine.connect() as connection:
+            return statement in connection.scalars(text(running)).all()
+
+    @jobs.task("t", retry=RetryPolicy.none())
+    async def task(session=Depends(ledger.session)):
+        calls.append(asyncio.create_task(asyncio.to_thread(session.execute, text(statement))))
+        await until(is_running)
+        raise OSError("the mail server did not answer")
+
+    async with jobs, jobs.work("default"):
+        await end_of(await task.enqueue())
+        with pytest.raises(DBAPIError):
+            await calls[0]
+    engine.dispose()

@@ -7,7 +7,6 @@ waits: its commit may tell the retry that a payment was made.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
 from contextlib import suppress
 from types import UnionType
 from typing import Any
@@ -53,8 +52,15 @@ def refuse_session(session: Any, work: StartedWork, *, only_if_written: bool) ->
             event.listen(session, name, _raise_if_refused)
 
 
-def with_transaction(sessions: Iterable[Any]) -> list[object]:
-    return [each for each in sessions if _is_a(each, Session | Connection) and each.in_transaction()]
+def driver_connections_of(session: Any) -> list[object]:
+    with suppress(Exception):  # The thread may just be closing the connection.
+        if _is_a(session, Connection) and session.in_transaction():
+            return [session.connection.dbapi_connection]
+        if _is_a(session, Session) and (transaction := session.get_transaction()):
+            return [
+                each.connection.dbapi_connection for each in {each[0] for each in transaction._connections.values()}
+            ]
+    return []
 
 
 def _is_a(value: object, kind: type | UnionType) -> bool:

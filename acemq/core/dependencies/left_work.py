@@ -15,6 +15,7 @@ from typing import Any, TypeAlias, TypeVar
 from acemq._util.aio import shield_from_anyio
 from acemq._util.aio.started_work import STARTED_WORK, PoolCall, StartedWork
 from acemq._util.inspection import has_sqlalchemy
+from acemq.core.dependencies.interrupts import interrupt
 from acemq.core.dependencies.session_search import SessionSearch
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT, HandlerTimeLimit
 
@@ -27,7 +28,9 @@ _WAIT_SECONDS = 30.0
 _CANCELLED_WAIT_SECONDS = 3.0
 """A job is abandoned 5 s after its cancellation. It waits for its threads anyway, so this limit is for tasks."""
 _STATEMENT_WAIT_SECONDS = 60.0
-"""A statement may wait for a lock that only the cleanup frees, in a dependency that acemq cannot see into."""
+"""A statement that acemq cannot interrupt may wait for a lock that only the cleanup frees."""
+_INTERRUPT_SECONDS = 1.0
+"""Nothing shows whether a thread has left a driver that is written in C."""
 _LOOK_SECONDS = 0.5
 
 
@@ -87,8 +90,8 @@ class _LeftWork:
                     await self._wait_for(each, self._has_time_for)
         late = [each for each in users if not each.done()]
         self._refuse_sessions(only_if_written=not late)
-        for each in late:
-            await self._wait_for(each, self._is_in_statement)
+        if threads := [each for each in late if isinstance(each, PoolCall) and each.end.running()]:
+            await self._end_statements(threads)
         if self._cancellation is not None:
             raise self._cancellation
 
@@ -103,15 +106,19 @@ class _LeftWork:
         is_hurried = any(each.is_hurried for each in self._work.with_outer())
         return waited < (_CANCELLED_WAIT_SECONDS if is_hurried else _WAIT_SECONDS) and not self._work.has_steps
 
-    def _is_in_statement(self, left: Left) -> bool:
-        """A close would block the event loop. But if there is a second transaction, it may wait for that one's lock."""
-        has_time = self._loop.time() - self._began_at < _STATEMENT_WAIT_SECONDS
-        if not (has_time and isinstance(left, PoolCall) and has_sqlalchemy()):
-            return False
-        from acemq.core.dependencies.left_sessions import with_transaction
+    async def _end_statements(self, calls: Sequence[PoolCall]) -> None:
+        """A close under a statement would block the event loop. A success must keep its transaction."""
+        if self._has_failed:
+            for call in calls:
+                for connection in _with_driver_connections(self._search.sessions_of(call.function)):
+                    interrupt(connection, call)
+        earliest_end = self._loop.time() + _INTERRUPT_SECONDS
+        for call in calls:
+            await self._wait_for(call, lambda left: self._loop.time() < earliest_end or self._is_in_statement(left))
 
-        sessions = with_transaction(self._search.sessions)
-        return len(sessions) == 1 and left.is_in_package("sqlalchemy")
+    def _is_in_statement(self, left: Left) -> bool:
+        has_time = self._loop.time() - self._began_at < _STATEMENT_WAIT_SECONDS
+        return has_time and isinstance(left, PoolCall) and left.is_in_package("sqlalchemy")
 
     async def _wait_for(self, left: Left, may_wait: Callable[[Left], bool]) -> None:
         """The time limit stands still, as a timeout would replace an outcome such as `FatalError` with a retry."""
@@ -134,6 +141,14 @@ class _LeftWork:
 
             for each in self._search.sessions:
                 refuse_session(each, self._work, only_if_written=only_if_written)
+
+
+def _with_driver_connections(sessions: list[object]) -> list[object]:
+    if not has_sqlalchemy():
+        return sessions
+    from acemq.core.dependencies.left_sessions import driver_connections_of
+
+    return [*sessions, *(each for session in sessions for each in driver_connections_of(session))]
 
 
 def _code_of(left: Left) -> object:

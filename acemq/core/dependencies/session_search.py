@@ -26,6 +26,10 @@ class SessionSearch:
         self._without_session: dict[int, object] = {}
         """Thousands of calls may share one large client."""
 
+    def sessions_of(self, code: object) -> list[object]:
+        inputs = _nearest([code, *self._in_context], _parts_of)
+        return [each for each in self.sessions if id(each) in inputs]
+
     def is_given_to(self, code: object) -> bool:
         inputs = _nearest([code], _arguments_of if self._only_direct else _parts_of, self._without_session)
         if any(id(each) in inputs for each in self.sessions):
