@@ -478,3 +478,30 @@ async def test_a_statement_that_outlasts_the_wait_is_interrupted(jobs, ledger, r
         with pytest.raises(DBAPIError):
             await calls[0]
     engine.dispose()
+
+
+@pytest.mark.parametrize("is_caught", [False, True])
+async def test_a_failed_step_interrupts_nothing_that_its_handler_may_commit(jobs, ledger, monkeypatch, is_caught):
+    monkeypatch.setattr(left_work, "_WAIT_SECONDS", 0)
+    monkeypatch.setattr(left_work, "_INTERRUPT_SECONDS", 0.05)
+    interrupts = []
+
+    class Connection(sqlite3.Connection):
+        def interrupt(self):
+            interrupts.append(self)
+
+    ledger.open = lambda: Connection(":memory:")
+
+    def report(connection):
+        ledger.has_debited.set()
+        ledger.go_on.wait(LIMIT_SECONDS)
+
+    @jobs.task("t", retry=RetryPolicy.none())
+    async def task(job: JobContext, connection=Depends(ledger.session)):
+        with suppress(TimeoutError if is_caught else ()):
+            await job.step("report", lambda: ledger.time_out_once(asyncio.to_thread(report, connection)))
+
+    async with jobs, jobs.work("default"):
+        await task.enqueue()
+        await until(lambda: ledger.cleanups)
+    assert bool(interrupts) != is_caught

@@ -48,7 +48,11 @@ def _follow_writes() -> None:
 
 
 async def with_left_work(
-    call: Awaitable[T], dependencies: Sequence[object], is_success: Callable[[T], bool] = lambda _: True
+    call: Awaitable[T],
+    dependencies: Sequence[object],
+    is_success: Callable[[T], bool] = lambda _: True,
+    *,
+    is_step: bool = False,
 ) -> T:
     """Await the call, and return when the dependencies may be cleaned up."""
     token = STARTED_WORK.set(work := StartedWork(STARTED_WORK.get()))
@@ -59,18 +63,19 @@ async def with_left_work(
         raise
     except BaseException:
         STARTED_WORK.reset(token)
-        await _LeftWork(work, dependencies, has_failed=True).finish()
+        await _LeftWork(work, dependencies, has_failed=True, is_step=is_step).finish()
         raise
     STARTED_WORK.reset(token)
     if (has_failed := result is not None and not is_success(result)) or work.calls:
-        await _LeftWork(work, dependencies, has_failed=has_failed).finish()
+        await _LeftWork(work, dependencies, has_failed=has_failed, is_step=is_step).finish()
     return result
 
 
 class _LeftWork:
     """A success waits only for the threads that have the session itself, as other work may wait for its commit."""
 
-    def __init__(self, work: StartedWork, dependencies: Sequence[object], *, has_failed: bool) -> None:
+    def __init__(self, work: StartedWork, dependencies: Sequence[object], *, has_failed: bool, is_step: bool) -> None:
+        self._may_interrupt = has_failed and not is_step
         self._work, self._has_failed = work, has_failed
         self._search = SessionSearch(dependencies, only_direct=not has_failed)
         self._loop = asyncio.get_running_loop()
@@ -107,14 +112,20 @@ class _LeftWork:
         return waited < (_CANCELLED_WAIT_SECONDS if is_hurried else _WAIT_SECONDS) and not self._work.has_steps
 
     async def _end_statements(self, calls: Sequence[PoolCall]) -> None:
-        """A close under a statement would block the event loop. A success must keep its transaction."""
-        if self._has_failed:
-            for call in calls:
-                for connection in _with_driver_connections(self._search.sessions_of(call.function)):
-                    interrupt(connection, call)
+        """A close under a statement would block the event loop. A success or a step must keep its transaction."""
+        sessions = {call: self._search.sessions_of(call.function) for call in calls if self._may_interrupt}
         earliest_end = self._loop.time() + _INTERRUPT_SECONDS
+
+        def interrupt_and_wait(left: Left) -> bool:
+            if self._loop.time() >= earliest_end and not self._is_in_statement(left):
+                return False
+            for call, own in sessions.items():
+                for connection in _with_driver_connections(own):
+                    interrupt(connection, call)
+            return True
+
         for call in calls:
-            await self._wait_for(call, lambda left: self._loop.time() < earliest_end or self._is_in_statement(left))
+            await self._wait_for(call, interrupt_and_wait)
 
     def _is_in_statement(self, left: Left) -> bool:
         has_time = self._loop.time() - self._began_at < _STATEMENT_WAIT_SECONDS

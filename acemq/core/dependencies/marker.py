@@ -37,8 +37,9 @@ def Depends(dependency: Callable[..., Any] | None = None, *, use_cache: bool = T
     to 30 s, beyond the time limit, for those that were given its session; the tasks of a cancelled job get 3 s. A
     SQLAlchemy session refuses them after that, or at once if acemq has seen a write in it. Otherwise they can commit,
     and the retry repeats their work; so let the dependency commit, and give the record of a payment its own session.
-    After the wait, acemq interrupts a thread's statement on psycopg, PyMySQL or sqlite3. On other drivers, the close
-    may block the event loop. Await all threads and tasks before you return.
+    If a handler has failed, acemq then interrupts a thread's statement on psycopg, PyMySQL or sqlite3, except a wait
+    for SQLite's lock. A driver's own connection refuses nothing, so use one only in a plain handler or step.
+    Await all threads and tasks before you return.
     """
     check_switch("use_cache", use_cache)
     return Dependency(dependency, use_cache)
