@@ -13,6 +13,7 @@ from sqlalchemy.orm import Session
 from acemq import Depends, JobContext, Jobs, MemoryJobStore, RetryPolicy
 from acemq._drivers.sql import lock_waits
 from acemq._drivers.sql.lock_waits import blocked_by
+from acemq.core.dependencies import left_work
 from acemq.jobs.worker import deadlocks, step_statements
 from tests.jobs.test_steps_left_running import Entry
 from tests.waiting import LIMIT_SECONDS, until_async
@@ -181,7 +182,9 @@ async def test_the_record_of_a_step_gets_the_file_that_a_failed_one_has_locked(s
     assert mails == ["sent"]
 
 
-async def test_no_connection_is_closed_under_the_thread_of_a_failed_step(jobs, sqlite):
+async def test_no_connection_is_closed_under_the_thread_of_a_failed_step(jobs, sqlite, monkeypatch):
+    for wait in ("_WAIT_SECONDS", "_INTERRUPT_SECONDS"):  # The thread outlasts the wait of its step.
+        monkeypatch.setattr(left_work, wait, 0)
     has_lock, has_ended, threads, is_closed = threading.Event(), threading.Event(), [], []
 
     def dependency():

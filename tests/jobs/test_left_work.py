@@ -195,13 +195,16 @@ async def test_a_returned_failure_stops_the_commit_in_a_session_of_the_context(j
         assert await ledger.entries_after(runs=2) == WHOLE
 
 
-@pytest.mark.parametrize("earlier", ["nothing", "read", "begin and read", "add", "read and add"])
+@pytest.mark.parametrize("earlier", ["nothing", "read", "set", "begin and read", "add", "read and add"])
 async def test_a_thread_may_record_its_payment_if_the_rollback_takes_nothing_from_it(jobs, ledger, earlier):
     def pay(session):
         if "begin" in earlier:
             session.begin()
         if "read" in earlier:
             session.execute(select(1))
+        if earlier == "set":
+            with suppress(DBAPIError):  # SQLite lacks this statement, but acemq has seen it.
+                session.execute(text("SET LOCAL statement_timeout = 5000"))
         if "add" in earlier:
             session.add(Entry(cents=5))
         ledger.has_debited.set()
@@ -214,7 +217,7 @@ async def test_a_thread_may_record_its_payment_if_the_rollback_takes_nothing_fro
 
     async with jobs, jobs.work("default"):
         await task.enqueue()
-        assert await ledger.entries_after(runs=1) == (WHOLE if earlier in ("nothing", "read") else [])
+        assert await ledger.entries_after(runs=1) == (WHOLE if earlier in ("nothing", "read", "set") else [])
 
 
 @pytest.mark.parametrize("handler", ["with dependency", "once"])
