@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Awaitable, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Any
@@ -34,9 +34,9 @@ class KeptConnection:
         self._driver: Any = None
         database.give_backs.append(self._give_back)
 
-    async def fetch(self, statement: str, *values: Any) -> list[Any]:
+    def fetch(self, statement: str, *values: Any) -> Awaitable[list[Any]]:
         """Return the rows of a statement, once it is committed."""
-        return await self._database.to_end(self._fetch(statement, values))
+        return self._database.to_end(self._fetch(statement, values))
 
     async def close(self) -> None:
         """Call it after the database has ended the calls under way. A later call connects again."""
