@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from functools import lru_cache
 from typing import Any
+
+from acemq._util.inspection import class_names_of
 
 _IS_IN_TRANSACTION: dict[str, Callable[[Any], bool]] = {
     "aiosqlite.Connection": lambda each: each.in_transaction,
@@ -65,14 +66,8 @@ def is_closed_client(value: object) -> bool:
 
 def is_stateless_client(value: object) -> bool:
     """Whether it keeps no work from one call for a later one."""
-    return not _STATELESS_CLIENTS.isdisjoint(_names_of(type(value).__mro__))
+    return not _STATELESS_CLIENTS.isdisjoint(class_names_of(value))
 
 
 def _kind_of(value: object) -> str:
-    return min(_names_of(type(value).__mro__) & _IS_IN_TRANSACTION.keys(), default="")
-
-
-@lru_cache(maxsize=1024)
-def _names_of(classes: tuple[type, ...]) -> frozenset[str]:
-    """Return the package and name of each class."""
-    return frozenset(f"{str(each.__module__).partition('.')[0]}.{each.__name__}" for each in classes)
+    return min(class_names_of(value) & _IS_IN_TRANSACTION.keys(), default="")

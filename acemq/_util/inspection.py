@@ -82,6 +82,16 @@ def type_name(kind: Any) -> str:
 # Functions
 
 
+def class_names_of(value: object) -> frozenset[str]:
+    """Return the package and name of its class and of each base, such as `sqlite3.Connection`."""
+    return _names_of(type(value).__mro__)
+
+
+@functools.lru_cache(maxsize=1024)
+def _names_of(classes: tuple[type, ...]) -> frozenset[str]:
+    return frozenset(f"{str(each.__module__).partition('.')[0]}.{each.__name__}" for each in classes)
+
+
 def is_async(call: Any) -> bool:
     """Whether calling it gives a coroutine: functions, methods, partials and objects with an async `__call__`."""
     while isinstance(call, functools.partial):

@@ -183,8 +183,7 @@ async def test_the_record_of_a_step_gets_the_file_that_a_failed_one_has_locked(s
 
 
 async def test_no_connection_is_closed_under_the_thread_of_a_failed_step(jobs, sqlite, monkeypatch):
-    for wait in ("_WAIT_SECONDS", "_INTERRUPT_SECONDS"):  # The thread outlasts the wait of its step.
-        monkeypatch.setattr(left_work, wait, 0)
+    monkeypatch.setattr(left_work, "_WAIT_SECONDS", 0)
     has_lock, has_ended, threads, is_closed = threading.Event(), threading.Event(), [], []
 
     def dependency():

@@ -9,9 +9,10 @@ from contextvars import ContextVar
 from types import SimpleNamespace
 
 import anyio
+import psycopg
 import pytest
 from asgiref.sync import sync_to_async
-from sqlalchemy import create_engine, event, make_url, select, text
+from sqlalchemy import NullPool, create_engine, event, make_url, select, text
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
@@ -91,7 +92,6 @@ class Ledger:
 @pytest.fixture
 def ledger(tmp_path, caplog, monkeypatch):
     monkeypatch.setattr(left_work, "_LOOK_SECONDS", 0.01)
-    monkeypatch.setattr(left_work, "_INTERRUPT_SECONDS", 0)
     engine = create_engine(f"sqlite:///{tmp_path}/books.db", connect_args={"timeout": LIMIT_SECONDS})
     with engine.begin() as connection:
         connection.execute(text("CREATE TABLE entries (side text, cents int)"))
@@ -486,18 +486,23 @@ async def test_a_statement_that_outlasts_the_wait_is_interrupted(jobs, ledger, r
 @pytest.mark.parametrize("is_caught", [False, True])
 async def test_a_failed_step_interrupts_nothing_that_its_handler_may_commit(jobs, ledger, monkeypatch, is_caught):
     monkeypatch.setattr(left_work, "_WAIT_SECONDS", 0)
-    monkeypatch.setattr(left_work, "_INTERRUPT_SECONDS", 0.05)
+    monkeypatch.setattr(left_work, "_STATEMENT_WAIT_SECONDS", 1)
     interrupts = []
 
     class Connection(sqlite3.Connection):
         def interrupt(self):
             interrupts.append(self)
 
-    ledger.open = lambda: Connection(":memory:")
+    engine = create_engine(ledger.engine.url, connect_args={"factory": Connection}, poolclass=NullPool)
+    ledger.open = engine.connect
 
-    def report(connection):
+    @event.listens_for(engine, "before_cursor_execute")
+    def slow_statement(*_):
         ledger.has_debited.set()
         ledger.go_on.wait(LIMIT_SECONDS)
+
+    def report(connection):
+        connection.execute(select(1))
 
     @jobs.task("t", retry=RetryPolicy.none())
     async def task(job: JobContext, connection=Depends(ledger.session)):
@@ -508,3 +513,170 @@ async def test_a_failed_step_interrupts_nothing_that_its_handler_may_commit(jobs
         await task.enqueue()
         await until(lambda: ledger.cleanups)
     assert bool(interrupts) != is_caught
+
+
+@pytest.fixture
+def no_wait(monkeypatch):
+    monkeypatch.setattr(left_work, "_WAIT_SECONDS", 0)
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("is_caught", [False, True])
+@pytest.mark.parametrize("shape", ["handler", "step"])
+async def test_a_late_thread_commits_no_half_on_a_driver_that_stays_open(jobs, ledger, shape, is_caught):
+    class Pooled(sqlite3.Connection):
+        close = sqlite3.Connection.rollback
+
+    pooled = Pooled(ledger.engine.url.database, check_same_thread=False)
+    ledger.open = lambda: pooled
+
+    async def pay(connection):
+        with suppress(TimeoutError if is_caught else ()):
+            await ledger.time_out_once(asyncio.to_thread(ledger.transfer, connection, commits=not is_caught))
+
+    @jobs.task("t", retry=RetryPolicy.none())
+    async def task(job: JobContext, connection=Depends(ledger.session)):
+        await (pay(connection) if shape == "handler" else job.step("pay", pay, connection))
+
+    async with jobs, jobs.work("default"):
+        await task.enqueue()
+        assert await ledger.entries_after(runs=1) == WHOLE
+    sqlite3.Connection.close(pooled)
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("kind", ["session", "connection"])
+async def test_a_success_with_half_of_a_late_threads_work_is_retried(jobs, ledger, kind):
+    if kind == "connection":
+        ledger.open = ledger.engine.connect
+
+    @jobs.task("t", retry=TWICE)
+    async def task(session=Depends(ledger.session)):
+        with suppress(TimeoutError):
+            await ledger.time_out_once(asyncio.to_thread(ledger.transfer, session))
+
+    async with jobs, jobs.work("default"):
+        await (await task.enqueue()).wait()
+        assert ledger.cleanups == 2
+        assert await ledger.entries_after(runs=2) == WHOLE
+
+
+@pytest.mark.usefixtures("no_wait")
+async def test_the_late_thread_of_a_successful_step_is_refused_when_its_handler_fails(jobs, ledger):
+    is_recorded = threading.Event()
+
+    async def start(session):
+        in_executor(lambda own: is_recorded.wait(LIMIT_SECONDS) and ledger.transfer(own), session)
+
+    @jobs.task("t", retry=RetryPolicy.none())
+    async def task(job: JobContext, session=Depends(ledger.session)):
+        await job.step("start", start, session)
+        is_recorded.set()
+        await until(ledger.has_debited.is_set)
+
+    async with jobs, jobs.work("default"):
+        await task.enqueue()
+        assert await ledger.entries_after(runs=1) == []
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("thread", ["has only read", "is refused"])
+async def test_a_success_stands_if_it_commits_nothing_of_a_late_thread(jobs, ledger, thread):
+    def report(session):
+        session.scalar(select(1))
+        ledger.has_debited.set()
+        ledger.go_on.wait(LIMIT_SECONDS)
+
+    @jobs.task("t", retry=RetryPolicy.none())
+    async def task(job: JobContext, session=Depends(ledger.session)):
+        async def ask():
+            await ledger.time_out_once(asyncio.to_thread(report, session))
+
+        with suppress(TimeoutError):
+            await (job.step("ask", ask) if thread == "is refused" else ask())
+        if thread == "is refused":
+            session.rollback()
+            session.execute(text("INSERT INTO entries (side) VALUES ('fallback')"))
+
+    async with jobs, jobs.work("default"):
+        await end_of(handle := await task.enqueue())
+        assert (await handle.get()).state == "succeeded"
+
+
+@pytest.mark.usefixtures("no_wait")
+async def test_a_hanging_thread_with_a_driver_is_reported_and_its_fatal_error_stands(ledger, caplog):
+    errors, calls = [], []
+
+    def database():
+        with closing(sqlite3.connect(":memory:", check_same_thread=False)) as connection:
+            try:
+                yield connection
+            except BaseException as error:
+                errors.append(type(error))
+
+    async def handler(order: str, connection=Depends(database)):
+        calls.append(in_executor(lambda _: ledger.go_on.wait(LIMIT_SECONDS), connection))
+        raise FatalError("the payment is in doubt")
+
+    async with connect("memory://") as mq:
+        await mq.declare(Topology().queue("orders", dead_letter=True))
+        async with mq.consume("orders", str, handler, handler_timeout=0.05):
+            await mq.send("orders", "o-1")
+            await until(lambda: errors or "still runs" in caplog.text)
+            assert not errors
+            ledger.go_on.set()
+            await until(lambda: errors)
+    assert errors == [FatalError]
+
+
+@pytest.mark.usefixtures("no_wait")
+async def test_a_late_task_with_a_driver_has_ended_before_the_cleanup(jobs, postgres_url):
+    tasks, cancelled = [], []
+
+    async def database():
+        async with await psycopg.AsyncConnection.connect(postgres_url) as connection:
+            CURRENT.set(connection)
+            try:
+                yield connection
+            finally:
+                cancelled.extend(each.cancelled() for each in tasks)
+
+    @jobs.task("t", retry=RetryPolicy.none())
+    async def task(connection=Depends(database)):
+        tasks.extend(asyncio.create_task(asyncio.sleep(LIMIT_SECONDS, given)) for given in (connection, None))
+        raise OSError("the mail server did not answer")
+
+    async with jobs, jobs.work("default"):
+        await end_of(await task.enqueue())
+    tasks[1].cancel()
+    assert cancelled == [True, False]
+
+
+@pytest.mark.usefixtures("no_wait", "ledger")
+async def test_a_late_thread_does_not_wait_for_the_lock_of_another_dependency(jobs, postgres_url):
+    lock, calls, events = "SELECT pg_advisory_xact_lock(1)", [], []
+
+    class Distant(psycopg.Connection):
+        def cancel_safe(self):
+            self.cancel()
+            threading.Event().wait(0.1)
+            events.append("cancelled")
+
+    def database():
+        with closing(Distant.connect(postgres_url, options=f"-c lock_timeout={LIMIT_SECONDS}s")) as connection:
+            try:
+                yield connection
+            finally:
+                events.append("closed")
+
+    @jobs.task("t", retry=RetryPolicy.none())
+    async def task(first=Depends(database), second=Depends(database, use_cache=False)):
+        first.execute(lock)
+        calls.append(in_executor(second.execute, lock))
+        raise OSError("the mail server did not answer")
+
+    async with jobs, jobs.work("default"):
+        await end_of(await task.enqueue())
+    with pytest.raises(psycopg.errors.QueryCanceled):
+        await calls[0]
+    assert events[-3:] == ["cancelled", "closed", "closed"]

@@ -33,6 +33,8 @@ class StartedWork:
     """Its tasks are the branches of a workflow, which has its own rules for them."""
     has_cleanup = False
     """Whether the cleanup of dependencies follows."""
+    has_ended = has_failed = False
+    """These describe its handler or step, once that has left work behind."""
     is_hurried = False
     """Its job was cancelled, and will soon be abandoned."""
     waiters = 0
@@ -67,7 +69,7 @@ class StartedWork:
 
 class PoolCall:
     def __init__(self, work: StartedWork, function: Callable[[], object]) -> None:
-        self._work = work
+        self.work = work
         self.function = function
         self.end: Future[None] = Future()
         self._thread = 0
@@ -89,7 +91,7 @@ class PoolCall:
         if not self.end.set_running_or_notify_cancel():
             return None
         self._thread = threading.get_ident()
-        token = STARTED_WORK.set(self._work)  # `run_in_executor` passes no context on.
+        token = STARTED_WORK.set(self.work)  # `run_in_executor` passes no context on.
         try:
             return self.function()
         finally:
@@ -102,7 +104,7 @@ class PoolCall:
             self._forget()
 
     def _forget(self) -> None:
-        for each in self._work.with_outer():
+        for each in self.work.with_outer():
             each.calls.discard(self)
 
 

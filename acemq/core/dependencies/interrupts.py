@@ -3,21 +3,44 @@
 from __future__ import annotations
 
 import socket
+from concurrent.futures import Future
 from contextlib import suppress
+from functools import partial
 from typing import Any, cast
 
 from acemq._util.aio.started_work import PoolCall
 from acemq._util.aio.threads import run_in_own_thread
+from acemq._util.inspection import class_names_of
+
+_IN_STATEMENT = 1
+"""This is `PQTRANS_ACTIVE` of libpq."""
 
 
-def interrupt(connection: Any, call: PoolCall) -> None:
-    """This does nothing to an idle connection, or to one of an unknown driver."""
-    classes = type(cast("object", connection)).__mro__
-    names = {f"{str(each.__module__).partition('.')[0]}.{each.__name__}" for each in classes}
-    with suppress(Exception):  # Each driver has its own error for a closed connection.
-        if "sqlite3.Connection" in names:
-            connection.interrupt()
-        elif names & {"psycopg.Connection", "psycopg2.connection"}:
-            run_in_own_thread(getattr(connection, "cancel_safe", connection.cancel), "acemq cancels a statement")
-        elif "pymysql.Connection" in names and call.is_in_package("pymysql"):
-            connection._sock.shutdown(socket.SHUT_RDWR)
+class Interrupts:
+    """They do nothing to an idle connection, or to one of an unknown driver."""
+
+    def __init__(self) -> None:
+        self.requests: dict[int, Future[None]] = {}
+        """The latest request to PostgreSQL for each connection. A late one would hit the connection's next user."""
+
+    def end_statement(self, connection: Any, call: PoolCall) -> None:
+        names = class_names_of(cast("object", connection))
+        with suppress(Exception):  # Each driver has its own error for a closed connection.
+            if "sqlite3.Connection" in names:
+                connection.interrupt()
+            elif "pymysql.Connection" in names and call.is_in_package("pymysql"):
+                connection._sock.shutdown(socket.SHUT_RDWR)
+        self.end_on_postgresql(connection)
+
+    def end_on_postgresql(self, connection: object) -> None:
+        if class_names_of(connection) & {"psycopg.Connection", "psycopg2.connection"}:
+            latest = self.requests.get(id(connection))
+            if latest is None or latest.done():
+                request = run_in_own_thread(partial(_cancel, connection), "acemq cancels a statement")
+                self.requests[id(connection)] = request
+
+
+def _cancel(connection: Any) -> None:
+    with suppress(Exception):  # The connection or its server may be gone.
+        if connection.info.transaction_status == _IN_STATEMENT:
+            getattr(connection, "cancel_safe", connection.cancel)()

@@ -52,15 +52,22 @@ def refuse_session(session: Any, work: StartedWork, *, only_if_written: bool) ->
             event.listen(session, name, _raise_if_refused)
 
 
-def driver_connections_of(session: Any) -> list[object]:
+def may_commit_writes(session: Any) -> bool:
+    """The statements of a bare connection are unknown, as are those of a transaction that a dependency has begun."""
+    is_unknown = any(each not in _TRANSACTIONS for each in _connections_in_transaction(session))
+    return is_unknown or (_is_a(session, Session) and _has_written(session))
+
+
+def driver_connections_of(session: object) -> list[object]:
     with suppress(Exception):  # The thread may just be closing the connection.
-        if _is_a(session, Connection) and session.in_transaction():
-            return [session.connection.dbapi_connection]
-        if _is_a(session, Session) and (transaction := session.get_transaction()):
-            return [
-                each.connection.dbapi_connection for each in {each[0] for each in transaction._connections.values()}
-            ]
+        return [each.connection.dbapi_connection for each in _connections_in_transaction(session)]
     return []
+
+
+def _connections_in_transaction(session: Any) -> set[Connection]:
+    if _is_a(session, Session) and (transaction := session.get_transaction()):
+        return {each[0] for each in transaction._connections.copy().values()}
+    return {session} if _is_a(session, Connection) and session.in_transaction() else set()
 
 
 def _is_a(value: object, kind: type | UnionType) -> bool:

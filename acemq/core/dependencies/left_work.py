@@ -1,7 +1,7 @@
 """Keeps a session open for the threads and tasks that its handler leaves behind, as after an error in `gather`.
 
-If it were closed under them, they would commit half of their work, keep its locks, or crash its driver. The wait has
-an end, as they may hang in a call that has nothing to do with the session.
+If it were closed under them, they would commit half of their work, keep its locks, or crash its driver. They may hang
+in a call that has nothing to do with the session, so the wait ends wherever acemq can take the session from them.
 """
 
 from __future__ import annotations
@@ -9,15 +9,18 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Sequence
-from functools import cache
+from functools import cache, partial
+from itertools import product
 from typing import Any, TypeAlias, TypeVar
 
 from acemq._util.aio import shield_from_anyio
 from acemq._util.aio.started_work import STARTED_WORK, PoolCall, StartedWork
+from acemq._util.aio.waits import waiting_in_block
 from acemq._util.inspection import has_sqlalchemy
-from acemq.core.dependencies.interrupts import interrupt
-from acemq.core.dependencies.session_search import SessionSearch
+from acemq.core.dependencies.interrupts import Interrupts
+from acemq.core.dependencies.session_search import SessionSearch, is_of_driver, serves_threads
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT, HandlerTimeLimit
+from acemq.errors import AcemqError, FatalError
 
 T = TypeVar("T")
 Left: TypeAlias = PoolCall | asyncio.Task[Any]
@@ -29,8 +32,8 @@ _CANCELLED_WAIT_SECONDS = 3.0
 """A job is abandoned 5 s after its cancellation. It waits for its threads anyway, so this limit is for tasks."""
 _STATEMENT_WAIT_SECONDS = 60.0
 """A statement that acemq cannot interrupt may wait for a lock that only the cleanup frees."""
-_INTERRUPT_SECONDS = 1.0
-"""Nothing shows whether a thread has left a driver that is written in C."""
+_CANCEL_SECONDS = 5.0
+"""A cancelled task gets this long to end, and so does a request that cancels a statement."""
 _LOOK_SECONDS = 0.5
 
 
@@ -59,15 +62,22 @@ async def with_left_work(
     work.has_cleanup = True
     try:
         result = await call
+        has_failed = result is not None and not is_success(result)
+        if work.calls and not has_failed:
+            await _LeftWork(work, dependencies, has_failed=False, is_step=is_step).finish()
     except GeneratorExit:  # The garbage collector ends a handler that was left behind.
         raise
-    except BaseException:
+    except BaseException as error:
         STARTED_WORK.reset(token)
-        await _LeftWork(work, dependencies, has_failed=True, is_step=is_step).finish()
+        try:
+            await _LeftWork(work, dependencies, has_failed=True, is_step=is_step).finish()
+        except asyncio.CancelledError:
+            if not isinstance(error, FatalError):  # A time limit would replace it with a retry.
+                raise
         raise
     STARTED_WORK.reset(token)
-    if (has_failed := result is not None and not is_success(result)) or work.calls:
-        await _LeftWork(work, dependencies, has_failed=has_failed, is_step=is_step).finish()
+    if has_failed:
+        await _LeftWork(work, dependencies, has_failed=True, is_step=is_step).finish()
     return result
 
 
@@ -75,8 +85,9 @@ class _LeftWork:
     """A success waits only for the threads that have the session itself, as other work may wait for its commit."""
 
     def __init__(self, work: StartedWork, dependencies: Sequence[object], *, has_failed: bool, is_step: bool) -> None:
-        self._may_interrupt = has_failed and not is_step
-        self._work, self._has_failed = work, has_failed
+        self._work, self._is_step = work, is_step
+        work.has_ended, work.has_failed = True, has_failed
+        self._interrupts = Interrupts()
         self._search = SessionSearch(dependencies, only_direct=not has_failed)
         self._loop = asyncio.get_running_loop()
         self._began_at = self._loop.time()
@@ -84,83 +95,145 @@ class _LeftWork:
         self._cancellation: asyncio.CancelledError | None = None
 
     async def finish(self) -> None:
+        self._refuse_sessions(only_if_written=True)
+        late = await self._wait_for_users()
+        self._refuse_sessions(only_if_written=not late)
+        await self._cancel_tasks_with_driver([each for each in late if isinstance(each, asyncio.Task)])
+        if threads := [each for each in late if isinstance(each, PoolCall)]:
+            await self._wait_for_late_threads(threads)
+        if self._cancellation is not None:
+            raise self._cancellation
+        if not self._work.has_failed and any(map(self._may_be_half_done, threads)):
+            raise AcemqError(
+                "a handler or step has returned while its thread still has the session, so a commit could store half "
+                "of that thread's work; await the thread, or give it a session of its own"
+            )
+
+    async def _wait_for_users(self) -> list[Left]:
+        """Return those that outlast the wait."""
         checked: set[Left] = set()
         users: list[Left] = []
-        self._refuse_sessions(only_if_written=True)
         while self._search.sessions and (unchecked := self._left() - checked):
             checked |= unchecked
             for each in unchecked:
                 if not each.done() and self._search.is_given_to(_code_of(each)):
                     users.append(each)
-                    await self._wait_for(each, self._has_time_for)
-        late = [each for each in users if not each.done()]
-        self._refuse_sessions(only_if_written=not late)
-        if threads := [each for each in late if isinstance(each, PoolCall) and each.end.running()]:
-            await self._end_statements(threads)
-        if self._cancellation is not None:
-            raise self._cancellation
+                    await self._wait_outside_time_limit(_end_of(each), partial(self._has_time_for, each))
+                    if isinstance(each, PoolCall):
+                        each.is_given_up = True
+        return [each for each in users if not each.done()]
 
     def _left(self) -> set[Left]:
-        tasks = self._work.tasks if self._has_failed and not self._work.has_steps else None
+        tasks = self._work.tasks if self._work.has_failed and not self._work.has_steps else None
         return {*self._work.calls.copy(), *(tasks or ())}
 
     def _has_time_for(self, left: Left) -> bool:
-        waited = self._loop.time() - self._began_at
         if isinstance(left, PoolCall):
-            return waited < _WAIT_SECONDS and not left.is_given_up
-        is_hurried = any(each.is_hurried for each in self._work.with_outer())
-        return waited < (_CANCELLED_WAIT_SECONDS if is_hurried else _WAIT_SECONDS) and not self._work.has_steps
+            return self._waited < _WAIT_SECONDS and not left.is_given_up
+        limit = _CANCELLED_WAIT_SECONDS if self._is_hurried else _WAIT_SECONDS
+        return self._waited < limit and not self._work.has_steps
 
-    async def _end_statements(self, calls: Sequence[PoolCall]) -> None:
-        """A close under a statement would block the event loop. A success or a step must keep its transaction."""
-        sessions = {call: self._search.sessions_of(call.function) for call in calls if self._may_interrupt}
-        earliest_end = self._loop.time() + _INTERRUPT_SECONDS
+    @property
+    def _waited(self) -> float:
+        return self._loop.time() - self._began_at
 
-        def interrupt_and_wait(left: Left) -> bool:
-            if self._loop.time() >= earliest_end and not self._is_in_statement(left):
-                return False
-            for call, own in sessions.items():
-                for connection in _with_driver_connections(own):
-                    interrupt(connection, call)
-            return True
+    @property
+    def _is_hurried(self) -> bool:
+        return any(each.is_hurried for each in self._work.with_outer())
 
+    @property
+    def _will_roll_back(self) -> bool:
+        """An interrupt undoes the transaction, which the handler of a failed step may still commit."""
+        return not self._is_step and (self._work.has_failed or self._cancellation is not None)
+
+    async def _cancel_tasks_with_driver(self, late: Sequence[asyncio.Task[Any]]) -> None:
+        tasks = [each for each in late if any(map(is_of_driver, self._search.sessions_of(each.get_coro())))]
+        if tasks and not self._work.has_steps:
+            for task in tasks:
+                log.warning("task %r is cancelled, as it has the connection of a failed handler", task.get_name())
+                task.cancel()
+            await self._wait_for_cancels(tasks)
+
+    async def _wait_for_late_threads(self, calls: Sequence[PoolCall]) -> None:
+        """A close under a statement would block the event loop, and a driver's own connection can refuse no thread."""
+        sessions = {call: self._search.sessions_of(call.function) for call in calls}
         for call in calls:
-            await self._wait_for(call, interrupt_and_wait)
+            await self._wait_outside_time_limit(_end_of(call), partial(self._end_statements, call, sessions))
+        drivers = {call: list(filter(serves_threads, own)) for call, own in sessions.items()}
+        for call in [call for call in calls if drivers[call] and not call.done()]:
+            log.warning("a handler or step waits for the end of its thread, which has a driver's own connection")
+            with waiting_in_block("a thread that they have left behind with a driver's connection"):
+                await self._wait(_end_of(call), partial(self._end_deadlocks, drivers[call]))
+        await self._wait_for_cancels(list(map(asyncio.wrap_future, self._interrupts.requests.values())))
 
-    def _is_in_statement(self, left: Left) -> bool:
-        has_time = self._loop.time() - self._began_at < _STATEMENT_WAIT_SECONDS
-        return has_time and isinstance(left, PoolCall) and left.is_in_package("sqlalchemy")
+    def _end_statements(self, awaited: PoolCall, sessions: dict[PoolCall, list[object]]) -> bool:
+        """Return whether to wait longer."""
+        if self._waited >= _STATEMENT_WAIT_SECONDS or awaited.done() or not awaited.is_in_package("sqlalchemy"):
+            return False
+        if self._will_roll_back:
+            for call, own in sessions.items():
+                for connection in _connections_under(own):
+                    self._interrupts.end_statement(connection, call)
+        return True
 
-    async def _wait_for(self, left: Left, may_wait: Callable[[Left], bool]) -> None:
-        """The time limit stands still, as a timeout would replace an outcome such as `FatalError` with a retry."""
-        end = asyncio.wrap_future(left.end) if isinstance(left, PoolCall) else left
-        with self._work.awaited(), HandlerTimeLimit.paused(), OUTSIDE_TIME_LIMIT.get()(), shield_from_anyio():
-            while not left.done() and may_wait(left):
+    def _end_deadlocks(self, connections: Sequence[object]) -> bool:
+        """PostgreSQL would wait for ever for a lock of another dependency. Return whether to wait longer."""
+        sessions = self._search.sessions
+        has_others = len([*filter(is_of_driver, sessions), *_connections_under(sessions)]) > 1
+        if has_others and (self._will_roll_back or self._is_hurried):
+            for connection in connections:
+                self._interrupts.end_on_postgresql(connection)
+        return True
+
+    async def _wait_for_cancels(self, ends: Sequence[asyncio.Future[Any]]) -> None:
+        limit = self._waited + _CANCEL_SECONDS
+        for end in ends:
+            await self._wait_outside_time_limit(end, lambda: self._waited < limit)
+
+    async def _wait_outside_time_limit(self, end: asyncio.Future[Any], may_wait: Callable[[], bool]) -> None:
+        """A timeout would replace an outcome such as `Ack.reject()` with a retry."""
+        with HandlerTimeLimit.paused(), OUTSIDE_TIME_LIMIT.get()():
+            await self._wait(end, may_wait)
+
+    async def _wait(self, end: asyncio.Future[Any], may_wait: Callable[[], bool]) -> None:
+        with self._work.awaited(), shield_from_anyio():
+            while not end.done() and may_wait():
                 try:
                     await asyncio.wait([end], timeout=_LOOK_SECONDS)
                 except asyncio.CancelledError as cancellation:
                     self._cancellation = cancellation
-                if not (left.done() or self._has_warned):
+                if not (end.done() or self._has_warned):
                     self._has_warned = True
                     log.warning("a handler or step has ended, but waits for a thread or task that has its session")
-        if isinstance(left, PoolCall):
-            left.is_given_up = True
 
     def _refuse_sessions(self, *, only_if_written: bool) -> None:
-        if self._has_failed and has_sqlalchemy():
+        if self._work.has_failed and has_sqlalchemy():
             from acemq.core.dependencies.left_sessions import refuse_session
 
-            for each in self._search.sessions:
-                refuse_session(each, self._work, only_if_written=only_if_written)
+            of_ended_steps = {call.work for call in self._work.calls.copy() if call.work.has_ended}
+            for session, work in product(self._search.sessions, {self._work, *of_ended_steps}):
+                refuse_session(session, work, only_if_written=only_if_written)
+
+    def _may_be_half_done(self, call: PoolCall) -> bool:
+        if call.done() or call.work.has_failed or not has_sqlalchemy():
+            return False
+        from acemq.core.dependencies.left_sessions import may_commit_writes
+
+        return any(map(may_commit_writes, self._search.sessions_of(call.function)))
 
 
-def _with_driver_connections(sessions: list[object]) -> list[object]:
+def _connections_under(sessions: Sequence[object]) -> list[object]:
+    """Return the drivers' connections that SQLAlchemy uses for these sessions."""
     if not has_sqlalchemy():
-        return sessions
+        return []
     from acemq.core.dependencies.left_sessions import driver_connections_of
 
-    return [*sessions, *(each for session in sessions for each in driver_connections_of(session))]
+    return [each for session in sessions for each in driver_connections_of(session)]
 
 
 def _code_of(left: Left) -> object:
     return left.function if isinstance(left, PoolCall) else left.get_coro()
+
+
+def _end_of(left: Left) -> asyncio.Future[Any]:
+    return asyncio.wrap_future(left.end) if isinstance(left, PoolCall) else left

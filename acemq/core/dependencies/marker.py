@@ -37,9 +37,13 @@ def Depends(dependency: Callable[..., Any] | None = None, *, use_cache: bool = T
     to 30 s, beyond the time limit, for those that were given its session; the tasks of a cancelled job get 3 s. A
     SQLAlchemy session refuses them after that, or at once if acemq has seen a write in it. Otherwise they can commit,
     and the retry repeats their work; so let the dependency commit, and give the record of a payment its own session.
-    If a handler has failed, acemq then interrupts a thread's statement on psycopg, PyMySQL or sqlite3, except a wait
-    for SQLite's lock. A driver's own connection refuses nothing, so use one only in a plain handler or step.
-    Await all threads and tasks before you return.
+    If a handler has failed, acemq then interrupts the session's statement on psycopg, PyMySQL or sqlite3.
+
+    A driver's own connection can refuse nobody. So after that wait, acemq cancels a task that has one. It awaits such
+    a thread to its end, like a plain handler, and the time limit counts again. Give the thread's calls timeouts.
+
+    Await all threads and tasks before you return or use their session, also after a timeout. A success waits only for
+    threads that were given the session itself. It fails if they outlast the wait and the session may have written.
     """
     check_switch("use_cache", use_cache)
     return Dependency(dependency, use_cache)

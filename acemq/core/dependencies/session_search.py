@@ -8,12 +8,15 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Iterable
 from contextlib import suppress
 from contextvars import copy_context
+from typing import Any, cast
 
+from acemq._util.aio.threads import run_in_own_thread
+from acemq._util.inspection import class_names_of, is_async
 from acemq._util.object_parts import is_constant, parts_of
 
 _MAX_ITEMS = 10
 _MAX_PARTS = 200
-_LIBRARIES = ("acemq.", "aiosqlite.", "asyncio.", "logging", "sqlalchemy.", "uvloop")
+_LIBRARIES = ("acemq.", "aiosqlite.", "asyncio.", "logging", "psycopg", "sqlalchemy.", "uvloop")
 """Beyond their own attributes, the objects of these packages lead to the sessions of others."""
 
 
@@ -27,7 +30,8 @@ class SessionSearch:
         """Thousands of calls may share one large client."""
 
     def sessions_of(self, code: object) -> list[object]:
-        inputs = _nearest([code, *self._in_context], _parts_of)
+        """Only a thread is taken to use those of the context, as libraries start lasting tasks in any context."""
+        inputs = _nearest([code, *(self._in_context if callable(code) else ())], _parts_of)
         return [each for each in self.sessions if id(each) in inputs]
 
     def is_given_to(self, code: object) -> bool:
@@ -39,6 +43,19 @@ class SessionSearch:
             return True
         self._without_session |= inputs
         return False
+
+
+def is_of_driver(session: object) -> bool:
+    """Such a connection serves anyone who still has it, also in its next transaction. That of asyncpg does not."""
+    return hasattr(type(session), "cursor") and hasattr(type(session), "rollback")
+
+
+def serves_threads(connection: Any) -> bool:
+    """Whether it is a driver's connection that a thread can use. By default, sqlite3 refuses other threads."""
+    names = class_names_of(cast("object", connection))
+    if "sqlite3.Connection" in names:
+        return run_in_own_thread(connection.cursor, "acemq checks a connection").exception() is None
+    return is_of_driver(connection) and not is_async(connection.rollback)
 
 
 def _nearest(
@@ -63,6 +80,8 @@ def _arguments_of(value: object) -> list[object]:
 
 
 def _parts_of(value: object) -> list[object]:
+    if "aiosqlite.Connection" in class_names_of(value):  # Only its own thread uses its connection of sqlite3.
+        return []
     parts = parts_of(value, _MAX_ITEMS)
     return list(filter(_is_session, parts)) if str(type(value).__module__).startswith(_LIBRARIES) else parts
 
