@@ -8,6 +8,7 @@ from contextlib import ExitStack, closing, contextmanager, suppress
 from contextvars import ContextVar
 from types import SimpleNamespace
 
+import aiosqlite
 import anyio
 import psycopg
 import pytest
@@ -31,7 +32,7 @@ from acemq import (
     connect,
 )
 from acemq._util.aio.started_work import follow_started_work
-from acemq.core.dependencies import left_work
+from acemq.core.dependencies import is_success, left_work
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT
 from tests.jobs.cluster import end_of
 from tests.jobs.test_steps_left_running import Entry
@@ -680,3 +681,72 @@ async def test_a_late_thread_does_not_wait_for_the_lock_of_another_dependency(jo
     with pytest.raises(psycopg.errors.QueryCanceled):
         await calls[0]
     assert events[-3:] == ["cancelled", "closed", "closed"]
+
+
+@pytest.mark.parametrize("kind", ["session", "driver"])
+@pytest.mark.parametrize("has_written", [False, True])
+async def test_a_success_fails_if_its_thread_raises_after_a_write(jobs, ledger, kind, has_written):
+    if kind == "driver":
+        ledger.open = lambda: sqlite3.connect(ledger.engine.url.database, check_same_thread=False)
+
+    def pay(session):
+        statement = "INSERT INTO entries (side) VALUES ('debit')" if has_written else "SELECT 1"
+        session.execute(statement if kind == "driver" else text(statement))
+        ledger.has_debited.set()
+        ledger.go_on.wait(LIMIT_SECONDS)
+        ledger.transfers += 1
+        raise OSError("the bank did not answer")
+
+    @jobs.task("t", retry=RetryPolicy.none())
+    async def task(session=Depends(ledger.session)):
+        with suppress(TimeoutError):
+            await ledger.time_out_once(asyncio.to_thread(pay, session))
+
+    async with jobs, jobs.work("default"):
+        handle = await task.enqueue()
+        assert await ledger.entries_after(runs=1) == []
+        await end_of(handle)
+        assert (await handle.get()).state == ("dead" if has_written else "succeeded")
+
+
+@pytest.mark.parametrize(("result", "step"), [(None, None), (Ack.reject(), None), (None, "pay")])
+async def test_a_cancellation_during_the_wait_replaces_only_the_result_of_a_step(ledger, result, step):
+    async def handler():
+        in_executor(lambda _: ledger.go_on.wait(LIMIT_SECONDS), session)
+        return result
+
+    with ledger.open() as session, ExitStack() as hooks:
+        hooks.callback(follow_started_work(asyncio.get_running_loop()))
+        run = asyncio.create_task(left_work.with_left_work(handler(), [session], is_success, step=step))
+        await until(lambda: ledger.is_awaited)
+        run.cancel()
+        ledger.go_on.set()
+        await asyncio.wait([run])
+    assert run.cancelled() if step else run.result() is result
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("owner", ["step", "lasting service"])
+async def test_no_task_is_cancelled_whose_work_may_still_count(jobs, ledger, caplog, owner):
+    tasks = []
+
+    async def database():
+        async with aiosqlite.connect(":memory:") as connection:
+            yield connection if owner == "step" else SimpleNamespace(connection=connection)
+
+    async def start(given):
+        tasks.append(asyncio.create_task(until(lambda: given and ledger.go_on.is_set())))
+        raise OSError("the mail server did not answer")
+
+    @jobs.task("t", retry=RetryPolicy.none())
+    async def task(job: JobContext, given=Depends(database)):
+        await (job.step("pay", start, given) if owner == "step" else start(given))
+
+    async with jobs, jobs.work("default"):
+        handle = await task.enqueue()
+        await (
+            until(lambda: "step 'pay' has failed with OSError" in caplog.text) if owner == "step" else end_of(handle)
+        )
+        ledger.go_on.set()
+        await asyncio.wait(tasks)
+    assert not tasks[0].cancelled()

@@ -73,6 +73,7 @@ class PoolCall:
         self.function = function
         self.end: Future[None] = Future()
         self._thread = 0
+        self.has_raised = False
         self.is_given_up = False
         """One wait for it has run out, so outer handlers need not wait again."""
         for each in work.with_outer():
@@ -94,6 +95,9 @@ class PoolCall:
         token = STARTED_WORK.set(self.work)  # `run_in_executor` passes no context on.
         try:
             return self.function()
+        except BaseException:
+            self.has_raised = True
+            raise
         finally:
             STARTED_WORK.reset(token)
             self._forget()

@@ -17,8 +17,10 @@ from acemq._util.aio import shield_from_anyio
 from acemq._util.aio.started_work import STARTED_WORK, PoolCall, StartedWork
 from acemq._util.aio.waits import waiting_in_block
 from acemq._util.inspection import has_sqlalchemy
+from acemq._util.resources import is_in_transaction
+from acemq.core.ack import Ack
 from acemq.core.dependencies.interrupts import Interrupts
-from acemq.core.dependencies.session_search import SessionSearch, is_of_driver, serves_threads
+from acemq.core.dependencies.session_search import SessionSearch, has_cursor, serves_threads
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT, HandlerTimeLimit
 from acemq.errors import AcemqError, FatalError
 
@@ -55,7 +57,7 @@ async def with_left_work(
     dependencies: Sequence[object],
     is_success: Callable[[T], bool] = lambda _: True,
     *,
-    is_step: bool = False,
+    step: str | None = None,
 ) -> T:
     """Await the call, and return when the dependencies may be cleaned up."""
     token = STARTED_WORK.set(work := StartedWork(STARTED_WORK.get()))
@@ -64,31 +66,30 @@ async def with_left_work(
         result = await call
         has_failed = result is not None and not is_success(result)
         if work.calls and not has_failed:
-            await _LeftWork(work, dependencies, has_failed=False, is_step=is_step).finish()
+            await _LeftWork(work, dependencies, step, failure=None).finish()
     except GeneratorExit:  # The garbage collector ends a handler that was left behind.
         raise
     except BaseException as error:
         STARTED_WORK.reset(token)
-        try:
-            await _LeftWork(work, dependencies, has_failed=True, is_step=is_step).finish()
-        except asyncio.CancelledError:
-            if not isinstance(error, FatalError):  # A time limit would replace it with a retry.
-                raise
+        await _LeftWork(work, dependencies, step, failure=type(error)).finish()
         raise
     STARTED_WORK.reset(token)
     if has_failed:
-        await _LeftWork(work, dependencies, has_failed=True, is_step=is_step).finish()
+        await _LeftWork(work, dependencies, step, failure=type(result)).finish()
     return result
 
 
 class _LeftWork:
     """A success waits only for the threads that have the session itself, as other work may wait for its commit."""
 
-    def __init__(self, work: StartedWork, dependencies: Sequence[object], *, has_failed: bool, is_step: bool) -> None:
-        self._work, self._is_step = work, is_step
-        work.has_ended, work.has_failed = True, has_failed
+    def __init__(
+        self, work: StartedWork, dependencies: Sequence[object], step: str | None, *, failure: type | None
+    ) -> None:
+        """`failure`: the class of the error or result with which the handler or step has failed."""
+        self._work, self._step, self._failure = work, step, failure
+        work.has_ended, work.has_failed = True, failure is not None
         self._interrupts = Interrupts()
-        self._search = SessionSearch(dependencies, only_direct=not has_failed)
+        self._search = SessionSearch(dependencies, only_direct=failure is None)
         self._loop = asyncio.get_running_loop()
         self._began_at = self._loop.time()
         self._has_warned = False
@@ -96,21 +97,21 @@ class _LeftWork:
 
     async def finish(self) -> None:
         self._refuse_sessions(only_if_written=True)
-        late = await self._wait_for_users()
+        users = await self._wait_for_users()
+        late = [each for each in users if not each.done()]
         self._refuse_sessions(only_if_written=not late)
         await self._cancel_tasks_with_driver([each for each in late if isinstance(each, asyncio.Task)])
         if threads := [each for each in late if isinstance(each, PoolCall)]:
             await self._wait_for_late_threads(threads)
-        if self._cancellation is not None:
+        if self._cancellation is not None and not self._outcome_stands:
             raise self._cancellation
-        if not self._work.has_failed and any(map(self._may_be_half_done, threads)):
+        if not self._work.has_failed and any(map(self._may_be_half_done, users)):
             raise AcemqError(
-                "a handler or step has returned while its thread still has the session, so a commit could store half "
+                f"{self._name} has returned, but its thread has failed or still runs, so a commit could store half "
                 "of that thread's work; await the thread, or give it a session of its own"
             )
 
     async def _wait_for_users(self) -> list[Left]:
-        """Return those that outlast the wait."""
         checked: set[Left] = set()
         users: list[Left] = []
         while self._search.sessions and (unchecked := self._left() - checked):
@@ -121,7 +122,7 @@ class _LeftWork:
                     await self._wait_outside_time_limit(_end_of(each), partial(self._has_time_for, each))
                     if isinstance(each, PoolCall):
                         each.is_given_up = True
-        return [each for each in users if not each.done()]
+        return users
 
     def _left(self) -> set[Left]:
         tasks = self._work.tasks if self._work.has_failed and not self._work.has_steps else None
@@ -144,14 +145,33 @@ class _LeftWork:
     @property
     def _will_roll_back(self) -> bool:
         """An interrupt undoes the transaction, which the handler of a failed step may still commit."""
-        return not self._is_step and (self._work.has_failed or self._cancellation is not None)
+        return self._step is None and self._work.has_failed
+
+    @property
+    def _outcome_stands(self) -> bool:
+        """Whether it counts in spite of a cancellation, which would replace it with a retry. A workflow must stop."""
+        if self._failure is None:
+            return self._step is None and not self._interrupts.requests
+        return issubclass(self._failure, FatalError | Ack)
+
+    @property
+    def _name(self) -> str:
+        task = asyncio.current_task()
+        return f"the handler {task and task.get_name()!r}" if self._step is None else f"step {self._step!r}"
+
+    def _warn(self, action: str) -> None:
+        """The text of an error may hold what `error_text` keeps out of logs."""
+        end = "returned" if self._failure is None else f"failed with {self._failure.__name__}"
+        log.warning("%s has %s, and %s", self._name, end, action)
 
     async def _cancel_tasks_with_driver(self, late: Sequence[asyncio.Task[Any]]) -> None:
-        tasks = [each for each in late if any(map(is_of_driver, self._search.sessions_of(each.get_coro())))]
+        tasks = [each for each in late if self._search.has_lent_driver(each.get_coro())]
         if tasks and not self._work.has_steps:
             for task in tasks:
-                log.warning("task %r is cancelled, as it has the connection of a failed handler", task.get_name())
-                task.cancel()
+                if self._step is not None:  # Its handler may still commit, which a cancellation would spoil.
+                    await self._wait(task, lambda: not self._is_hurried)
+                if task.cancel():
+                    self._warn(f"cancels the task {task.get_name()!r}, which has its connection")
             await self._wait_for_cancels(tasks)
 
     async def _wait_for_late_threads(self, calls: Sequence[PoolCall]) -> None:
@@ -161,7 +181,7 @@ class _LeftWork:
             await self._wait_outside_time_limit(_end_of(call), partial(self._end_statements, call, sessions))
         drivers = {call: list(filter(serves_threads, own)) for call, own in sessions.items()}
         for call in [call for call in calls if drivers[call] and not call.done()]:
-            log.warning("a handler or step waits for the end of its thread, which has a driver's own connection")
+            self._warn("waits for the end of its thread, which has a driver's own connection")
             with waiting_in_block("a thread that they have left behind with a driver's connection"):
                 await self._wait(_end_of(call), partial(self._end_deadlocks, drivers[call]))
         await self._wait_for_cancels(list(map(asyncio.wrap_future, self._interrupts.requests.values())))
@@ -179,8 +199,9 @@ class _LeftWork:
     def _end_deadlocks(self, connections: Sequence[object]) -> bool:
         """PostgreSQL would wait for ever for a lock of another dependency. Return whether to wait longer."""
         sessions = self._search.sessions
-        has_others = len([*filter(is_of_driver, sessions), *_connections_under(sessions)]) > 1
-        if has_others and (self._will_roll_back or self._is_hurried):
+        has_others = len([*filter(has_cursor, sessions), *_connections_under(sessions)]) > 1
+        is_cancelled = self._is_hurried or (self._step is None and self._cancellation is not None)
+        if has_others and (self._will_roll_back or is_cancelled):
             for connection in connections:
                 self._interrupts.end_on_postgresql(connection)
         return True
@@ -204,7 +225,7 @@ class _LeftWork:
                     self._cancellation = cancellation
                 if not (end.done() or self._has_warned):
                     self._has_warned = True
-                    log.warning("a handler or step has ended, but waits for a thread or task that has its session")
+                    self._warn("waits for a thread or task that has its session")
 
     def _refuse_sessions(self, *, only_if_written: bool) -> None:
         if self._work.has_failed and has_sqlalchemy():
@@ -214,12 +235,21 @@ class _LeftWork:
             for session, work in product(self._search.sessions, {self._work, *of_ended_steps}):
                 refuse_session(session, work, only_if_written=only_if_written)
 
-    def _may_be_half_done(self, call: PoolCall) -> bool:
-        if call.done() or call.work.has_failed or not has_sqlalchemy():
+    def _may_be_half_done(self, left: Left) -> bool:
+        """The thread of a failed step is refused, and its handler must roll back."""
+        if not isinstance(left, PoolCall) or left.work.has_failed or (left.done() and not left.has_raised):
             return False
-        from acemq.core.dependencies.left_sessions import may_commit_writes
+        return any(map(_may_commit_writes, self._search.sessions_of(left.function)))
 
-        return any(map(may_commit_writes, self._search.sessions_of(call.function)))
+
+def _may_commit_writes(session: object) -> bool:
+    if serves_threads(session):
+        return is_in_transaction(session) is not False
+    if not has_sqlalchemy():
+        return False
+    from acemq.core.dependencies.left_sessions import may_commit_writes
+
+    return may_commit_writes(session)
 
 
 def _connections_under(sessions: Sequence[object]) -> list[object]:

@@ -39,11 +39,13 @@ def Depends(dependency: Callable[..., Any] | None = None, *, use_cache: bool = T
     and the retry repeats their work; so let the dependency commit, and give the record of a payment its own session.
     If a handler has failed, acemq then interrupts the session's statement on psycopg, PyMySQL or sqlite3.
 
-    A driver's own connection can refuse nobody. So after that wait, acemq cancels a task that has one. It awaits such
-    a thread to its end, like a plain handler, and the time limit counts again. Give the thread's calls timeouts.
+    A driver's own connection can refuse nobody. So after that wait, the time limit counts again, and acemq awaits a
+    thread with such a connection to its end, like a plain handler. Give the thread's calls timeouts, also its waits for
+    the handler. A failed step awaits such a task, too, and a failed handler cancels it.
 
     Await all threads and tasks before you return or use their session, also after a timeout. A success waits only for
-    threads that were given the session itself. It fails if they outlast the wait and the session may have written.
+    threads that were given the session itself. If one of them then raises or outlasts the wait, and the session may
+    have uncommitted writes, the run fails.
     """
     check_switch("use_cache", use_cache)
     return Dependency(dependency, use_cache)

@@ -5,7 +5,7 @@ Here a session is anything with a transaction: also a connection, or a unit of w
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterable
+from collections.abc import Callable, Container, Iterable, Sequence
 from contextlib import suppress
 from contextvars import copy_context
 from typing import Any, cast
@@ -13,6 +13,7 @@ from typing import Any, cast
 from acemq._util.aio.threads import run_in_own_thread
 from acemq._util.inspection import class_names_of, is_async
 from acemq._util.object_parts import is_constant, parts_of
+from acemq._util.resources import is_sqlite_connection
 
 _MAX_ITEMS = 10
 _MAX_PARTS = 200
@@ -21,9 +22,9 @@ _LIBRARIES = ("acemq.", "aiosqlite.", "asyncio.", "logging", "psycopg", "sqlalch
 
 
 class SessionSearch:
-    def __init__(self, dependencies: Iterable[object], *, only_direct: bool) -> None:
+    def __init__(self, dependencies: Sequence[object], *, only_direct: bool) -> None:
         """With `only_direct`, a call must have the session as an argument or enclosed variable."""
-        self._only_direct = only_direct
+        self._dependencies, self._only_direct = dependencies, only_direct
         self._in_context = list(filter(_is_session, copy_context().values()))
         self.sessions = list(filter(_is_session, _nearest([*dependencies, *self._in_context], _parts_of).values()))
         self._without_session: dict[int, object] = {}
@@ -33,6 +34,11 @@ class SessionSearch:
         """Only a thread is taken to use those of the context, as libraries start lasting tasks in any context."""
         inputs = _nearest([code, *(self._in_context if callable(code) else ())], _parts_of)
         return [each for each in self.sessions if id(each) in inputs]
+
+    def has_lent_driver(self, coroutine: object) -> bool:
+        """SQLite has no pools, so its connection within a service is closed by the cleanup, or is meant to last."""
+        drivers = filter(_is_of_driver, self.sessions_of(coroutine))
+        return any(id(each) in map(id, self._dependencies) or not is_sqlite_connection(each) for each in drivers)
 
     def is_given_to(self, code: object) -> bool:
         inputs = _nearest([code], _arguments_of if self._only_direct else _parts_of, self._without_session)
@@ -45,17 +51,24 @@ class SessionSearch:
         return False
 
 
-def is_of_driver(session: object) -> bool:
+def has_cursor(session: object) -> bool:
+    """The connections of drivers have one, unlike the sessions and units of work around them."""
+    return hasattr(type(session), "cursor")
+
+
+def _is_of_driver(session: object) -> bool:
     """Such a connection serves anyone who still has it, also in its next transaction. That of asyncpg does not."""
-    return hasattr(type(session), "cursor") and hasattr(type(session), "rollback")
+    return has_cursor(session) and hasattr(type(session), "rollback")
 
 
 def serves_threads(connection: Any) -> bool:
-    """Whether it is a driver's connection that a thread can use. By default, sqlite3 refuses other threads."""
+    """Whether it is a driver's connection that a thread can use. By default, sqlite3 and Django refuse threads."""
     names = class_names_of(cast("object", connection))
     if "sqlite3.Connection" in names:
         return run_in_own_thread(connection.cursor, "acemq checks a connection").exception() is None
-    return is_of_driver(connection) and not is_async(connection.rollback)
+    if "django.BaseDatabaseWrapper" in names:
+        return bool(connection.allow_thread_sharing)
+    return _is_of_driver(connection) and not is_async(connection.rollback)
 
 
 def _nearest(

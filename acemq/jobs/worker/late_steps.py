@@ -11,8 +11,8 @@ from concurrent import futures
 from math import inf
 from typing import TYPE_CHECKING
 
-from acemq._drivers.resources import is_driver_connection, is_sqlite_connection
 from acemq._util.inspection import has_sqlalchemy
+from acemq._util.resources import is_driver_connection, is_sqlite_connection
 from acemq.core.clock import Clock
 from acemq.errors import JobStoppedError
 from acemq.jobs.context import CancelReason

@@ -9,15 +9,15 @@ from contextlib import AbstractContextManager, nullcontext
 from functools import cached_property
 from typing import TYPE_CHECKING, cast
 
-from acemq._drivers.resources import (
+from acemq._util.inspection import has_sqlalchemy
+from acemq._util.object_parts import attributes_of
+from acemq._util.resources import (
     is_connection,
     is_driver_connection,
     is_in_transaction,
     is_sqlite_connection,
     is_stateless_client,
 )
-from acemq._util.inspection import has_sqlalchemy
-from acemq._util.object_parts import attributes_of
 from acemq.jobs.stores import JobStore
 from acemq.jobs.worker.leftovers import MAX_PARTS, DependencySnapshot, keeps_no_work
 from acemq.jobs.worker.workflow.step_inputs import inputs_of

@@ -309,7 +309,7 @@ class Steps:
                 # A lambda or a plain decorator around an `async def` has not done the work yet.
                 if inspect.isawaitable(returned):
                     yielded = self.dependencies.yielded()
-                    returned = await (with_left_work(returned, yielded, is_step=True) if yielded else returned)
+                    returned = await (with_left_work(returned, yielded, step=step.name) if yielded else returned)
                 return CallOutcome(returned)
         except Exception as error:
             return CallOutcome(error=error)
