@@ -408,7 +408,7 @@ async def test_a_statement_that_cannot_be_interrupted_gets_more_time(jobs, ledge
     assert ledger.is_awaited == (case == "alone")
 
 
-async def test_a_cancellation_during_the_wait_reaches_the_caller(ledger):
+async def test_a_cancellation_during_the_wait_keeps_an_error_that_may_be_final(ledger):
     async def handler():
         await ledger.time_out_once(asyncio.to_thread(ledger.transfer, session))
 
@@ -419,7 +419,7 @@ async def test_a_cancellation_during_the_wait_reaches_the_caller(ledger):
         run.cancel()
         ledger.go_on.set()
         await asyncio.wait([run])
-    assert (run.cancelled(), ledger.transfers) == (True, 1)
+    assert (type(run.exception()), ledger.transfers) == (TimeoutError, 1)
 
 
 async def test_parallel_waits_stop_the_time_of_a_job_once(sim):
@@ -660,7 +660,7 @@ async def test_a_late_thread_does_not_wait_for_the_lock_of_another_dependency(jo
     class Distant(psycopg.Connection):
         def cancel_safe(self):
             self.cancel()
-            threading.Event().wait(0.1)
+            threading.Event().wait(0.3)
             events.append("cancelled")
 
     def database():
@@ -710,7 +710,7 @@ async def test_a_success_fails_if_its_thread_raises_after_a_write(jobs, ledger, 
 
 
 @pytest.mark.parametrize(("result", "step"), [(None, None), (Ack.reject(), None), (None, "pay")])
-async def test_a_cancellation_during_the_wait_replaces_only_the_result_of_a_step(ledger, result, step):
+async def test_a_cancellation_during_the_wait_replaces_a_success_outside_of_jobs(ledger, result, step):
     async def handler():
         in_executor(lambda _: ledger.go_on.wait(LIMIT_SECONDS), session)
         return result
@@ -722,31 +722,131 @@ async def test_a_cancellation_during_the_wait_replaces_only_the_result_of_a_step
         run.cancel()
         ledger.go_on.set()
         await asyncio.wait([run])
-    assert run.cancelled() if step else run.result() is result
+    assert run.cancelled() if result is None else run.result() is result
 
 
 @pytest.mark.usefixtures("no_wait")
-@pytest.mark.parametrize("owner", ["step", "lasting service"])
-async def test_no_task_is_cancelled_whose_work_may_still_count(jobs, ledger, caplog, owner):
+@pytest.mark.parametrize(
+    ("case", "state"), [("caught step", "dead"), ("retried step", "succeeded"), ("lasting service", "dead")]
+)
+async def test_a_cancelled_task_commits_nothing_and_a_lasting_one_is_spared(jobs, ledger, case, state):
     tasks = []
 
     async def database():
-        async with aiosqlite.connect(":memory:") as connection:
-            yield connection if owner == "step" else SimpleNamespace(connection=connection)
+        async with aiosqlite.connect(ledger.engine.url.database) as connection:
+            yield connection if "step" in case else SimpleNamespace(execute=connection.execute)
+            await connection.commit()
 
-    async def start(given):
-        tasks.append(asyncio.create_task(until(lambda: given and ledger.go_on.is_set())))
-        raise OSError("the mail server did not answer")
+    async def pay(given):
+        if not tasks:
+            await given.execute("INSERT INTO entries (side) VALUES ('debit')")
+            tasks.append(asyncio.create_task(asyncio.sleep(LIMIT_SECONDS, given)))
+            raise OSError("the mail server did not answer")
 
     @jobs.task("t", retry=RetryPolicy.none())
     async def task(job: JobContext, given=Depends(database)):
-        await (job.step("pay", start, given) if owner == "step" else start(given))
+        with suppress(OSError if case == "caught step" else ()):
+            options = {"retry": TWICE} if case == "retried step" else {}
+            await (job.step("pay", pay, given, **options) if "step" in case else pay(given))
+
+    async with jobs, jobs.work("default"):
+        await end_of(handle := await task.enqueue())
+        assert ((await handle.get()).state, tasks[0].cancelled()) == (state, "step" in case)
+    tasks[0].cancel()
+    with ledger.engine.connect() as connection:
+        assert not connection.scalars(text("SELECT side FROM entries")).all()
+
+
+@pytest.mark.parametrize("receiver", ["message", "job"])
+async def test_a_cancelled_success_commits_only_if_it_is_recorded(jobs, ledger, receiver):
+    async def handler(order: str, session=Depends(ledger.session)):
+        with suppress(TimeoutError):
+            await ledger.time_out_once(asyncio.to_thread(ledger.transfer, session, commits=False))
+        runs.append(asyncio.current_task())
+
+    runs, task = [], jobs.task("t")(handler)
+    async with connect("memory://") as mq, jobs, jobs.work("default"):
+        await mq.declare(Topology().queue("orders", dead_letter=True))
+        consumer = await mq.consume("orders", str, handler)
+        sent = await (task.enqueue("o-1") if receiver == "job" else mq.send("orders", "o-1"))
+        await until(lambda: ledger.is_awaited)
+        await (sent.cancel() if receiver == "job" else consumer.close(0))
+        await until(runs[0].cancelling)
+        assert await ledger.entries_after(runs=1) == (WHOLE if receiver == "job" else [])
+
+
+async def test_the_fatal_error_of_a_step_does_not_keep_its_cancelled_branch_alive(jobs, ledger):
+    shipped = []
+
+    async def pay(session):
+        in_executor(lambda _: ledger.go_on.wait(LIMIT_SECONDS), session)
+        raise FatalError("the card was declined")
+
+    async def order(job, session):
+        with suppress(FatalError):
+            await job.step("pay", pay, session)
+        shipped.append("on account")
+
+    @jobs.task("t", retry=RetryPolicy.none())
+    async def task(job: JobContext, session=Depends(ledger.session)):
+        branch = asyncio.create_task(order(job, session))
+        await until(lambda: ledger.is_awaited)
+        branch.cancel()
+        ledger.go_on.set()
+        await asyncio.wait([branch])
+
+    async with jobs, jobs.work("default"):
+        await end_of(await task.enqueue())
+    assert not shipped
+
+
+@pytest.mark.usefixtures("no_wait", "ledger")
+@pytest.mark.parametrize("has_second", [False, True])
+async def test_only_a_possible_deadlock_is_interrupted_and_that_spoils_a_success(jobs, postgres_url, has_second):
+    def database():
+        with psycopg.connect(postgres_url) as first, psycopg.connect(postgres_url) as second:
+            yield [first, second] if has_second else [first]
+
+    def report(connection):
+        with suppress(psycopg.errors.QueryCanceled):
+            connection.execute("SELECT pg_advisory_xact_lock(1)")
+
+    runs = []
+
+    @jobs.task("t", retry=RetryPolicy.none())
+    async def task(connections=Depends(database)):
+        in_executor(report, connections[0])
+        runs.append(asyncio.current_task())
+
+    with psycopg.connect(postgres_url) as other:
+        other.execute("SELECT pg_advisory_xact_lock(1)")
+        async with jobs, jobs.work("default"):
+            handle = await task.enqueue()
+            await until(lambda: runs)
+            await handle.cancel()
+            await until(runs[0].cancelling)
+            await (end_of(handle) if has_second else asyncio.sleep(0.2))
+            other.rollback()
+            await end_of(handle)
+            assert (await handle.get()).state == ("dead" if has_second else "succeeded")
+
+
+@pytest.mark.usefixtures("no_wait")
+async def test_the_time_limit_repeats_no_step_that_has_failed_for_good(jobs, ledger):
+    ledger.open, runs = lambda: sqlite3.connect(":memory:", check_same_thread=False), []
+
+    async def pay(connection):
+        runs.append(asyncio.current_task())
+        in_executor(lambda _: ledger.go_on.wait(LIMIT_SECONDS), connection)
+        raise FatalError("the payment is in doubt")
+
+    @jobs.task("t", timeout=0.5, retry=RetryPolicy.fixed(100, 0))
+    async def task(job: JobContext, connection=Depends(ledger.session)):
+        await job.step("pay", pay, connection)
 
     async with jobs, jobs.work("default"):
         handle = await task.enqueue()
-        await (
-            until(lambda: "step 'pay' has failed with OSError" in caplog.text) if owner == "step" else end_of(handle)
-        )
+        await until(lambda: runs and runs[0].cancelling())
         ledger.go_on.set()
-        await asyncio.wait(tasks)
-    assert not tasks[0].cancelled()
+        await end_of(handle)
+    assert len(runs) == 1

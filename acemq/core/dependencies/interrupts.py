@@ -33,14 +33,17 @@ class Interrupts:
         self.end_on_postgresql(connection)
 
     def end_on_postgresql(self, connection: object) -> None:
-        if class_names_of(connection) & {"psycopg.Connection", "psycopg2.connection"}:
+        if class_names_of(connection) & {"psycopg.Connection", "psycopg2.connection"} and _is_busy(connection):
             latest = self.requests.get(id(connection))
             if latest is None or latest.done():
                 request = run_in_own_thread(partial(_cancel, connection), "acemq cancels a statement")
                 self.requests[id(connection)] = request
 
 
+def _is_busy(connection: Any) -> bool:
+    return bool(not connection.closed and connection.info.transaction_status == _IN_STATEMENT)
+
+
 def _cancel(connection: Any) -> None:
     with suppress(Exception):  # The connection or its server may be gone.
-        if connection.info.transaction_status == _IN_STATEMENT:
-            getattr(connection, "cancel_safe", connection.cancel)()
+        getattr(connection, "cancel_safe", connection.cancel)()

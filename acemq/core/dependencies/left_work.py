@@ -18,11 +18,10 @@ from acemq._util.aio.started_work import STARTED_WORK, PoolCall, StartedWork
 from acemq._util.aio.waits import waiting_in_block
 from acemq._util.inspection import has_sqlalchemy
 from acemq._util.resources import is_in_transaction
-from acemq.core.ack import Ack
 from acemq.core.dependencies.interrupts import Interrupts
 from acemq.core.dependencies.session_search import SessionSearch, has_cursor, serves_threads
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT, HandlerTimeLimit
-from acemq.errors import AcemqError, FatalError
+from acemq.errors import AcemqError
 
 T = TypeVar("T")
 Left: TypeAlias = PoolCall | asyncio.Task[Any]
@@ -65,7 +64,7 @@ async def with_left_work(
     try:
         result = await call
         has_failed = result is not None and not is_success(result)
-        if work.calls and not has_failed:
+        if (work.calls or work.has_cut_task) and not has_failed:
             await _LeftWork(work, dependencies, step, failure=None).finish()
     except GeneratorExit:  # The garbage collector ends a handler that was left behind.
         raise
@@ -92,7 +91,7 @@ class _LeftWork:
         self._search = SessionSearch(dependencies, only_direct=failure is None)
         self._loop = asyncio.get_running_loop()
         self._began_at = self._loop.time()
-        self._has_warned = False
+        self._has_warned = self._has_awaited_driver = False
         self._cancellation: asyncio.CancelledError | None = None
 
     async def finish(self) -> None:
@@ -105,10 +104,10 @@ class _LeftWork:
             await self._wait_for_late_threads(threads)
         if self._cancellation is not None and not self._outcome_stands:
             raise self._cancellation
-        if not self._work.has_failed and any(map(self._may_be_half_done, users)):
+        if not self._work.has_failed and (self._work.has_cut_task or any(map(self._may_be_half_done, users))):
             raise AcemqError(
-                f"{self._name} has returned, but its thread has failed or still runs, so a commit could store half "
-                "of that thread's work; await the thread, or give it a session of its own"
+                f"{self._name} has returned, but a thread or task with its session has failed or still runs, so a "
+                "commit could store half of that work; await it, or give it a session of its own"
             )
 
     async def _wait_for_users(self) -> list[Left]:
@@ -149,10 +148,13 @@ class _LeftWork:
 
     @property
     def _outcome_stands(self) -> bool:
-        """Whether it counts in spite of a cancellation, which would replace it with a retry. A workflow must stop."""
-        if self._failure is None:
-            return self._step is None and not self._interrupts.requests
-        return issubclass(self._failure, FatalError | Ack)
+        """Whether it counts in spite of a cancellation, which could replace a final outcome with a retry."""
+        # Only a job records a success after its cancellation. A message comes again.
+        may_commit = self._is_hurried and not self._interrupts.requests
+        if self._step is None:
+            return self._work.has_failed or may_commit
+        # The handler may catch the error and go on. Only the wait for a driver's thread can run into the time limit.
+        return self._work.has_failed and may_commit and self._has_awaited_driver
 
     @property
     def _name(self) -> str:
@@ -168,10 +170,11 @@ class _LeftWork:
         tasks = [each for each in late if self._search.has_lent_driver(each.get_coro())]
         if tasks and not self._work.has_steps:
             for task in tasks:
-                if self._step is not None:  # Its handler may still commit, which a cancellation would spoil.
-                    await self._wait(task, lambda: not self._is_hurried)
-                if task.cancel():
-                    self._warn(f"cancels the task {task.get_name()!r}, which has its connection")
+                self._warn(f"cancels the task {task.get_name()!r}, which has its connection")
+                task.cancel()
+            if self._step is not None:
+                for each in self._work.with_outer():
+                    each.has_cut_task = True
             await self._wait_for_cancels(tasks)
 
     async def _wait_for_late_threads(self, calls: Sequence[PoolCall]) -> None:
@@ -181,6 +184,7 @@ class _LeftWork:
             await self._wait_outside_time_limit(_end_of(call), partial(self._end_statements, call, sessions))
         drivers = {call: list(filter(serves_threads, own)) for call, own in sessions.items()}
         for call in [call for call in calls if drivers[call] and not call.done()]:
+            self._has_awaited_driver = True
             self._warn("waits for the end of its thread, which has a driver's own connection")
             with waiting_in_block("a thread that they have left behind with a driver's connection"):
                 await self._wait(_end_of(call), partial(self._end_deadlocks, drivers[call]))

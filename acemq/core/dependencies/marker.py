@@ -41,11 +41,11 @@ def Depends(dependency: Callable[..., Any] | None = None, *, use_cache: bool = T
 
     A driver's own connection can refuse nobody. So after that wait, the time limit counts again, and acemq awaits a
     thread with such a connection to its end, like a plain handler. Give the thread's calls timeouts, also its waits for
-    the handler. A failed step awaits such a task, too, and a failed handler cancels it.
+    the handler. A task with such a connection is cancelled, and the run fails even if it catches its step's error.
 
     Await all threads and tasks before you return or use their session, also after a timeout. A success waits only for
     threads that were given the session itself. If one of them then raises or outlasts the wait, and the session may
-    have uncommitted writes, the run fails.
+    have uncommitted writes, the run fails. That is assumed for any transaction of a driver, and always for PyMySQL.
     """
     check_switch("use_cache", use_cache)
     return Dependency(dependency, use_cache)
