@@ -659,6 +659,7 @@ async def test_a_late_thread_does_not_wait_for_the_lock_of_another_dependency(jo
 
     class Distant(psycopg.Connection):
         def cancel_safe(self):
+            events.append("asked")
             self.cancel()
             threading.Event().wait(0.3)
             events.append("cancelled")
@@ -727,7 +728,7 @@ async def test_a_cancellation_during_the_wait_replaces_a_success_outside_of_jobs
 
 @pytest.mark.usefixtures("no_wait")
 @pytest.mark.parametrize(
-    ("case", "state"), [("caught step", "dead"), ("retried step", "succeeded"), ("lasting service", "dead")]
+    ("case", "state"), [("caught step", "succeeded"), ("retried step", "succeeded"), ("lasting service", "dead")]
 )
 async def test_a_cancelled_task_commits_nothing_and_a_lasting_one_is_spared(jobs, ledger, case, state):
     tasks = []
@@ -748,6 +749,8 @@ async def test_a_cancelled_task_commits_nothing_and_a_lasting_one_is_spared(jobs
         with suppress(OSError if case == "caught step" else ()):
             options = {"retry": TWICE} if case == "retried step" else {}
             await (job.step("pay", pay, given, **options) if "step" in case else pay(given))
+        if case == "caught step":
+            await given.rollback()
 
     async with jobs, jobs.work("default"):
         await end_of(handle := await task.enqueue())
@@ -837,6 +840,7 @@ async def test_the_time_limit_repeats_no_step_that_has_failed_for_good(jobs, led
 
     async def pay(connection):
         runs.append(asyncio.current_task())
+        ledger.go_on.clear()  # An earlier run may have timed out before this step.
         in_executor(lambda _: ledger.go_on.wait(LIMIT_SECONDS), connection)
         raise FatalError("the payment is in doubt")
 
@@ -850,3 +854,31 @@ async def test_the_time_limit_repeats_no_step_that_has_failed_for_good(jobs, led
         ledger.go_on.set()
         await end_of(handle)
     assert len(runs) == 1
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("cause", ["time limit", "stop"])
+async def test_a_handler_gets_no_error_of_a_step_that_will_run_again(jobs, ledger, cause):
+    ledger.open, runs, caught = lambda: sqlite3.connect(":memory:", check_same_thread=False), [], []
+
+    async def pay(connection):
+        if not runs:
+            runs.append(asyncio.current_task())
+            ledger.go_on.clear()  # An earlier run may have timed out before this step.
+            in_executor(lambda _: ledger.go_on.wait(LIMIT_SECONDS), connection)
+            raise OSError("the bank did not answer")
+
+    @jobs.task("t", timeout=0.5 if cause == "time limit" else LIMIT_SECONDS, retry=RetryPolicy.fixed(100, 0))
+    async def task(job: JobContext, connection=Depends(ledger.session)):
+        try:
+            await job.step("pay", pay, connection, **({"retry": TWICE} if cause == "time limit" else {}))
+        except OSError as error:
+            caught.append(error)
+
+    async with jobs, jobs.work("default") as worker:
+        await task.enqueue()
+        await until(lambda: runs)
+        await (worker.close(0) if cause == "stop" else until(runs[0].cancelling))
+        ledger.go_on.set()
+        await until(runs[0].done)
+    assert not caught

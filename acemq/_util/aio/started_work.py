@@ -35,8 +35,6 @@ class StartedWork:
     """Whether the cleanup of dependencies follows."""
     has_ended = has_failed = False
     """These describe its handler or step, once that has left work behind."""
-    has_cut_task = False
-    """A failed step has cancelled a task, whose first writes may still be in the transaction."""
     is_hurried = False
     """Its job was cancelled, and will soon be abandoned."""
     waiters = 0

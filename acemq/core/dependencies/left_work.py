@@ -57,20 +57,24 @@ async def with_left_work(
     is_success: Callable[[T], bool] = lambda _: True,
     *,
     step: str | None = None,
+    may_stand: Callable[[BaseException], bool] = lambda _: True,
 ) -> T:
-    """Await the call, and return when the dependencies may be cleaned up."""
+    """Await the call, and return when the dependencies may be cleaned up.
+
+    `may_stand`: whether an error of the call may count in spite of a cancellation during the wait.
+    """
     token = STARTED_WORK.set(work := StartedWork(STARTED_WORK.get()))
     work.has_cleanup = True
     try:
         result = await call
         has_failed = result is not None and not is_success(result)
-        if (work.calls or work.has_cut_task) and not has_failed:
+        if work.calls and not has_failed:
             await _LeftWork(work, dependencies, step, failure=None).finish()
     except GeneratorExit:  # The garbage collector ends a handler that was left behind.
         raise
     except BaseException as error:
         STARTED_WORK.reset(token)
-        await _LeftWork(work, dependencies, step, failure=type(error)).finish()
+        await _LeftWork(work, dependencies, step, failure=type(error)).finish(partial(may_stand, error))
         raise
     STARTED_WORK.reset(token)
     if has_failed:
@@ -94,7 +98,7 @@ class _LeftWork:
         self._has_warned = self._has_awaited_driver = False
         self._cancellation: asyncio.CancelledError | None = None
 
-    async def finish(self) -> None:
+    async def finish(self, may_stand: Callable[[], bool] = lambda: True) -> None:
         self._refuse_sessions(only_if_written=True)
         users = await self._wait_for_users()
         late = [each for each in users if not each.done()]
@@ -102,11 +106,11 @@ class _LeftWork:
         await self._cancel_tasks_with_driver([each for each in late if isinstance(each, asyncio.Task)])
         if threads := [each for each in late if isinstance(each, PoolCall)]:
             await self._wait_for_late_threads(threads)
-        if self._cancellation is not None and not self._outcome_stands:
+        if self._cancellation is not None and not (self._outcome_stands and may_stand()):
             raise self._cancellation
-        if not self._work.has_failed and (self._work.has_cut_task or any(map(self._may_be_half_done, users))):
+        if not self._work.has_failed and any(map(self._may_be_half_done, users)):
             raise AcemqError(
-                f"{self._name} has returned, but a thread or task with its session has failed or still runs, so a "
+                f"{self._name} has returned, but a thread with its session has failed or still runs, so a "
                 "commit could store half of that work; await it, or give it a session of its own"
             )
 
@@ -172,9 +176,6 @@ class _LeftWork:
             for task in tasks:
                 self._warn(f"cancels the task {task.get_name()!r}, which has its connection")
                 task.cancel()
-            if self._step is not None:
-                for each in self._work.with_outer():
-                    each.has_cut_task = True
             await self._wait_for_cancels(tasks)
 
     async def _wait_for_late_threads(self, calls: Sequence[PoolCall]) -> None:

@@ -41,7 +41,7 @@ def Depends(dependency: Callable[..., Any] | None = None, *, use_cache: bool = T
 
     A driver's own connection can refuse nobody. So after that wait, the time limit counts again, and acemq awaits a
     thread with such a connection to its end, like a plain handler. Give the thread's calls timeouts, also its waits for
-    the handler. A task with such a connection is cancelled, and the run fails even if it catches its step's error.
+    the handler. A task with such a connection is cancelled, so roll back if you catch the error of its step.
 
     Await all threads and tasks before you return or use their session, also after a timeout. A success waits only for
     threads that were given the session itself. If one of them then raises or outlasts the wait, and the session may
