@@ -13,6 +13,7 @@ import anyio
 import psycopg
 import pytest
 from asgiref.sync import sync_to_async
+from django.db.backends.dummy.base import DatabaseWrapper
 from sqlalchemy import NullPool, create_engine, event, make_url, select, text
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
@@ -882,3 +883,22 @@ async def test_a_handler_gets_no_error_of_a_step_that_will_run_again(jobs, ledge
         ledger.go_on.set()
         await until(runs[0].done)
     assert not caught
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("kind", ["django", "aiosqlite"])
+async def test_a_late_thread_is_not_awaited_for_a_connection_that_it_cannot_use(jobs, ledger, kind):
+    async def database():
+        async with aiosqlite.connect(":memory:", check_same_thread=False) as connection:
+            yield DatabaseWrapper({}) if kind == "django" else connection
+
+    @jobs.task("t", retry=RetryPolicy.none())
+    async def task(connection=Depends(database), session=Depends(ledger.session)):
+        in_executor(lambda _: ledger.go_on.wait(LIMIT_SECONDS), connection)
+        raise OSError("the mail server did not answer")
+
+    async with jobs, jobs.work("default"):
+        await task.enqueue()
+        await until(lambda: ledger.cleanups or ledger.is_awaited)
+        ledger.go_on.set()
+    assert not ledger.is_awaited

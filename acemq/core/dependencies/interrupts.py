@@ -17,7 +17,7 @@ _IN_STATEMENT = 1
 
 
 class Interrupts:
-    """They do nothing to an idle connection, or to one of an unknown driver."""
+    """Interrupts running statements. It ignores idle connections and unknown drivers."""
 
     def __init__(self) -> None:
         self.requests: dict[int, Future[None]] = {}

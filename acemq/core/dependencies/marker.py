@@ -38,10 +38,11 @@ def Depends(dependency: Callable[..., Any] | None = None, *, use_cache: bool = T
     SQLAlchemy session refuses them after that, or at once if acemq has seen a write in it. Otherwise they can commit,
     and the retry repeats their work; so let the dependency commit, and give the record of a payment its own session.
     If a handler has failed, acemq then interrupts the session's statement on psycopg, PyMySQL or sqlite3.
+    It cannot interrupt a wait for SQLite's lock.
 
-    A driver's own connection can refuse nobody. So after that wait, the time limit counts again, and acemq awaits a
-    thread with such a connection to its end, like a plain handler. Give the thread's calls timeouts, also its waits for
-    the handler. A task with such a connection is cancelled, so roll back if you catch the error of its step.
+    A driver's own connection cannot refuse a thread. So after the 30 s, acemq awaits such a thread to its end, like a
+    plain handler, and the time limit counts again. Set timeouts on the thread's calls, and on its waits for the
+    handler. acemq cancels a task that has such a connection, so roll back if you catch the error of its step.
 
     Await all threads and tasks before you return or use their session, also after a timeout. A success waits only for
     threads that were given the session itself. If one of them then raises or outlasts the wait, and the session may

@@ -31,7 +31,7 @@ class SessionSearch:
         """Thousands of calls may share one large client."""
 
     def sessions_of(self, code: object) -> list[object]:
-        """Only a thread is taken to use those of the context, as libraries start lasting tasks in any context."""
+        """Sessions in context variables count only for threads, as libraries start lasting tasks in any context."""
         inputs = _nearest([code, *(self._in_context if callable(code) else ())], _parts_of)
         return [each for each in self.sessions if id(each) in inputs]
 
@@ -57,7 +57,7 @@ def has_cursor(session: object) -> bool:
 
 
 def _is_of_driver(session: object) -> bool:
-    """Such a connection serves anyone who still has it, also in its next transaction. That of asyncpg does not."""
+    """Such a connection stays usable after its return to a pool. asyncpg's does not, and has no `rollback`."""
     return has_cursor(session) and hasattr(type(session), "rollback")
 
 
