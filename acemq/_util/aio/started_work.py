@@ -7,6 +7,7 @@ loop's `create_task` and `run_in_executor`. Outside of handlers that changes not
 from __future__ import annotations
 
 import asyncio
+import linecache
 import socket
 import sys
 import threading
@@ -35,6 +36,8 @@ class StartedWork:
     """Whether the cleanup of dependencies follows."""
     has_ended = has_failed = False
     """These describe its handler or step, once that has left work behind."""
+    has_lost_connection = False
+    """acemq has closed a connection of its dependencies, to take it from a thread."""
     is_hurried = False
     """Its job was cancelled, and will soon be abandoned."""
     waiters = 0
@@ -74,6 +77,8 @@ class PoolCall:
         self.end: Future[None] = Future()
         self._thread = 0
         self.has_raised = False
+        self.is_cancelled = False
+        """Its caller no longer wants the result, as after a timeout."""
         self.is_given_up = False
         """One wait for it has run out, so outer handlers need not wait again."""
         for each in work.with_outer():
@@ -87,6 +92,15 @@ class PoolCall:
         while frame is not None and not frame.f_globals.get("__name__", "").startswith(f"{package}."):
             frame = frame.f_back
         return frame is not None
+
+    def current_line(self) -> str | None:
+        """It is empty if the source is missing, and `None` before the call begins."""
+        frame = sys._current_frames().get(self._thread)  # pyright: ignore[reportPrivateUsage]
+        if frame is None:
+            return None
+        # A function that is written in C has no frame.
+        is_builtin = frame.f_code is PoolCall.run.__code__
+        return "" if is_builtin else linecache.getline(frame.f_code.co_filename, frame.f_lineno or 0)
 
     def run(self) -> object:
         if not self.end.set_running_or_notify_cancel():
@@ -103,7 +117,11 @@ class PoolCall:
             self._forget()
             self.end.set_result(None)
 
-    def drop_unless_begun(self, *_: object) -> None:
+    def note_outcome(self, outcome: asyncio.Future[Any]) -> None:
+        self.is_cancelled = outcome.cancelled()
+        self.drop_unless_begun()
+
+    def drop_unless_begun(self) -> None:
         if self.end.cancel():
             self._forget()
 
@@ -140,5 +158,5 @@ def _run_in_executor(
     except BaseException:
         call.drop_unless_begun()
         raise
-    outcome.add_done_callback(call.drop_unless_begun)
+    outcome.add_done_callback(call.note_outcome)
     return outcome

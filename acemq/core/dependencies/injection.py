@@ -13,6 +13,7 @@ from typing import Any, TypeAlias
 
 from acemq._util.aio.no_loop import run_at_once
 from acemq.core.ack import Ack, Verdict
+from acemq.core.dependencies.left_connections import has_closed_connection
 from acemq.core.dependencies.left_work import prepare_for_left_work, with_left_work
 from acemq.core.dependencies.loop_task import LoopTask
 from acemq.core.dependencies.overrides import OVERRIDES
@@ -119,7 +120,8 @@ class Injection:
                     else:
                         task.wait_for(_finish_async(generator, error))
                 except BaseException as failure:
-                    error = _prevailing(error, failure, each.name)
+                    if error is None or not has_closed_connection(yielded):
+                        error = _prevailing(error, failure, each.name)
             if error is not None and error is not refusal:
                 raise error
             return result

@@ -30,17 +30,18 @@ class Interrupts:
                 connection.interrupt()
             elif "pymysql.Connection" in names and call.is_in_package("pymysql"):
                 connection._sock.shutdown(socket.SHUT_RDWR)
-        self.end_on_postgresql(connection)
-
-    def end_on_postgresql(self, connection: object) -> None:
-        if class_names_of(connection) & {"psycopg.Connection", "psycopg2.connection"} and _is_busy(connection):
+        if is_postgresql(connection) and is_busy(connection):
             latest = self.requests.get(id(connection))
             if latest is None or latest.done():
                 request = run_in_own_thread(partial(_cancel, connection), "acemq cancels a statement")
                 self.requests[id(connection)] = request
 
 
-def _is_busy(connection: Any) -> bool:
+def is_postgresql(connection: object) -> bool:
+    return bool(class_names_of(connection) & {"psycopg.Connection", "psycopg2.connection"})
+
+
+def is_busy(connection: Any) -> bool:
     return bool(not connection.closed and connection.info.transaction_status == _IN_STATEMENT)
 
 

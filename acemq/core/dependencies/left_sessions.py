@@ -16,12 +16,14 @@ from sqlalchemy import Connection, event
 from sqlalchemy.orm import ORMExecuteState, Session, SessionTransaction, SessionTransactionOrigin
 
 from acemq._util.aio.started_work import STARTED_WORK, StartedWork
+from acemq.core.dependencies.connection_guards import REFUSED
 from acemq.errors import AcemqError
 
 _READ = re.compile(r"\s*(select|set|show)\b", re.IGNORECASE)
 _TRANSACTIONS: WeakKeyDictionary[Connection, ref[SessionTransaction]] = WeakKeyDictionary()
 _WRITTEN: WeakSet[SessionTransaction] = WeakSet()
-_REFUSED: WeakKeyDictionary[Session | Connection, WeakSet[StartedWork]] = WeakKeyDictionary()
+_REFUSED: WeakKeyDictionary[Session | Connection, WeakKeyDictionary[StartedWork, bool]] = WeakKeyDictionary()
+"""The value tells whether only the commit is refused."""
 
 
 def follow_writes() -> None:
@@ -40,16 +42,19 @@ def _before_statement(connection: Connection, cursor: object, statement: str, *_
         _WRITTEN.add(transaction)
 
 
-def refuse_session(session: Any, work: StartedWork, *, only_if_written: bool) -> None:
+def refuse_session(session: Any, work: StartedWork, *, only_if_written: bool, only_commit: bool) -> None:
     """A bare connection and a `begin()` block count as written, as neither outlasts the cleanup."""
     if _is_a(session, Connection):
-        _REFUSED.setdefault(session, WeakSet()).add(work)
         event.listen(session, "commit", _before_commit_of_connection)
     elif _is_a(session, Session) and (not only_if_written or _has_written(session)):
-        _REFUSED.setdefault(session, WeakSet()).add(work)
         event.listen(session, "do_orm_execute", _before_execute)
-        for name in ("before_attach", "before_flush", "before_commit"):
-            event.listen(session, name, _raise_if_refused)
+        event.listen(session, "before_attach", _raise_if_refused)
+        event.listen(session, "before_flush", _raise_if_refused)
+        event.listen(session, "before_commit", _before_commit)
+    else:
+        return
+    refused = _REFUSED.setdefault(session, WeakKeyDictionary())
+    refused[work] = only_commit and refused.get(work, True)
 
 
 def may_commit_writes(session: Any) -> bool:
@@ -93,17 +98,19 @@ def _before_execute(state: ORMExecuteState) -> None:
     _raise_if_refused(state.session)
 
 
+def _before_commit(session: Session) -> None:
+    _raise_if_refused(session, is_commit=not session.in_nested_transaction())
+
+
 def _before_commit_of_connection(connection: Connection) -> None:
     try:
-        _raise_if_refused(connection)
+        _raise_if_refused(connection, is_commit=True)
     except AcemqError:
         connection.dialect.do_rollback(connection.connection)  # SQLAlchemy sends none after a commit that has raised.
         raise
 
 
-def _raise_if_refused(session: Session | Connection, *_: object) -> None:
-    if STARTED_WORK.get() in _REFUSED[session]:
-        raise AcemqError(
-            "this transaction is rolled back, as the handler or step that has started this work has failed; "
-            "let it wait for its threads and tasks, or give them sessions of their own"
-        )
+def _raise_if_refused(session: Session | Connection, *_: object, is_commit: bool = False) -> None:
+    work, refused = STARTED_WORK.get(), _REFUSED.get(session)
+    if work and refused and work in refused and (is_commit or not refused[work]):
+        raise AcemqError(REFUSED)

@@ -1,7 +1,7 @@
 """Keeps a session open for the threads and tasks that its handler leaves behind, as after an error in `gather`.
 
 If it were closed under them, they would commit half of their work, keep its locks, or crash its driver. They may hang
-in a call that has nothing to do with the session, so the wait ends wherever acemq can take the session from them.
+in a call that has nothing to do with the session, so after a while acemq takes the session from them.
 """
 
 from __future__ import annotations
@@ -9,22 +9,30 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import ExitStack
 from functools import cache, partial
 from itertools import product
 from typing import Any, TypeAlias, TypeVar
 
 from acemq._util.aio import shield_from_anyio
 from acemq._util.aio.started_work import STARTED_WORK, PoolCall, StartedWork
-from acemq._util.aio.waits import waiting_in_block
+from acemq._util.aio.threads import run_in_own_thread
 from acemq._util.inspection import has_sqlalchemy
-from acemq._util.resources import is_in_transaction
 from acemq.core.dependencies.interrupts import Interrupts
-from acemq.core.dependencies.session_search import SessionSearch, has_cursor, serves_threads
+from acemq.core.dependencies.left_connections import (
+    commit_refused,
+    is_in_statement,
+    may_have_writes,
+    refuse_thread,
+    take_from_thread,
+)
+from acemq.core.dependencies.session_search import SessionSearch, is_connection_of_driver, serves_threads
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT, HandlerTimeLimit
 from acemq.errors import AcemqError
 
 T = TypeVar("T")
 Left: TypeAlias = PoolCall | asyncio.Task[Any]
+ByCall: TypeAlias = dict[PoolCall, list[object]]
 
 log = logging.getLogger("acemq")
 
@@ -34,7 +42,7 @@ _CANCELLED_WAIT_SECONDS = 3.0
 _STATEMENT_WAIT_SECONDS = 60.0
 """A statement that acemq cannot interrupt may wait for a lock that only the cleanup frees."""
 _CANCEL_SECONDS = 5.0
-"""A cancelled task gets this long to end, and so does a request that cancels a statement."""
+"""A cancelled task gets this long to end, and so does a request to the database."""
 _LOOK_SECONDS = 0.5
 
 
@@ -57,24 +65,20 @@ async def with_left_work(
     is_success: Callable[[T], bool] = lambda _: True,
     *,
     step: str | None = None,
-    may_stand: Callable[[BaseException], bool] = lambda _: True,
 ) -> T:
-    """Await the call, and return when the dependencies may be cleaned up.
-
-    `may_stand`: whether an error of the call may count in spite of a cancellation during the wait.
-    """
+    """Await the call, and return when the dependencies may be cleaned up."""
     token = STARTED_WORK.set(work := StartedWork(STARTED_WORK.get()))
     work.has_cleanup = True
     try:
         result = await call
         has_failed = result is not None and not is_success(result)
-        if work.calls and not has_failed:
+        if (work.calls or work.has_lost_connection) and not has_failed:
             await _LeftWork(work, dependencies, step, failure=None).finish()
     except GeneratorExit:  # The garbage collector ends a handler that was left behind.
         raise
     except BaseException as error:
         STARTED_WORK.reset(token)
-        await _LeftWork(work, dependencies, step, failure=type(error)).finish(partial(may_stand, error))
+        await _LeftWork(work, dependencies, step, failure=type(error)).finish()
         raise
     STARTED_WORK.reset(token)
     if has_failed:
@@ -95,34 +99,37 @@ class _LeftWork:
         self._search = SessionSearch(dependencies, only_direct=failure is None)
         self._loop = asyncio.get_running_loop()
         self._began_at = self._loop.time()
-        self._has_warned = self._has_awaited_driver = False
+        self._has_warned = False
         self._cancellation: asyncio.CancelledError | None = None
 
-    async def finish(self, may_stand: Callable[[], bool] = lambda: True) -> None:
-        self._refuse_sessions(only_if_written=True)
-        users = await self._wait_for_users()
-        late = [each for each in users if not each.done()]
-        self._refuse_sessions(only_if_written=not late)
-        await self._cancel_tasks_with_driver([each for each in late if isinstance(each, asyncio.Task)])
-        if threads := [each for each in late if isinstance(each, PoolCall)]:
-            await self._wait_for_late_threads(threads)
-        if self._cancellation is not None and not (self._outcome_stands and may_stand()):
+    async def finish(self) -> None:
+        with ExitStack() as refusals:
+            self._refuse_sessions(is_late=False)
+            users = await self._wait_for_users(refusals)
+            late = [each for each in users if not each.done()]
+            self._refuse_sessions(is_late=bool(late))
+            await self._cancel_tasks_with_driver([each for each in late if isinstance(each, asyncio.Task)])
+            await self._take_connections([each for each in late if isinstance(each, PoolCall)])
+        is_unsafe = not self._work.has_failed and await self._may_commit_half(users)
+        if self._cancellation is not None and not self._outcome_stands:
             raise self._cancellation
-        if not self._work.has_failed and any(map(self._may_be_half_done, users)):
+        if is_unsafe:
             raise AcemqError(
                 f"{self._name} has returned, but a thread with its session has failed or still runs, so a "
                 "commit could store half of that work; await it, or give it a session of its own"
             )
 
-    async def _wait_for_users(self) -> list[Left]:
+    async def _wait_for_users(self, refusals: ExitStack) -> list[Left]:
         checked: set[Left] = set()
         users: list[Left] = []
         while self._search.sessions and (unchecked := self._left() - checked):
             checked |= unchecked
             for each in unchecked:
                 if not each.done() and self._search.is_given_to(_code_of(each)):
+                    if self._work.has_failed and not users:
+                        self._refuse_commits(refusals)
                     users.append(each)
-                    await self._wait_outside_time_limit(_end_of(each), partial(self._has_time_for, each))
+                    await self._wait(_end_of(each), partial(self._has_time_for, each))
                     if isinstance(each, PoolCall):
                         each.is_given_up = True
         return users
@@ -154,11 +161,7 @@ class _LeftWork:
     def _outcome_stands(self) -> bool:
         """Whether it counts in spite of a cancellation, which could replace a final outcome with a retry."""
         # Only a job records a success after its cancellation. A message comes again.
-        may_commit = self._is_hurried and not self._interrupts.requests
-        if self._step is None:
-            return self._work.has_failed or may_commit
-        # The handler may catch the error and go on. Only the wait for a driver's thread can run into the time limit.
-        return self._work.has_failed and may_commit and self._has_awaited_driver
+        return self._step is None and (self._work.has_failed or self._is_hurried)
 
     @property
     def _name(self) -> str:
@@ -176,53 +179,43 @@ class _LeftWork:
             for task in tasks:
                 self._warn(f"cancels the task {task.get_name()!r}, which has its connection")
                 task.cancel()
-            await self._wait_for_cancels(tasks)
+            await self._wait_briefly(tasks)
 
-    async def _wait_for_late_threads(self, calls: Sequence[PoolCall]) -> None:
-        """A close under a statement would block the event loop, and a driver's own connection can refuse no thread."""
-        sessions = {call: self._search.sessions_of(call.function) for call in calls}
-        for call in calls:
-            await self._wait_outside_time_limit(_end_of(call), partial(self._end_statements, call, sessions))
+    async def _take_connections(self, late: Sequence[PoolCall]) -> None:
+        """A close under a statement would block the event loop, or crash the driver."""
+        sessions = {call: self._search.sessions_of(call.function) for call in late}
         drivers = {call: list(filter(serves_threads, own)) for call, own in sessions.items()}
-        for call in [call for call in calls if drivers[call] and not call.done()]:
-            self._has_awaited_driver = True
-            self._warn("waits for the end of its thread, which has a driver's own connection")
-            with waiting_in_block("a thread that they have left behind with a driver's connection"):
-                await self._wait(_end_of(call), partial(self._end_deadlocks, drivers[call]))
-        await self._wait_for_cancels(list(map(asyncio.wrap_future, self._interrupts.requests.values())))
+        taken = [(each, call) for call in late if self._work.has_failed or call.is_cancelled for each in drivers[call]]
+        for connection, call in taken:
+            self._warn("takes its connection from a thread that still runs")
+            refuse_thread(connection, call)
+        for call in late:
+            await self._wait(_end_of(call), partial(self._end_statements, call, sessions, drivers))
+        await self._wait_briefly(list(map(asyncio.wrap_future, self._interrupts.requests.values())))
+        for connection, call in taken:
+            if not is_in_statement(connection, call) and take_from_thread(connection, call):
+                for work in self._work.with_outer():
+                    work.has_lost_connection = True
 
-    def _end_statements(self, awaited: PoolCall, sessions: dict[PoolCall, list[object]]) -> bool:
+    def _end_statements(self, awaited: PoolCall, sessions: ByCall, drivers: ByCall) -> bool:
         """Return whether to wait longer."""
-        if self._waited >= _STATEMENT_WAIT_SECONDS or awaited.done() or not awaited.is_in_package("sqlalchemy"):
+        is_busy = awaited.is_in_package("sqlalchemy") or any(is_in_statement(it, awaited) for it in drivers[awaited])
+        if self._waited >= _STATEMENT_WAIT_SECONDS or awaited.done() or not is_busy:
             return False
         if self._will_roll_back:
             for call, own in sessions.items():
-                for connection in _connections_under(own):
+                for connection in (*drivers[call], *_connections_under(own)):
                     self._interrupts.end_statement(connection, call)
         return True
 
-    def _end_deadlocks(self, connections: Sequence[object]) -> bool:
-        """PostgreSQL would wait for ever for a lock of another dependency. Return whether to wait longer."""
-        sessions = self._search.sessions
-        has_others = len([*filter(has_cursor, sessions), *_connections_under(sessions)]) > 1
-        is_cancelled = self._is_hurried or (self._step is None and self._cancellation is not None)
-        if has_others and (self._will_roll_back or is_cancelled):
-            for connection in connections:
-                self._interrupts.end_on_postgresql(connection)
-        return True
-
-    async def _wait_for_cancels(self, ends: Sequence[asyncio.Future[Any]]) -> None:
+    async def _wait_briefly(self, ends: Sequence[asyncio.Future[Any]]) -> None:
         limit = self._waited + _CANCEL_SECONDS
         for end in ends:
-            await self._wait_outside_time_limit(end, lambda: self._waited < limit)
-
-    async def _wait_outside_time_limit(self, end: asyncio.Future[Any], may_wait: Callable[[], bool]) -> None:
-        """A timeout would replace an outcome such as `Ack.reject()` with a retry."""
-        with HandlerTimeLimit.paused(), OUTSIDE_TIME_LIMIT.get()():
-            await self._wait(end, may_wait)
+            await self._wait(end, lambda: self._waited < limit)
 
     async def _wait(self, end: asyncio.Future[Any], may_wait: Callable[[], bool]) -> None:
-        with self._work.awaited(), shield_from_anyio():
+        """The time limit pauses, as a timeout would replace an outcome such as `Ack.reject()` with a retry."""
+        with HandlerTimeLimit.paused(), OUTSIDE_TIME_LIMIT.get()(), self._work.awaited(), shield_from_anyio():
             while not end.done() and may_wait():
                 try:
                     await asyncio.wait([end], timeout=_LOOK_SECONDS)
@@ -232,29 +225,47 @@ class _LeftWork:
                     self._has_warned = True
                     self._warn("waits for a thread or task that has its session")
 
-    def _refuse_sessions(self, *, only_if_written: bool) -> None:
+    @property
+    def _ended_works(self) -> set[StartedWork]:
+        return {self._work, *(call.work for call in self._work.calls.copy() if call.work.has_ended)}
+
+    def _refuse_sessions(self, *, is_late: bool) -> None:
+        """The work of a step may finish its statements, as the handler could catch the error and commit them."""
         if self._work.has_failed and has_sqlalchemy():
             from acemq.core.dependencies.left_sessions import refuse_session
 
-            of_ended_steps = {call.work for call in self._work.calls.copy() if call.work.has_ended}
-            for session, work in product(self._search.sessions, {self._work, *of_ended_steps}):
-                refuse_session(session, work, only_if_written=only_if_written)
+            only_commit = not (is_late or self._will_roll_back)
+            for session, work in product(self._search.sessions, self._ended_works):
+                refuse_session(session, work, only_if_written=not is_late, only_commit=only_commit)
 
-    def _may_be_half_done(self, left: Left) -> bool:
+    def _refuse_commits(self, refusals: ExitStack) -> None:
+        calls = [call for call in self._work.calls.copy() if call.work.has_ended and call.end.running()]
+        for connection in filter(is_connection_of_driver, self._search.sessions):
+            given = [call for call in calls if id(connection) in map(id, self._search.sessions_of(call.function))]
+            refusals.enter_context(commit_refused(connection, self._ended_works, given))
+
+    async def _may_commit_half(self, users: Sequence[Left]) -> bool:
         """The thread of a failed step is refused, and its handler must roll back."""
-        if not isinstance(left, PoolCall) or left.work.has_failed or (left.done() and not left.has_raised):
+        for call in users:
+            if isinstance(call, PoolCall) and not call.work.has_failed and (call.has_raised or not call.done()):
+                for session in self._search.sessions_of(call.function):
+                    if await self._may_commit_work_of(call, session):
+                        return True
+        return self._work.has_lost_connection
+
+    async def _may_commit_work_of(self, call: PoolCall, session: object) -> bool:
+        if serves_threads(session):
+            keeps_connection = self._step is None and not (call.done() or call.is_cancelled)
+            if keeps_connection or is_in_statement(session, call):
+                return True
+            answer = run_in_own_thread(partial(may_have_writes, session), "acemq checks a connection")
+            await self._wait_briefly([asyncio.wrap_future(answer)])
+            return not answer.done() or answer.result()
+        if not has_sqlalchemy():
             return False
-        return any(map(_may_commit_writes, self._search.sessions_of(left.function)))
+        from acemq.core.dependencies.left_sessions import may_commit_writes
 
-
-def _may_commit_writes(session: object) -> bool:
-    if serves_threads(session):
-        return is_in_transaction(session) is not False
-    if not has_sqlalchemy():
-        return False
-    from acemq.core.dependencies.left_sessions import may_commit_writes
-
-    return may_commit_writes(session)
+        return may_commit_writes(session)
 
 
 def _connections_under(sessions: Sequence[object]) -> list[object]:

@@ -34,19 +34,18 @@ def Depends(dependency: Callable[..., Any] | None = None, *, use_cache: bool = T
     clean-up count towards the time limit. With `process=True`, a task's dependencies are called in the child process.
 
     An `async` function may fail and leave threads or tasks behind, as after an error in `gather`. The clean-up waits up
-    to 30 s, beyond the time limit, for those that were given its session; the tasks of a cancelled job get 3 s. A
-    SQLAlchemy session refuses them after that, or at once if acemq has seen a write in it. Otherwise they can commit,
-    and the retry repeats their work; so let the dependency commit, and give the record of a payment its own session.
-    If a handler has failed, acemq then interrupts the session's statement on psycopg, PyMySQL or sqlite3.
-    It cannot interrupt a wait for SQLite's lock.
+    to 30 s, beyond the time limit, for those that were given its session or connection; the tasks of a cancelled job
+    get 3 s. If acemq sees uncommitted writes at the failure, it refuses their commit. Otherwise they can commit, and
+    the retry repeats their work; so let the dependency commit, and give the record of a payment its own session.
 
-    A driver's own connection cannot refuse a thread. So after the 30 s, acemq awaits such a thread to its end, like a
-    plain handler, and the time limit counts again. Set timeouts on the thread's calls, and on its waits for the
-    handler. acemq cancels a task that has such a connection, so roll back if you catch the error of its step.
+    After the wait they lose the session. acemq refuses their calls, and cancels a task that has a driver's connection,
+    so roll back if you catch the error of a step. A connection of sqlite3 with uncommitted writes is read-only until
+    its thread ends. One of psycopg2, or of psycopg in a `transaction()` block, is closed, which fails the run. If a
+    handler has failed, acemq also interrupts a running statement, except in a wait for SQLite's lock.
 
     Await all threads and tasks before you return or use their session, also after a timeout. A success waits only for
     threads that were given the session itself. If one of them then raises or outlasts the wait, and the session may
-    have uncommitted writes, the run fails. That is assumed for any transaction of a driver, and always for PyMySQL.
+    have uncommitted writes, the run fails. With a driver's connection to MySQL, any open transaction counts as such.
     """
     check_switch("use_cache", use_cache)
     return Dependency(dependency, use_cache)

@@ -51,14 +51,13 @@ class SessionSearch:
         return False
 
 
-def has_cursor(session: object) -> bool:
-    """The connections of drivers have one, unlike the sessions and units of work around them."""
-    return hasattr(type(session), "cursor")
+def is_connection_of_driver(session: object) -> bool:
+    return _is_of_driver(session) or "asyncpg.Connection" in class_names_of(session)
 
 
 def _is_of_driver(session: object) -> bool:
     """Such a connection stays usable after its return to a pool. asyncpg's does not, and has no `rollback`."""
-    return has_cursor(session) and hasattr(type(session), "rollback")
+    return hasattr(type(session), "cursor") and hasattr(type(session), "rollback")
 
 
 def serves_threads(connection: Any) -> bool:

@@ -1,0 +1,144 @@
+"""Refuses a driver's connection to the work that a handler has left behind, and to no other user of it.
+
+Drivers have no listeners, so such a connection gets a subclass that checks who calls it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Generator
+from dataclasses import dataclass
+from functools import cache, partialmethod
+from typing import Any, TypeAlias, cast
+from weakref import WeakKeyDictionary
+
+from acemq._util.aio.started_work import STARTED_WORK, StartedWork
+from acemq._util.inspection import class_names_of, is_async
+from acemq._util.resources import is_in_transaction
+from acemq.errors import AcemqError
+
+Method: TypeAlias = Callable[..., Any]
+Exchange: TypeAlias = Generator[Any, Any, Any]
+"""psycopg makes each exchange with the server in such a generator."""
+
+REFUSED = (
+    "this work is refused, as the handler or step that has started it has ended; "
+    "let it wait for its threads and tasks, or give them sessions of their own"
+)
+WRITE_LOCKS = (
+    "SELECT 1 FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'relation' "
+    "AND mode NOT IN ('AccessShareLock', 'RowShareLock')"
+)
+"""On PostgreSQL, this has rows if the transaction has written."""
+IDLE_IN_TRANSACTION = 2
+"""This is `PQTRANS_INTRANS` of libpq."""
+_MYSQL_IN_TRANSACTION = 1
+
+
+@dataclass
+class Guard:
+    """What one piece of work may do with one connection."""
+
+    connection: object
+    refuses_all: bool = False
+    refuses_commit: bool | None = None
+    """Whether the transaction had writes at the failure. The work's next call finds out, as a statement may run."""
+
+
+_GUARDS: WeakKeyDictionary[StartedWork, dict[int, Guard]] = WeakKeyDictionary()
+
+
+def guard_of(connection: object, work: StartedWork) -> Guard | None:
+    """Set it up if necessary. Returns `None` for a driver that is written in C."""
+    names = class_names_of(connection)
+    if names & {"sqlite3.Connection", "psycopg2.connection"}:
+        return None
+    if not hasattr(type(connection), "is_guarded_by_acemq"):
+        try:
+            connection.__class__ = _guarded_class(cast("Any", type(connection)), names)
+        except (TypeError, AttributeError):
+            return None
+    # asyncpg has only explicit transactions, which count as written.
+    refuses_commit = is_in_transaction(connection) if "asyncpg.Connection" in names else None
+    return _GUARDS.setdefault(work, {}).setdefault(id(connection), Guard(connection, refuses_commit=refuses_commit))
+
+
+def shows_writes(connection: Any) -> bool:
+    """A read begins no transaction on SQLite, and leaves the status of MySQL's drivers as it was."""
+    status = getattr(connection, "server_status", None) or 0
+    return bool(is_in_transaction(connection) or status & _MYSQL_IN_TRANSACTION)
+
+
+@cache
+def _guarded_class(base: Any, names: frozenset[str]) -> type:
+    checks: dict[str, Method]
+    if "psycopg.BaseConnection" in names:
+        checks = {"wait": _psycopg_wait, "_exec_command": _psycopg_command}
+    elif "asyncpg.Connection" in names:
+        checks = {"execute": _asyncpg_execute}
+    elif is_async(base.rollback):
+        checks = {"commit": _commit, "query": _use, "_execute": _use}
+    else:
+        checks = {"commit": _commit, **dict.fromkeys(("begin", "close", "cursor", "query", "rollback"), _use)}
+    methods = {
+        name: partialmethod(_guarded_call, check, getattr(base, name))
+        for name, check in checks.items()
+        if callable(getattr(base, name, None))
+    }
+    members = {"__slots__": (), "__module__": base.__module__, "is_guarded_by_acemq": True}
+    return type(base.__name__, (base,), members | methods)
+
+
+def _guarded_call(connection: object, check: Method, method: Any, /, *args: Any, **options: Any) -> Any:
+    work, bound = STARTED_WORK.get(), method.__get__(connection)
+    guard = None if work is None else _GUARDS.get(work, {}).get(id(connection))
+    if guard is None:
+        return bound(*args, **options)
+    if guard.refuses_all:
+        raise AcemqError(REFUSED)
+    return check(guard, bound, *args, **options)
+
+
+def _use(guard: Guard, method: Method, /, *args: Any, **options: Any) -> Any:
+    _note_writes(guard)
+    return method(*args, **options)
+
+
+def _commit(guard: Guard, commit: Method, /, *args: Any, **options: Any) -> Any:
+    _note_writes(guard)
+    if guard.refuses_commit:
+        raise AcemqError(REFUSED)
+    return commit(*args, **options)
+
+
+def _note_writes(guard: Guard) -> None:
+    if guard.refuses_commit is None:
+        guard.refuses_commit = shows_writes(guard.connection)
+
+
+async def _asyncpg_execute(guard: Guard, execute: Method, /, query: str, *args: Any, **options: Any) -> Any:
+    if guard.refuses_commit and query == "COMMIT;":  # A `transaction()` block ends.
+        await execute("ROLLBACK")
+        raise AcemqError(REFUSED)
+    return await execute(query, *args, **options)
+
+
+def _psycopg_wait(guard: Guard, wait: Method, /, gen: Any, *args: Any, **options: Any) -> Any:
+    def checked(connection: Any) -> Exchange:
+        if guard.refuses_commit is None:
+            if connection.info.transaction_status == IDLE_IN_TRANSACTION and not connection.pgconn.pipeline_status:
+                query: Exchange = connection._exec_command(WRITE_LOCKS)
+                guard.refuses_commit = (yield from query).ntuples > 0
+            else:
+                guard.refuses_commit = shows_writes(connection)
+        if guard.refuses_commit and gen.__name__ == "_commit_gen":
+            raise AcemqError(REFUSED)
+        return (yield from cast("Exchange", gen))
+
+    return wait(checked(guard.connection), *args, **options)
+
+
+def _psycopg_command(guard: Guard, run: Callable[..., Exchange], /, command: object, **options: Any) -> Exchange:
+    if guard.refuses_commit and command == b"COMMIT":  # A `transaction()` block ends.
+        yield from run(b"ROLLBACK")
+        raise AcemqError(REFUSED)
+    return (yield from run(command, **options))
