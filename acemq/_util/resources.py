@@ -20,6 +20,8 @@ _IS_IN_TRANSACTION: dict[str, Callable[[Any], bool]] = {
     "sqlite3.Connection": lambda each: each.in_transaction,
 }
 """MySQL's drivers are missing, as their status is out of date after an error or a result."""
+_MYSQL_CONNECTIONS = {"aiomysql.Connection", "asyncmy.Connection", "pymysql.Connection"}
+_MYSQL_IN_TRANSACTION = 1
 _STATELESS_CLIENTS = {
     "aiohttp.ClientSession",
     "asyncpg.Pool",
@@ -51,6 +53,12 @@ def is_in_transaction(connection: object) -> bool | None:
         return _IS_IN_TRANSACTION[_kind_of(connection)](connection)
     except Exception:  # Each driver has its own error for a closed connection.
         return None
+
+
+def shows_mysql_transaction(value: object) -> bool:
+    """Whether it is a connection to MySQL whose last known status has an open transaction."""
+    is_mysql = not _MYSQL_CONNECTIONS.isdisjoint(class_names_of(value))
+    return is_mysql and bool(getattr(value, "server_status", 0) & _MYSQL_IN_TRANSACTION)
 
 
 def is_empty_session(value: Any) -> bool:

@@ -11,16 +11,22 @@ import asyncpg
 import psycopg
 import pymysql
 import pytest
+from psycopg_pool import ConnectionPool
 from sqlalchemy import make_url, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
 from acemq import Depends, FatalError, JobContext, Jobs, MemoryJobStore, RetryPolicy
-from acemq.core.dependencies import left_work
+from acemq.core.dependencies import left_connections, left_work
+from acemq.jobs.worker import step_dependencies
 from tests.jobs.cluster import end_of
 from tests.waiting import LIMIT_SECONDS, until
 
 DEBIT, CREDIT = (f"INSERT INTO entries VALUES ('{side}')" for side in ("debit", "credit"))
 READ = "SELECT side FROM entries"
+RUNNING = {
+    "pymysql": "SELECT info FROM information_schema.processlist",
+    "psycopg2": "SELECT query FROM pg_stat_activity",
+}
 DRIVERS = ["sqlite3", "psycopg", "psycopg2", "pymysql"]
 NamedLikePsycopg2 = type("connection", (psycopg.Connection,), {"__module__": "psycopg2"})
 """acemq treats it as a connection that can have no guard."""
@@ -76,9 +82,9 @@ class Bank:
             await end_of(handle)
             return await handle.get()
 
-    def entries(self):
+    def entries(self, query=READ):
         with closing(self.connect()) as connection:
-            (cursor := connection.cursor()).execute(READ)
+            (cursor := connection.cursor()).execute(query)
             return [side for (side,) in cursor.fetchall()]
 
 
@@ -118,7 +124,7 @@ async def test_a_thread_commits_only_if_no_write_was_open_at_the_failure(bank, d
         async def pay():
             await bank.time_out(connection, first, in_block="block" in driver)
 
-        await (pay() if shape == "handler" else job.step("pay", pay))
+        await (pay() if shape == "handler" else asyncio.gather(job.step("pay", pay)))
 
     await bank.run(handler)
     assert bank.entries() == entries
@@ -199,8 +205,8 @@ async def test_a_success_beside_a_hanging_thread_drops_no_wanted_work(bank, thre
 
 
 @pytest.mark.parametrize("driver", ["aiosqlite", "asyncmy", "asyncpg", "psycopg", "sqlalchemy"])
-@pytest.mark.parametrize("is_caught", [False, True])
-async def test_the_task_of_a_failed_step_leaves_all_of_its_work_or_none(bank, driver, is_caught, request, tmp_path):
+@pytest.mark.parametrize("case", ["raised", "caught", "only read"])
+async def test_the_task_of_a_failed_step_leaves_all_of_its_work_or_none(bank, driver, case, request, tmp_path):
     async def database():
         async with AsyncExitStack() as stack:
             yield (connection := await connect(stack))
@@ -225,7 +231,7 @@ async def test_the_task_of_a_failed_step_leaves_all_of_its_work_or_none(bank, dr
         as_statement = text if driver == "sqlalchemy" else str
         try:
             async with connection.transaction() if driver == "asyncpg" else nullcontext():
-                await execute(as_statement(DEBIT))
+                await execute(as_statement(READ if case == "only read" else DEBIT))
                 bank.has_begun.set()
                 await until(bank.go_on.is_set)
                 await execute(as_statement(CREDIT))
@@ -241,9 +247,186 @@ async def test_the_task_of_a_failed_step_leaves_all_of_its_work_or_none(bank, dr
         async def pay():
             await asyncio.gather(transfer(connection), mail())
 
-        with suppress(OSError if is_caught else ()):
+        with suppress(OSError if case == "caught" else ()):
             await job.step("pay", pay)
 
     path = tmp_path / "books.db"
     await bank.run(handler)
-    assert bank.entries() == (["debit", "credit"] if is_caught and driver != "asyncpg" else [])
+    whole = [] if driver == "asyncpg" else ["debit", "credit"]  # A block ends with a rollback.
+    later = [] if driver == "asyncmy" else ["credit"]  # Its status does not tell a read from a write.
+    assert bank.entries() == {"raised": [], "caught": whole, "only read": later}[case]
+
+
+async def run_job(handler):
+    jobs = Jobs(MemoryJobStore())
+    task = jobs.task("t", retry=RetryPolicy.none())(handler)
+    async with jobs, jobs.work("default"):
+        await end_of(handle := await task.enqueue())
+        return await handle.get()
+
+
+async def leave_thread(bank, function, *args):
+    call = asyncio.get_running_loop().run_in_executor(None, function, *args)
+    await until(bank.has_begun.is_set)
+    bank.has_begun.clear()
+    call.cancel()
+
+
+@pytest.mark.parametrize("driver", DRIVERS)
+async def test_the_thread_of_a_failed_step_hinders_no_commit_of_a_parallel_step(bank, caplog):
+    async def handler(job: JobContext, connection=Depends(bank.database)):
+        async def book():
+            connection.cursor().execute(DEBIT)
+            await until(lambda: "waits for a thread" in caplog.text)
+            try:
+                connection.commit()
+            finally:
+                bank.go_on.set()
+
+        look_up = job.step("look up", bank.time_out, connection, "SELECT 1", OSError())
+        outcomes.extend(await asyncio.gather(job.step("book", book), look_up, return_exceptions=True))
+
+    outcomes = []
+    await run_job(handler)
+    assert (outcomes[0], bank.entries()) == (None, ["debit"])
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("driver", ["sqlite3"])
+async def test_sqlite_stays_read_only_until_the_last_thread_ends(bank, monkeypatch):
+    def first(connection):
+        bank.has_begun.set()
+        bank.go_on.wait(LIMIT_SECONDS)
+        threading.Timer(0.2, lock.release).start()
+
+    def second(connection):
+        connection.execute(DEBIT)
+        bank.has_begun.set()
+        with lock, suppress(sqlite3.OperationalError):
+            connection.execute(CREDIT)
+            connection.commit()
+        bank.has_ended.set()
+
+    async def handler(connection=Depends(bank.database)):
+        await leave_thread(bank, first, connection)
+        await leave_thread(bank, second, connection)
+        raise TimeoutError
+
+    monkeypatch.setattr(left_work, "_STATEMENT_WAIT_SECONDS", 0)
+    (lock := threading.Semaphore()).acquire()
+    await bank.run(handler, hangs=True)
+    assert bank.entries() == []
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("driver", ["psycopg"])
+async def test_a_refused_thread_can_borrow_a_connection_of_its_own(bank, postgres_url):
+    def database():
+        with pool.connection() as connection:
+            yield connection
+
+    def pay(connection):
+        bank.has_begun.set()
+        bank.go_on.wait(LIMIT_SECONDS)
+        with pool.connection() as own:
+            bank.transfer(own, DEBIT, CREDIT, in_block=False)
+
+    async def handler(connection=Depends(database)):
+        await leave_thread(bank, pay, connection)
+        raise TimeoutError
+
+    with ConnectionPool(postgres_url, min_size=1) as pool:
+        await bank.run(handler, hangs=True)
+    assert bank.entries() == ["debit", "credit"]
+
+
+@pytest.mark.parametrize(("driver", "sleep"), [("pymysql", "sleep"), ("psycopg2", "pg_sleep")])
+async def test_a_statement_ends_with_its_connection_and_the_error_stands(bank, driver, sleep, monkeypatch):
+    async def handler(job: JobContext, connection=Depends(bank.database)):
+        async def pay():
+            statement = f"SELECT {sleep}({LIMIT_SECONDS})"
+            call = asyncio.get_running_loop().run_in_executor(None, connection.cursor().execute, statement)
+            await until(lambda: statement in bank.entries(RUNNING[driver]))
+            call.cancel()
+            raise TimeoutError
+
+        with suppress(TimeoutError):
+            await (pay() if driver == "pymysql" else job.step("pay", pay))
+        assert driver == "pymysql" or connection.closed or connection.info.transaction_status.name == "INERROR"
+        raise FatalError("the payment is in doubt")
+
+    monkeypatch.setattr(left_work, "_WAIT_SECONDS", 0)
+    assert "in doubt" in str((await run_job(handler)).last_error)
+
+
+@pytest.mark.parametrize("driver", DRIVERS)
+async def test_a_handler_can_commit_after_the_thread_of_its_failed_step(bank):
+    async def handler(job: JobContext, connection=Depends(bank.database)):
+        connection.cursor().execute(DEBIT)
+        with suppress(TimeoutError):
+            await job.step("look up", bank.time_out, connection, "SELECT 1", OSError())
+
+    assert ((await bank.run(handler)).state, bank.entries()) == ("succeeded", ["debit"])
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("driver", DRIVERS)
+async def test_a_committed_success_stands_beside_a_hanging_thread(bank):
+    async def handler(connection=Depends(bank.database)):
+        connection.cursor().execute(DEBIT)
+        connection.commit()
+        with suppress(TimeoutError):
+            await bank.time_out(connection, "SELECT 1", OSError())
+
+    assert ((await bank.run(handler, hangs=True)).state, bank.entries()) == ("succeeded", ["debit"])
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("driver", ["sqlite3"])
+async def test_the_cleanup_waits_for_a_thread_that_may_be_in_sqlite(bank, monkeypatch):
+    def load(connection):
+        connection.execute(DEBIT)
+        has_begun.append(True)
+        while not bank.go_on._flag:  # A call of `threading` would look like a wait.
+            pass
+        connection.execute(CREDIT)
+        connection.commit()
+        bank.has_ended.set()
+
+    async def handler(connection=Depends(bank.database)):
+        asyncio.get_running_loop().run_in_executor(None, load, connection)
+        await until(lambda: has_begun)
+        raise TimeoutError
+
+    has_begun = []
+    monkeypatch.setattr(left_work, "_STATEMENT_WAIT_SECONDS", 0)
+    await bank.run(handler)
+    assert bank.entries() == ["debit", "credit"]
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("driver", ["psycopg2"])
+async def test_psycopg2_is_closed_even_if_its_thread_is_always_found_busy(bank, monkeypatch):
+    async def handler(connection=Depends(bank.database)):
+        await bank.time_out(connection)
+
+    monkeypatch.setattr(left_connections, "is_busy", lambda _: True)
+    monkeypatch.setattr(left_work, "_STATEMENT_WAIT_SECONDS", 0)
+    await bank.run(handler, hangs=True)
+    assert bank.entries() == []
+
+
+@pytest.mark.parametrize("driver", DRIVERS)
+@pytest.mark.parametrize("commits", [False, True])
+async def test_a_step_that_leaves_its_write_open_causes_a_warning(bank, commits, caplog, monkeypatch):
+    def book(connection):
+        connection.cursor().execute(DEBIT)
+        if commits:
+            connection.commit()
+
+    async def handler(job: JobContext, connection=Depends(bank.database)):
+        await job.step("book", book, connection)
+
+    monkeypatch.setattr(step_dependencies, "_WARNED", set())
+    await run_job(handler)
+    assert ("Commit inside the step" in caplog.text) != commits

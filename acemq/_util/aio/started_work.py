@@ -24,6 +24,7 @@ from acemq._util.aio.loop_methods import wrap_method
 OnTask: TypeAlias = Callable[[asyncio.Task[Any]], None]
 
 STARTED_WORK: ContextVar[StartedWork | None] = ContextVar("acemq_started_work", default=None)
+_WAITING_PACKAGES = {"httpcore", "selectors", "socket", "ssl", "subprocess", "threading", "urllib3"}
 
 
 class StartedWork:
@@ -93,14 +94,12 @@ class PoolCall:
             frame = frame.f_back
         return frame is not None
 
-    def current_line(self) -> str | None:
-        """It is empty if the source is missing, and `None` before the call begins."""
+    def is_waiting(self) -> bool:
+        """Whether its thread surely sleeps, or waits for the network or another thread."""
         frame = sys._current_frames().get(self._thread)  # pyright: ignore[reportPrivateUsage]
-        if frame is None:
-            return None
-        # A function that is written in C has no frame.
-        is_builtin = frame.f_code is PoolCall.run.__code__
-        return "" if is_builtin else linecache.getline(frame.f_code.co_filename, frame.f_lineno or 0)
+        if frame is None or frame.f_globals.get("__name__", "").partition(".")[0] in _WAITING_PACKAGES:
+            return True
+        return "sleep(" in linecache.getline(frame.f_code.co_filename, frame.f_lineno or 0)
 
     def run(self) -> object:
         if not self.end.set_running_or_notify_cancel():

@@ -6,6 +6,7 @@ Drivers have no listeners, so such a connection gets a subclass that checks who 
 from __future__ import annotations
 
 from collections.abc import Callable, Generator
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache, partialmethod
 from typing import Any, TypeAlias, cast
@@ -13,7 +14,7 @@ from weakref import WeakKeyDictionary
 
 from acemq._util.aio.started_work import STARTED_WORK, StartedWork
 from acemq._util.inspection import class_names_of, is_async
-from acemq._util.resources import is_in_transaction
+from acemq._util.resources import is_in_transaction, shows_mysql_transaction
 from acemq.errors import AcemqError
 
 Method: TypeAlias = Callable[..., Any]
@@ -31,14 +32,13 @@ WRITE_LOCKS = (
 """On PostgreSQL, this has rows if the transaction has written."""
 IDLE_IN_TRANSACTION = 2
 """This is `PQTRANS_INTRANS` of libpq."""
-_MYSQL_IN_TRANSACTION = 1
 
 
 @dataclass
 class Guard:
     """What one piece of work may do with one connection."""
 
-    connection: object
+    connection: Any
     refuses_all: bool = False
     refuses_commit: bool | None = None
     """Whether the transaction had writes at the failure. The work's next call finds out, as a statement may run."""
@@ -57,15 +57,12 @@ def guard_of(connection: object, work: StartedWork) -> Guard | None:
             connection.__class__ = _guarded_class(cast("Any", type(connection)), names)
         except (TypeError, AttributeError):
             return None
-    # asyncpg has only explicit transactions, which count as written.
-    refuses_commit = is_in_transaction(connection) if "asyncpg.Connection" in names else None
-    return _GUARDS.setdefault(work, {}).setdefault(id(connection), Guard(connection, refuses_commit=refuses_commit))
+    return _GUARDS.setdefault(work, {}).setdefault(id(connection), Guard(connection))
 
 
 def shows_writes(connection: Any) -> bool:
-    """A read begins no transaction on SQLite, and leaves the status of MySQL's drivers as it was."""
-    status = getattr(connection, "server_status", None) or 0
-    return bool(is_in_transaction(connection) or status & _MYSQL_IN_TRANSACTION)
+    """A read begins no transaction on SQLite, and leaves the status of PyMySQL as it was."""
+    return is_in_transaction(connection) or shows_mysql_transaction(connection)
 
 
 @cache
@@ -74,7 +71,7 @@ def _guarded_class(base: Any, names: frozenset[str]) -> type:
     if "psycopg.BaseConnection" in names:
         checks = {"wait": _psycopg_wait, "_exec_command": _psycopg_command}
     elif "asyncpg.Connection" in names:
-        checks = {"execute": _asyncpg_execute}
+        checks = dict.fromkeys(("execute", "_execute", "_executemany"), _asyncpg_execute)
     elif is_async(base.rollback):
         checks = {"commit": _commit, "query": _use, "_execute": _use}
     else:
@@ -116,6 +113,10 @@ def _note_writes(guard: Guard) -> None:
 
 
 async def _asyncpg_execute(guard: Guard, execute: Method, /, query: str, *args: Any, **options: Any) -> Any:
+    if guard.refuses_commit is None:
+        guard.refuses_commit = shows_writes(guard.connection)
+        with suppress(Exception):  # The transaction has failed.
+            guard.refuses_commit &= await guard.connection.execute(WRITE_LOCKS) != "SELECT 0"
     if guard.refuses_commit and query == "COMMIT;":  # A `transaction()` block ends.
         await execute("ROLLBACK")
         raise AcemqError(REFUSED)

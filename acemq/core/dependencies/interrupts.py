@@ -7,6 +7,7 @@ from concurrent.futures import Future
 from contextlib import suppress
 from functools import partial
 from typing import Any, cast
+from weakref import WeakSet
 
 from acemq._util.aio.started_work import PoolCall
 from acemq._util.aio.threads import run_in_own_thread
@@ -14,6 +15,8 @@ from acemq._util.inspection import class_names_of
 
 _IN_STATEMENT = 1
 """This is `PQTRANS_ACTIVE` of libpq."""
+CLOSED: WeakSet[object] = WeakSet()
+"""The connections that acemq has closed."""
 
 
 class Interrupts:
@@ -30,6 +33,7 @@ class Interrupts:
                 connection.interrupt()
             elif "pymysql.Connection" in names and call.is_in_package("pymysql"):
                 connection._sock.shutdown(socket.SHUT_RDWR)
+                CLOSED.add(connection)
         if is_postgresql(connection) and is_busy(connection):
             latest = self.requests.get(id(connection))
             if latest is None or latest.done():

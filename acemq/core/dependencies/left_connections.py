@@ -6,37 +6,32 @@ A guard does both. Drivers that are written in C can have none, so they need the
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Generator, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
 from typing import Any, cast
-from weakref import WeakSet
 
 from acemq._util.aio.started_work import STARTED_WORK, PoolCall, StartedWork
 from acemq._util.inspection import class_names_of
 from acemq._util.resources import is_in_transaction, is_sqlite_connection
 from acemq.core.dependencies.connection_guards import IDLE_IN_TRANSACTION, REFUSED, WRITE_LOCKS, guard_of, shows_writes
-from acemq.core.dependencies.interrupts import is_busy, is_postgresql
-from acemq.core.dependencies.session_search import SessionSearch, serves_threads
+from acemq.core.dependencies.interrupts import CLOSED, is_busy, is_postgresql
+from acemq.core.dependencies.session_search import SessionSearch
 
-_SQLITE_CALL = re.compile(r"execute|fetch|commit|rollback|cursor|\bfor\b|^\s*with\b|^$")
-_FAIL_AT_COMMIT = f"""DO $$ BEGIN
-    IF EXISTS ({WRITE_LOCKS}) AND NOT EXISTS (SELECT FROM pg_cursors WHERE name = 'acemq') THEN
-        EXECUTE $q$ DECLARE acemq CURSOR WITH HOLD FOR SELECT ('{REFUSED}' || left('', random()::int))::int $q$;
-    END IF;
-END $$"""
+_FAIL_AT_COMMIT = f"""DO $$ BEGIN IF EXISTS ({WRITE_LOCKS}) THEN
+    EXECUTE $q$ DECLARE acemq CURSOR WITH HOLD FOR SELECT ('{REFUSED}' || left('', random()::int))::int $q$;
+END IF; EXCEPTION WHEN duplicate_cursor THEN END $$"""
 """PostgreSQL computes the rows of such a cursor at the commit, and drops it at a rollback."""
-_CLOSED: WeakSet[object] = WeakSet()
+_ALLOW_COMMIT = "DO $$ BEGIN EXECUTE 'CLOSE acemq'; EXCEPTION WHEN invalid_cursor_name THEN END $$"
 
 
 @contextmanager
-def commit_refused(connection: Any, works: Collection[StartedWork], calls: Sequence[PoolCall]) -> Generator[None]:
-    """`calls`: the threads that have it. Their statements go on, so that the transaction holds no half of the work."""
+def commit_refused(connection: Any, works: Collection[StartedWork], only_user: PoolCall | None) -> Generator[None]:
+    """Their statements go on, so that the transaction holds no half of the work."""
     guards = [guard for work in works if (guard := guard_of(connection, work))]
     holds = ExitStack()
-    if calls and not guards and not any(is_in_statement(connection, call) for call in calls):
-        with suppress(Exception):  # Each driver has its own error for a closed connection.
-            _hold_commit(connection, holds)
+    if only_user and not guards and not is_in_statement(connection, only_user):
+        with suppress(Exception):  # The connection is closed, or refuses other threads.
+            _refuse_any_commit(connection, holds)
     try:
         yield
     finally:
@@ -46,33 +41,54 @@ def commit_refused(connection: Any, works: Collection[StartedWork], calls: Seque
             holds.close()
 
 
-def _hold_commit(connection: Any, holds: ExitStack) -> None:
-    if is_sqlite_connection(connection) and serves_threads(connection) and connection.in_transaction:
+def _refuse_any_commit(connection: Any, holds: ExitStack) -> None:
+    if is_postgresql(connection):
+        _run_in_open_transaction(connection, _FAIL_AT_COMMIT)
+        holds.callback(_run_in_open_transaction, connection, _ALLOW_COMMIT)
+    elif is_sqlite_connection(connection) and _has_sqlite_writes(connection):
         # SQLite refuses a commit until this row is fetched, but allows a rollback.
         holds.enter_context(closing(connection.execute("PRAGMA journal_mode")))
-    elif is_postgresql(connection) and connection.info.transaction_status == IDLE_IN_TRANSACTION:
-        connection.cursor().execute(_FAIL_AT_COMMIT)
 
 
-def refuse_thread(connection: object, call: PoolCall) -> None:
+def _run_in_open_transaction(connection: Any, statement: str) -> None:
+    if connection.info.transaction_status == IDLE_IN_TRANSACTION:
+        connection.cursor().execute(statement)
+
+
+def _has_sqlite_writes(connection: Any) -> bool:
+    """With `autocommit=False`, a transaction is always open."""
+    return bool(is_in_transaction(connection) and connection.total_changes)
+
+
+def refuse_thread(connection: Any, call: PoolCall) -> None:
     if guard := guard_of(connection, call.work):
         guard.refuses_all = True
+        if hasattr(connection, "_expire_at"):
+            connection._expire_at = 0  # psycopg's pool replaces it, or the refused work could borrow it again.
 
 
-def take_from_thread(connection: Any, call: PoolCall) -> bool:
-    """Do what a guard cannot, once the thread is outside of statements. Return whether that has closed it."""
+def take_from_threads(connection: Any, calls: Sequence[PoolCall], *, has_failed: bool) -> bool:
+    """Do what a guard cannot, after the wait for their statements. Return whether that has closed it."""
+
+    def have_ended() -> bool:
+        return all(call.done() for call in calls)
+
     if is_sqlite_connection(connection):
-        if not call.done() and is_in_transaction(connection):
+        if not have_ended() and _has_sqlite_writes(connection):
             _set_read_only(connection, is_on=True)
-            call.end.add_done_callback(lambda _: _set_read_only(connection, is_on=False))
+            for call in calls:
+                call.end.add_done_callback(lambda _: have_ended() and _set_read_only(connection, is_on=False))
         return False
-    # A refused thread cannot end its `transaction()` block of psycopg, so later blocks would never commit.
-    if getattr(connection, "_num_transactions", 0) if guard_of(connection, call.work) else not call.done():
+    if guard_of(connection, calls[0].work):
+        # A refused thread cannot end its `transaction()` block of psycopg, so later blocks would never commit.
+        must_close = getattr(connection, "_num_transactions", 0) > 0 and not is_busy(connection)
+    else:
+        must_close = has_failed and not have_ended()  # psycopg2 lets a running statement end first.
+    if must_close:
         with suppress(Exception):
             connection.close()
-            _CLOSED.add(connection)
-        return True
-    return False
+            CLOSED.add(connection)
+    return must_close
 
 
 def _set_read_only(connection: Any, *, is_on: bool) -> None:
@@ -82,17 +98,17 @@ def _set_read_only(connection: Any, *, is_on: bool) -> None:
 
 def has_closed_connection(dependencies: Sequence[object]) -> bool:
     """Whether acemq has closed one of them, which can make their cleanup fail."""
-    return bool(_CLOSED) and any(
-        id(each) in map(id, _CLOSED) for each in SessionSearch(dependencies, only_direct=False).sessions
+    return bool(CLOSED) and any(
+        id(each) in map(id, CLOSED) for each in SessionSearch(dependencies, only_direct=False).sessions
     )
 
 
 def is_in_statement(connection: object, call: PoolCall) -> bool:
-    """sqlite3 blocks all threads if it is asked during a statement, so only the thread's line of code can tell."""
+    """sqlite3 blocks all threads if it is asked during a statement, so assume one unless the thread waits."""
     if call.done():
         return False
     if is_sqlite_connection(connection):
-        return (line := call.current_line()) is not None and bool(_SQLITE_CALL.search(line))
+        return not call.is_waiting()
     if is_postgresql(connection):
         return is_busy(connection)
     return any(map(call.is_in_package, ("pymysql", "MySQLdb", "mysql", "pg8000")))

@@ -17,14 +17,15 @@ from typing import Any, TypeAlias, TypeVar
 from acemq._util.aio import shield_from_anyio
 from acemq._util.aio.started_work import STARTED_WORK, PoolCall, StartedWork
 from acemq._util.aio.threads import run_in_own_thread
-from acemq._util.inspection import has_sqlalchemy
+from acemq._util.inspection import class_names_of, has_sqlalchemy
+from acemq._util.resources import is_sqlite_connection
 from acemq.core.dependencies.interrupts import Interrupts
 from acemq.core.dependencies.left_connections import (
     commit_refused,
     is_in_statement,
     may_have_writes,
     refuse_thread,
-    take_from_thread,
+    take_from_threads,
 )
 from acemq.core.dependencies.session_search import SessionSearch, is_connection_of_driver, serves_threads
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT, HandlerTimeLimit
@@ -65,6 +66,7 @@ async def with_left_work(
     is_success: Callable[[T], bool] = lambda _: True,
     *,
     step: str | None = None,
+    has_siblings: Callable[[], bool] = lambda: False,
 ) -> T:
     """Await the call, and return when the dependencies may be cleaned up."""
     token = STARTED_WORK.set(work := StartedWork(STARTED_WORK.get()))
@@ -78,7 +80,7 @@ async def with_left_work(
         raise
     except BaseException as error:
         STARTED_WORK.reset(token)
-        await _LeftWork(work, dependencies, step, failure=type(error)).finish()
+        await _LeftWork(work, dependencies, step, failure=type(error)).finish(is_alone=not has_siblings())
         raise
     STARTED_WORK.reset(token)
     if has_failed:
@@ -102,10 +104,11 @@ class _LeftWork:
         self._has_warned = False
         self._cancellation: asyncio.CancelledError | None = None
 
-    async def finish(self) -> None:
+    async def finish(self, *, is_alone: bool = True) -> None:
+        """`is_alone`: whether no parallel step may use the dependencies."""
         with ExitStack() as refusals:
             self._refuse_sessions(is_late=False)
-            users = await self._wait_for_users(refusals)
+            users = await self._wait_for_users(partial(self._refuse_commits, refusals, is_alone=is_alone))
             late = [each for each in users if not each.done()]
             self._refuse_sessions(is_late=bool(late))
             await self._cancel_tasks_with_driver([each for each in late if isinstance(each, asyncio.Task)])
@@ -119,7 +122,7 @@ class _LeftWork:
                 "commit could store half of that work; await it, or give it a session of its own"
             )
 
-    async def _wait_for_users(self, refusals: ExitStack) -> list[Left]:
+    async def _wait_for_users(self, refuse_commits: Callable[[], None]) -> list[Left]:
         checked: set[Left] = set()
         users: list[Left] = []
         while self._search.sessions and (unchecked := self._left() - checked):
@@ -127,7 +130,7 @@ class _LeftWork:
             for each in unchecked:
                 if not each.done() and self._search.is_given_to(_code_of(each)):
                     if self._work.has_failed and not users:
-                        self._refuse_commits(refusals)
+                        refuse_commits()
                     users.append(each)
                     await self._wait(_end_of(each), partial(self._has_time_for, each))
                     if isinstance(each, PoolCall):
@@ -192,19 +195,29 @@ class _LeftWork:
         for call in late:
             await self._wait(_end_of(call), partial(self._end_statements, call, sessions, drivers))
         await self._wait_briefly(list(map(asyncio.wrap_future, self._interrupts.requests.values())))
-        for connection, call in taken:
-            if not is_in_statement(connection, call) and take_from_thread(connection, call):
+        await self._wait_for_sqlite([(each, call) for call in late for each in drivers[call]])
+        for connection in {id(each): each for each, _ in taken}.values():
+            calls = [call for each, call in taken if each is connection]
+            is_closed = take_from_threads(connection, calls, has_failed=self._work.has_failed)
+            if is_closed or id(connection) in self._interrupts.requests:  # An aborted transaction commits nothing.
                 for work in self._work.with_outer():
                     work.has_lost_connection = True
+
+    async def _wait_for_sqlite(self, uses: Sequence[tuple[object, PoolCall]]) -> None:
+        """Any call beside its statement can block the process for ever. This wait counts towards the time limit."""
+        while busy := [use for use in uses if is_sqlite_connection(use[0]) and is_in_statement(*use)]:
+            connection, call = busy[0]
+            await self._wait_within_time_limit(_end_of(call), partial(is_in_statement, connection, call))
 
     def _end_statements(self, awaited: PoolCall, sessions: ByCall, drivers: ByCall) -> bool:
         """Return whether to wait longer."""
         is_busy = awaited.is_in_package("sqlalchemy") or any(is_in_statement(it, awaited) for it in drivers[awaited])
         if self._waited >= _STATEMENT_WAIT_SECONDS or awaited.done() or not is_busy:
             return False
-        if self._will_roll_back:
-            for call, own in sessions.items():
-                for connection in (*drivers[call], *_connections_under(own)):
+        for call, own in sessions.items():
+            for connection in (*drivers[call], *_connections_under(own if self._will_roll_back else ())):
+                will_close = self._work.has_failed and "psycopg2.connection" in class_names_of(connection)
+                if self._will_roll_back or will_close:
                     self._interrupts.end_statement(connection, call)
         return True
 
@@ -215,7 +228,11 @@ class _LeftWork:
 
     async def _wait(self, end: asyncio.Future[Any], may_wait: Callable[[], bool]) -> None:
         """The time limit pauses, as a timeout would replace an outcome such as `Ack.reject()` with a retry."""
-        with HandlerTimeLimit.paused(), OUTSIDE_TIME_LIMIT.get()(), self._work.awaited(), shield_from_anyio():
+        with HandlerTimeLimit.paused(), OUTSIDE_TIME_LIMIT.get()():
+            await self._wait_within_time_limit(end, may_wait)
+
+    async def _wait_within_time_limit(self, end: asyncio.Future[Any], may_wait: Callable[[], bool]) -> None:
+        with self._work.awaited(), shield_from_anyio():
             while not end.done() and may_wait():
                 try:
                     await asyncio.wait([end], timeout=_LOOK_SECONDS)
@@ -238,11 +255,12 @@ class _LeftWork:
             for session, work in product(self._search.sessions, self._ended_works):
                 refuse_session(session, work, only_if_written=not is_late, only_commit=only_commit)
 
-    def _refuse_commits(self, refusals: ExitStack) -> None:
-        calls = [call for call in self._work.calls.copy() if call.work.has_ended and call.end.running()]
+    def _refuse_commits(self, refusals: ExitStack, *, is_alone: bool) -> None:
+        begun = [call for call in self._work.calls.copy() if call.end.running()]
         for connection in filter(is_connection_of_driver, self._search.sessions):
-            given = [call for call in calls if id(connection) in map(id, self._search.sessions_of(call.function))]
-            refusals.enter_context(commit_refused(connection, self._ended_works, given))
+            calls = [call for call in begun if id(connection) in map(id, self._search.sessions_of(call.function))]
+            only_user = calls[0] if is_alone and len(calls) == 1 and calls[0].work.has_ended else None
+            refusals.enter_context(commit_refused(connection, self._ended_works, only_user))
 
     async def _may_commit_half(self, users: Sequence[Left]) -> bool:
         """The thread of a failed step is refused, and its handler must roll back."""

@@ -36,12 +36,13 @@ def Depends(dependency: Callable[..., Any] | None = None, *, use_cache: bool = T
     An `async` function may fail and leave threads or tasks behind, as after an error in `gather`. The clean-up waits up
     to 30 s, beyond the time limit, for those that were given its session or connection; the tasks of a cancelled job
     get 3 s. If acemq sees uncommitted writes at the failure, it refuses their commit. Otherwise they can commit, and
-    the retry repeats their work; so let the dependency commit, and give the record of a payment its own session.
+    the retry repeats their work. Either way it repeats their calls of other services, so use idempotency keys. On
+    sqlite3 and psycopg2, acemq can refuse only the commit of a lone thread that waits outside of a statement.
 
     After the wait they lose the session. acemq refuses their calls, and cancels a task that has a driver's connection,
     so roll back if you catch the error of a step. A connection of sqlite3 with uncommitted writes is read-only until
-    its thread ends. One of psycopg2, or of psycopg in a `transaction()` block, is closed, which fails the run. If a
-    handler has failed, acemq also interrupts a running statement, except in a wait for SQLite's lock.
+    its threads end. One of psycopg2, or of psycopg in a `transaction()` block, is closed, which fails the run. If a
+    handler has failed, acemq also interrupts a running statement, and it always waits for one of sqlite3 to end.
 
     Await all threads and tasks before you return or use their session, also after a timeout. A success waits only for
     threads that were given the session itself. If one of them then raises or outlasts the wait, and the session may

@@ -17,6 +17,7 @@ from acemq._util.resources import (
     is_in_transaction,
     is_sqlite_connection,
     is_stateless_client,
+    shows_mysql_transaction,
 )
 from acemq.jobs.stores import JobStore
 from acemq.jobs.worker.leftovers import MAX_PARTS, DependencySnapshot, keeps_no_work
@@ -148,7 +149,9 @@ class StepDependencies:
         if not self._run.dependencies or (task := self._run.task.name) in _WARNED:
             return
         given = [each for each in self.connections if is_driver_connection(each) and _is_given(each, step)]
-        if any(self._is_idle(each) and is_in_transaction(each) for each in given):
+        on_mysql = filter(shows_mysql_transaction, _with_attributes(self.yielded()))
+        is_open = any(self._is_idle(each) and is_in_transaction(each) for each in given)
+        if is_open or any(_is_given(each, step) for each in on_mysql):
             _WARNED.add(task)
             log.warning(
                 "step %r of task %r has ended with an open transaction. If it has written, a later failure or crash "

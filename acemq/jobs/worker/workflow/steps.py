@@ -309,7 +309,9 @@ class Steps:
                 # A lambda or a plain decorator around an `async def` has not done the work yet.
                 if inspect.isawaitable(returned):
                     if yielded := self.dependencies.yielded():
-                        returned = with_left_work(returned, yielded, step=step.name)
+                        returned = with_left_work(
+                            returned, yielded, step=step.name, has_siblings=lambda: len(self.running) > 1
+                        )
                     returned = await returned
                 return CallOutcome(returned)
         except Exception as error:
