@@ -4,6 +4,7 @@ import asyncio
 import sqlite3
 import threading
 from contextlib import AsyncExitStack, closing, nullcontext, suppress
+from types import SimpleNamespace
 
 import aiosqlite
 import asyncmy
@@ -17,6 +18,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
 from acemq import Depends, FatalError, JobContext, Jobs, MemoryJobStore, RetryPolicy
 from acemq.core.dependencies import left_connections, left_work
+from acemq.jobs.context import CancelReason
 from acemq.jobs.worker import step_dependencies
 from tests.jobs.cluster import end_of
 from tests.waiting import LIMIT_SECONDS, until
@@ -27,7 +29,8 @@ RUNNING = {
     "pymysql": "SELECT info FROM information_schema.processlist",
     "psycopg2": "SELECT query FROM pg_stat_activity",
 }
-DRIVERS = ["sqlite3", "psycopg", "psycopg2", "pymysql"]
+SERVER_DRIVERS = ["psycopg", "psycopg2", "pymysql"]
+DRIVERS = ["sqlite3", *SERVER_DRIVERS]
 NamedLikePsycopg2 = type("connection", (psycopg.Connection,), {"__module__": "psycopg2"})
 """acemq treats it as a connection that can have no guard."""
 
@@ -133,7 +136,7 @@ async def test_a_thread_commits_only_if_no_write_was_open_at_the_failure(bank, d
 
 
 @pytest.mark.usefixtures("no_wait")
-@pytest.mark.parametrize("driver", [*DRIVERS, "psycopg block"])
+@pytest.mark.parametrize("driver", [*SERVER_DRIVERS, "psycopg block"])
 async def test_a_hanging_thread_loses_its_connection_and_the_error_stands(bank, driver):
     async def handler(connection=Depends(bank.database)):
         with suppress(TimeoutError):
@@ -144,7 +147,6 @@ async def test_a_hanging_thread_loses_its_connection_and_the_error_stands(bank, 
     if driver in ("psycopg2", "psycopg block"):
         assert (bank.connection.closed, bank.entries()) == (True, [])
     else:
-        await until(lambda: driver != "sqlite3" or bank.connection.execute("PRAGMA query_only").fetchone() == (0,))
         bank.transfer(bank.connection, READ, DEBIT, in_block=False)
         assert bank.entries() == ["debit"]
 
@@ -187,19 +189,11 @@ async def test_the_error_of_a_thread_fails_a_success_only_after_a_write(bank, fi
 
 @pytest.mark.usefixtures("no_wait")
 @pytest.mark.parametrize("driver", ["psycopg", "pymysql"])
-@pytest.mark.parametrize(("thread", "state"), [("read", "succeeded"), ("wrote", "dead"), ("is wanted", "dead")])
-async def test_a_success_beside_a_hanging_thread_drops_no_wanted_work(bank, thread, state):
+@pytest.mark.parametrize(("first", "state"), [("SELECT 1", "succeeded"), (DEBIT, "dead")])
+async def test_a_success_commits_nothing_of_a_hanging_thread(bank, first, state):
     async def handler(connection=Depends(bank.database)):
-        if thread == "is wanted":
-            asyncio.get_running_loop().run_in_executor(None, attempt, connection)
-            await until(bank.has_begun.is_set)
-        else:
-            with suppress(TimeoutError):
-                await bank.time_out(connection, DEBIT if thread == "wrote" else "SELECT 1")
-
-    def attempt(connection):
-        with suppress(Exception):
-            bank.transfer(connection, "SELECT 1", CREDIT, in_block=False)
+        with suppress(TimeoutError):
+            await bank.time_out(connection, first)
 
     assert ((await bank.run(handler, hangs=True)).state, bank.entries()) == (state, [])
 
@@ -293,29 +287,90 @@ async def test_the_thread_of_a_failed_step_hinders_no_commit_of_a_parallel_step(
 
 @pytest.mark.usefixtures("no_wait")
 @pytest.mark.parametrize("driver", ["sqlite3"])
-async def test_sqlite_stays_read_only_until_the_last_thread_ends(bank, monkeypatch):
-    def first(connection):
-        bank.has_begun.set()
-        bank.go_on.wait(LIMIT_SECONDS)
-        threading.Timer(0.2, lock.release).start()
+@pytest.mark.parametrize(("first", "entries"), [(DEBIT, []), (READ, ["credit"])], ids=["write", "read"])
+async def test_sqlite_reaches_its_next_user_only_after_the_thread(bank, first, entries):
+    async def handler(connection=Depends(bank.database)):
+        await bank.time_out(connection, first)
 
-    def second(connection):
-        connection.execute(DEBIT)
-        bank.has_begun.set()
-        with lock, suppress(sqlite3.OperationalError):
-            connection.execute(CREDIT)
+    await bank.run(handler)
+    assert bank.entries() == entries
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("driver", ["sqlite3"])
+async def test_no_interrupt_of_sqlite_hits_the_rollback(bank, monkeypatch):
+    async def handler(connection=Depends(bank.database)):
+        open_cursors.append(connection.execute("VALUES (1), (2), (3)"))
+        with suppress(TimeoutError):
+            await bank.time_out(connection, second=OSError())
+        raise FatalError("the payment is in doubt")
+
+    open_cursors = []
+    monkeypatch.setattr(left_work.PoolCall, "is_waiting", lambda _: False)
+    assert "in doubt" in str((await bank.run(handler)).last_error)
+    assert not bank.connection.in_transaction
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("driver", ["sqlite3"])
+async def test_the_time_limit_does_not_replace_the_final_error_of_a_step(bank, monkeypatch):
+    async def handler(job: JobContext, connection=Depends(bank.database)):
+        async def pay():
+            with suppress(TimeoutError):
+                await bank.time_out(connection)
+            asyncio.get_running_loop().call_soon(job._run.cancel, CancelReason.TIMEOUT)
+            raise FatalError("the payment is in doubt")
+
+        await job.step("pay", pay)
+
+    monkeypatch.setattr(left_work.PoolCall, "is_waiting", lambda _: False)
+    assert "in doubt" in str((await bank.run(handler)).last_error)
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("driver", ["psycopg"])
+async def test_a_refused_thread_ends_its_copy_before_the_rollback(bank, monkeypatch):
+    def load(connection):
+        with suppress(Exception):
+            with connection.cursor().copy("COPY entries FROM STDIN") as copy:
+                bank.has_begun.set()
+                bank.go_on.wait(LIMIT_SECONDS)
+                copy.write_row(["debit"])
             connection.commit()
         bank.has_ended.set()
 
     async def handler(connection=Depends(bank.database)):
-        await leave_thread(bank, first, connection)
-        await leave_thread(bank, second, connection)
-        raise TimeoutError
+        await leave_thread(bank, load, connection)
+        raise FatalError("the payment is in doubt")
 
     monkeypatch.setattr(left_work, "_STATEMENT_WAIT_SECONDS", 0)
-    (lock := threading.Semaphore()).acquire()
-    await bank.run(handler, hangs=True)
-    assert bank.entries() == []
+    assert "in doubt" in str((await bank.run(handler)).last_error)
+    assert bank.connection.execute(READ).fetchall() == []
+
+
+@pytest.mark.parametrize("driver", ["asyncpg"])
+async def test_a_task_commits_on_its_own_connection_from_the_same_pool(bank, postgres_url):
+    async def database():
+        async with pool.acquire() as connection:
+            yield connection
+
+    async def pay():
+        async with pool.acquire() as own, own.transaction():
+            await own.execute(DEBIT)
+            bank.has_begun.set()
+            await until(bank.go_on.is_set)
+
+    async def handler(connection=Depends(database)):
+        tasks.append(asyncio.create_task(pay()))
+        await until(bank.has_begun.is_set)
+        bank.go_on.set()
+        raise OSError("the mail server did not answer")
+
+    tasks = []
+    async with asyncpg.create_pool(postgres_url, min_size=2) as pool:
+        await run_job(handler)
+        await tasks[0]
+    assert bank.entries() == ["debit"]
 
 
 @pytest.mark.usefixtures("no_wait")
@@ -371,14 +426,15 @@ async def test_a_handler_can_commit_after_the_thread_of_its_failed_step(bank):
 
 @pytest.mark.usefixtures("no_wait")
 @pytest.mark.parametrize("driver", DRIVERS)
-async def test_a_committed_success_stands_beside_a_hanging_thread(bank):
+async def test_a_committed_success_stands_beside_a_late_thread(bank, driver):
     async def handler(connection=Depends(bank.database)):
         connection.cursor().execute(DEBIT)
         connection.commit()
         with suppress(TimeoutError):
             await bank.time_out(connection, "SELECT 1", OSError())
 
-    assert ((await bank.run(handler, hangs=True)).state, bank.entries()) == ("succeeded", ["debit"])
+    job = await bank.run(handler, hangs=driver in ("psycopg", "pymysql"))
+    assert (job.state, bank.entries()) == ("succeeded", ["debit"])
 
 
 @pytest.mark.usefixtures("no_wait")
@@ -406,14 +462,13 @@ async def test_the_cleanup_waits_for_a_thread_that_may_be_in_sqlite(bank, monkey
 
 @pytest.mark.usefixtures("no_wait")
 @pytest.mark.parametrize("driver", ["psycopg2"])
-async def test_psycopg2_is_closed_even_if_its_thread_is_always_found_busy(bank, monkeypatch):
+async def test_a_thread_that_is_always_found_busy_commits_no_half(bank, monkeypatch):
     async def handler(connection=Depends(bank.database)):
         await bank.time_out(connection)
 
     monkeypatch.setattr(left_connections, "is_busy", lambda _: True)
-    monkeypatch.setattr(left_work, "_STATEMENT_WAIT_SECONDS", 0)
-    await bank.run(handler, hangs=True)
-    assert bank.entries() == []
+    await bank.run(handler)
+    assert bank.entries() == ["debit", "credit"]
 
 
 @pytest.mark.parametrize("driver", DRIVERS)
@@ -430,3 +485,28 @@ async def test_a_step_that_leaves_its_write_open_causes_a_warning(bank, commits,
     monkeypatch.setattr(step_dependencies, "_WARNED", set())
     await run_job(handler)
     assert ("Commit inside the step" in caplog.text) != commits
+
+
+@pytest.mark.parametrize("driver", DRIVERS)
+async def test_the_thread_of_a_step_may_commit_the_earlier_writes_of_its_handler(bank):
+    async def handler(job: JobContext, connection=Depends(bank.database)):
+        connection.cursor().execute(DEBIT)
+        await job.step("pay", bank.time_out, connection, READ)
+
+    await bank.run(handler)
+    assert bank.entries() == ["debit", "credit"]
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("driver", ["psycopg2"])
+async def test_no_other_connection_of_a_pool_is_closed(bank):
+    def repository():
+        yield SimpleNamespace(connection=bank.connection, pool=SimpleNamespace(idle=[other]))
+
+    async def handler(books=Depends(repository)):
+        await leave_thread(bank, lambda: bank.transfer(books.connection, DEBIT, CREDIT, in_block=False))
+        raise TimeoutError
+
+    with closing(bank.connect()) as other:
+        await bank.run(handler)
+        assert (bank.connection.closed, other.closed) == (True, False)

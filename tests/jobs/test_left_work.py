@@ -542,7 +542,7 @@ async def test_a_late_thread_commits_no_half_on_a_driver_that_stays_open(jobs, l
 
     async with jobs, jobs.work("default"):
         await task.enqueue()
-        assert await ledger.entries_after(runs=1) == []
+        assert await ledger.entries_after(runs=1) == (WHOLE if is_caught else [])
     sqlite3.Connection.close(pooled)
 
 
@@ -603,6 +603,32 @@ async def test_a_success_stands_if_it_commits_nothing_of_a_late_thread(jobs, led
     async with jobs, jobs.work("default"):
         await end_of(handle := await task.enqueue())
         assert (await handle.get()).state == "succeeded"
+
+
+@pytest.mark.usefixtures("no_wait")
+async def test_a_hanging_thread_with_a_driver_is_reported_and_its_fatal_error_stands(ledger, caplog):
+    errors, calls = [], []
+
+    def database():
+        with closing(sqlite3.connect(":memory:", check_same_thread=False)) as connection:
+            try:
+                yield connection
+            except BaseException as error:
+                errors.append(type(error))
+
+    async def handler(order: str, connection=Depends(database)):
+        calls.append(in_executor(lambda _: ledger.go_on.wait(LIMIT_SECONDS), connection))
+        raise FatalError("the payment is in doubt")
+
+    async with connect("memory://") as mq:
+        await mq.declare(Topology().queue("orders", dead_letter=True))
+        async with mq.consume("orders", str, handler, handler_timeout=0.05):
+            await mq.send("orders", "o-1")
+            await until(lambda: errors or "still runs" in caplog.text)
+            assert not errors
+            ledger.go_on.set()
+            await until(lambda: errors)
+    assert errors == [FatalError]
 
 
 @pytest.mark.usefixtures("no_wait")
@@ -780,31 +806,89 @@ async def test_the_fatal_error_of_a_step_does_not_keep_its_cancelled_branch_aliv
 
 
 @pytest.mark.usefixtures("no_wait", "ledger")
-async def test_a_success_fails_and_interrupts_a_statement_that_never_ends(jobs, postgres_url, monkeypatch):
-    monkeypatch.setattr(left_work, "_STATEMENT_WAIT_SECONDS", 0.5)
-    lock, calls = "SELECT pg_advisory_xact_lock(1)", []
-
+@pytest.mark.parametrize("has_second", [False, True])
+async def test_only_a_possible_deadlock_is_interrupted_and_that_spoils_a_success(jobs, postgres_url, has_second):
     def database():
-        with psycopg.connect(postgres_url, options=f"-c lock_timeout={LIMIT_SECONDS}s") as connection:
-            yield connection
+        with psycopg.connect(postgres_url) as first, psycopg.connect(postgres_url) as second:
+            yield [first, second] if has_second else [first]
+
+    def report(connection):
+        with suppress(psycopg.errors.QueryCanceled):
+            connection.execute("SELECT pg_advisory_xact_lock(1)")
+
+    runs = []
 
     @jobs.task("t", retry=RetryPolicy.none())
-    async def task(connection=Depends(database)):
-        calls.append(in_executor(connection.execute, lock))
-        await until(lambda: other.execute("SELECT 1 FROM pg_locks WHERE NOT granted").rowcount)
+    async def task(connections=Depends(database)):
+        in_executor(report, connections[0])
+        runs.append(asyncio.current_task())
 
     with psycopg.connect(postgres_url) as other:
-        other.execute(lock)
+        other.execute("SELECT pg_advisory_xact_lock(1)")
         async with jobs, jobs.work("default"):
-            await end_of(handle := await task.enqueue())
-            assert (await handle.get()).state == "dead"
-    with pytest.raises(psycopg.errors.QueryCanceled):
-        await calls[0]
+            handle = await task.enqueue()
+            await until(lambda: runs)
+            await handle.cancel()
+            await until(runs[0].cancelling)
+            await (end_of(handle) if has_second else asyncio.sleep(0.2))
+            other.rollback()
+            await end_of(handle)
+            assert (await handle.get()).state == ("dead" if has_second else "succeeded")
+
+
+@pytest.mark.usefixtures("no_wait")
+async def test_the_time_limit_repeats_no_step_that_has_failed_for_good(jobs, ledger):
+    ledger.open, runs = lambda: sqlite3.connect(":memory:", check_same_thread=False), []
+
+    async def pay(connection):
+        runs.append(asyncio.current_task())
+        ledger.go_on.clear()  # An earlier run may have timed out before this step.
+        in_executor(lambda _: ledger.go_on.wait(LIMIT_SECONDS), connection)
+        raise FatalError("the payment is in doubt")
+
+    @jobs.task("t", timeout=0.5, retry=RetryPolicy.fixed(100, 0))
+    async def task(job: JobContext, connection=Depends(ledger.session)):
+        await job.step("pay", pay, connection)
+
+    async with jobs, jobs.work("default"):
+        handle = await task.enqueue()
+        await until(lambda: runs and runs[0].cancelling())
+        ledger.go_on.set()
+        await end_of(handle)
+    assert len(runs) == 1
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("cause", ["time limit", "stop"])
+async def test_a_handler_gets_no_error_of_a_step_that_will_run_again(jobs, ledger, cause):
+    ledger.open, runs, caught = lambda: sqlite3.connect(":memory:", check_same_thread=False), [], []
+
+    async def pay(connection):
+        if not runs:
+            runs.append(asyncio.current_task())
+            ledger.go_on.clear()  # An earlier run may have timed out before this step.
+            in_executor(lambda _: ledger.go_on.wait(LIMIT_SECONDS), connection)
+            raise OSError("the bank did not answer")
+
+    @jobs.task("t", timeout=0.5 if cause == "time limit" else LIMIT_SECONDS, retry=RetryPolicy.fixed(100, 0))
+    async def task(job: JobContext, connection=Depends(ledger.session)):
+        try:
+            await job.step("pay", pay, connection, **({"retry": TWICE} if cause == "time limit" else {}))
+        except OSError as error:
+            caught.append(error)
+
+    async with jobs, jobs.work("default") as worker:
+        await task.enqueue()
+        await until(lambda: runs)
+        await (worker.close(0) if cause == "stop" else until(runs[0].cancelling))
+        ledger.go_on.set()
+        await until(runs[0].done)
+    assert not caught
 
 
 @pytest.mark.usefixtures("no_wait")
 @pytest.mark.parametrize("kind", ["django", "aiosqlite"])
-async def test_a_connection_is_not_taken_from_a_thread_that_cannot_use_it(jobs, ledger, kind, caplog):
+async def test_a_late_thread_is_not_awaited_for_a_connection_that_it_cannot_use(jobs, ledger, kind):
     async def database():
         async with aiosqlite.connect(":memory:", check_same_thread=False) as connection:
             yield DatabaseWrapper({}) if kind == "django" else connection
@@ -819,4 +903,3 @@ async def test_a_connection_is_not_taken_from_a_thread_that_cannot_use_it(jobs, 
         await until(lambda: ledger.cleanups or ledger.is_awaited)
         ledger.go_on.set()
     assert not ledger.is_awaited
-    assert "takes its connection" not in caplog.text

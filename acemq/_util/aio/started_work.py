@@ -38,7 +38,7 @@ class StartedWork:
     has_ended = has_failed = False
     """These describe its handler or step, once that has left work behind."""
     has_lost_connection = False
-    """acemq has closed a connection of its dependencies, to take it from a thread."""
+    """acemq has closed or interrupted a connection of its dependencies, to take it from a thread."""
     is_hurried = False
     """Its job was cancelled, and will soon be abandoned."""
     waiters = 0

@@ -15,6 +15,7 @@ from weakref import WeakKeyDictionary
 from acemq._util.aio.started_work import STARTED_WORK, StartedWork
 from acemq._util.inspection import class_names_of, is_async
 from acemq._util.resources import is_in_transaction, shows_mysql_transaction
+from acemq.core.dependencies.interrupts import is_busy, is_postgresql
 from acemq.errors import AcemqError
 
 Method: TypeAlias = Callable[..., Any]
@@ -65,6 +66,12 @@ def shows_writes(connection: Any) -> bool:
     return is_in_transaction(connection) or shows_mysql_transaction(connection)
 
 
+def is_in_psycopg_statement(connection: Any) -> bool:
+    """`copy()` and `stream()` hold the connection's lock between their calls, and need a last call to end."""
+    is_psycopg = is_postgresql(connection) and hasattr(connection, "pgconn")
+    return is_psycopg and is_busy(connection) and not connection.pgconn.pipeline_status
+
+
 @cache
 def _guarded_class(base: Any, names: frozenset[str]) -> type:
     checks: dict[str, Method]
@@ -90,7 +97,7 @@ def _guarded_call(connection: object, check: Method, method: Any, /, *args: Any,
     guard = None if work is None else _GUARDS.get(work, {}).get(id(connection))
     if guard is None:
         return bound(*args, **options)
-    if guard.refuses_all:
+    if guard.refuses_all and not is_in_psycopg_statement(connection):
         raise AcemqError(REFUSED)
     return check(guard, bound, *args, **options)
 

@@ -67,40 +67,24 @@ def refuse_thread(connection: Any, call: PoolCall) -> None:
             connection._expire_at = 0  # psycopg's pool replaces it, or the refused work could borrow it again.
 
 
-def take_from_threads(connection: Any, calls: Sequence[PoolCall], *, has_failed: bool) -> bool:
-    """Do what a guard cannot, after the wait for their statements. Return whether that has closed it."""
-
-    def have_ended() -> bool:
-        return all(call.done() for call in calls)
-
-    if is_sqlite_connection(connection):
-        if not have_ended() and _has_sqlite_writes(connection):
-            _set_read_only(connection, is_on=True)
-            for call in calls:
-                call.end.add_done_callback(lambda _: have_ended() and _set_read_only(connection, is_on=False))
-        return False
-    if guard_of(connection, calls[0].work):
-        # A refused thread cannot end its `transaction()` block of psycopg, so later blocks would never commit.
-        must_close = getattr(connection, "_num_transactions", 0) > 0 and not is_busy(connection)
-    else:
-        must_close = has_failed and not have_ended()  # psycopg2 lets a running statement end first.
-    if must_close:
-        with suppress(Exception):
-            connection.close()
-            CLOSED.add(connection)
-    return must_close
+def is_guarded(connection: Any, call: PoolCall) -> bool:
+    """A refused thread cannot end its `transaction()` block of psycopg, so later blocks would never commit."""
+    return guard_of(connection, call.work) is not None and not getattr(connection, "_num_transactions", 0)
 
 
-def _set_read_only(connection: Any, *, is_on: bool) -> None:
-    with suppress(Exception):  # The cleanup may have closed it.
-        connection.execute(f"PRAGMA query_only = {int(is_on)}")
+def close_under_thread(connection: Any) -> None:
+    with suppress(Exception):  # Each driver has its own error for a closed connection.
+        connection.close()
+        CLOSED.add(connection)
+
+
+def was_closed(connection: object) -> bool:
+    return id(connection) in map(id, CLOSED)
 
 
 def has_closed_connection(dependencies: Sequence[object]) -> bool:
     """Whether acemq has closed one of them, which can make their cleanup fail."""
-    return bool(CLOSED) and any(
-        id(each) in map(id, CLOSED) for each in SessionSearch(dependencies, only_direct=False).sessions
-    )
+    return bool(CLOSED) and any(map(was_closed, SessionSearch(dependencies, only_direct=False).sessions))
 
 
 def is_in_statement(connection: object, call: PoolCall) -> bool:

@@ -17,15 +17,18 @@ from typing import Any, TypeAlias, TypeVar
 from acemq._util.aio import shield_from_anyio
 from acemq._util.aio.started_work import STARTED_WORK, PoolCall, StartedWork
 from acemq._util.aio.threads import run_in_own_thread
-from acemq._util.inspection import class_names_of, has_sqlalchemy
+from acemq._util.aio.waits import waiting_in_block
+from acemq._util.inspection import has_sqlalchemy
 from acemq._util.resources import is_sqlite_connection
-from acemq.core.dependencies.interrupts import Interrupts
+from acemq.core.dependencies.interrupts import Interrupts, is_postgresql
 from acemq.core.dependencies.left_connections import (
+    close_under_thread,
     commit_refused,
+    is_guarded,
     is_in_statement,
     may_have_writes,
     refuse_thread,
-    take_from_threads,
+    was_closed,
 )
 from acemq.core.dependencies.session_search import SessionSearch, is_connection_of_driver, serves_threads
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT, HandlerTimeLimit
@@ -33,7 +36,6 @@ from acemq.errors import AcemqError
 
 T = TypeVar("T")
 Left: TypeAlias = PoolCall | asyncio.Task[Any]
-ByCall: TypeAlias = dict[PoolCall, list[object]]
 
 log = logging.getLogger("acemq")
 
@@ -66,9 +68,14 @@ async def with_left_work(
     is_success: Callable[[T], bool] = lambda _: True,
     *,
     step: str | None = None,
-    has_siblings: Callable[[], bool] = lambda: False,
+    owns_transaction: Callable[[], bool] = lambda: True,
+    may_stand: Callable[[BaseException], bool] = lambda _: True,
 ) -> T:
-    """Await the call, and return when the dependencies may be cleaned up."""
+    """Await the call, and return when the dependencies may be cleaned up.
+
+    `owns_transaction`: whether all open writes are its own, as a refused commit may undo them.
+    `may_stand`: whether an error of the call may count in spite of a cancellation during the wait.
+    """
     token = STARTED_WORK.set(work := StartedWork(STARTED_WORK.get()))
     work.has_cleanup = True
     try:
@@ -80,7 +87,8 @@ async def with_left_work(
         raise
     except BaseException as error:
         STARTED_WORK.reset(token)
-        await _LeftWork(work, dependencies, step, failure=type(error)).finish(is_alone=not has_siblings())
+        left = _LeftWork(work, dependencies, step, failure=type(error))
+        await left.finish(partial(may_stand, error), owns_transaction=owns_transaction())
         raise
     STARTED_WORK.reset(token)
     if has_failed:
@@ -101,20 +109,19 @@ class _LeftWork:
         self._search = SessionSearch(dependencies, only_direct=failure is None)
         self._loop = asyncio.get_running_loop()
         self._began_at = self._loop.time()
-        self._has_warned = False
+        self._has_warned = self._has_awaited_driver = False
         self._cancellation: asyncio.CancelledError | None = None
 
-    async def finish(self, *, is_alone: bool = True) -> None:
-        """`is_alone`: whether no parallel step may use the dependencies."""
+    async def finish(self, may_stand: Callable[[], bool] = lambda: True, *, owns_transaction: bool = True) -> None:
         with ExitStack() as refusals:
             self._refuse_sessions(is_late=False)
-            users = await self._wait_for_users(partial(self._refuse_commits, refusals, is_alone=is_alone))
+            users = await self._wait_for_users(refusals, refuses_commits=owns_transaction and self._work.has_failed)
             late = [each for each in users if not each.done()]
             self._refuse_sessions(is_late=bool(late))
             await self._cancel_tasks_with_driver([each for each in late if isinstance(each, asyncio.Task)])
             await self._take_connections([each for each in late if isinstance(each, PoolCall)])
         is_unsafe = not self._work.has_failed and await self._may_commit_half(users)
-        if self._cancellation is not None and not self._outcome_stands:
+        if self._cancellation is not None and not (self._outcome_stands and may_stand()):
             raise self._cancellation
         if is_unsafe:
             raise AcemqError(
@@ -122,15 +129,15 @@ class _LeftWork:
                 "commit could store half of that work; await it, or give it a session of its own"
             )
 
-    async def _wait_for_users(self, refuse_commits: Callable[[], None]) -> list[Left]:
+    async def _wait_for_users(self, refusals: ExitStack, *, refuses_commits: bool) -> list[Left]:
         checked: set[Left] = set()
         users: list[Left] = []
         while self._search.sessions and (unchecked := self._left() - checked):
             checked |= unchecked
             for each in unchecked:
                 if not each.done() and self._search.is_given_to(_code_of(each)):
-                    if self._work.has_failed and not users:
-                        refuse_commits()
+                    if refuses_commits and not users:
+                        self._refuse_commits(refusals)
                     users.append(each)
                     await self._wait(_end_of(each), partial(self._has_time_for, each))
                     if isinstance(each, PoolCall):
@@ -156,6 +163,10 @@ class _LeftWork:
         return any(each.is_hurried for each in self._work.with_outer())
 
     @property
+    def _is_cancelled(self) -> bool:
+        return self._is_hurried or (self._step is None and self._cancellation is not None)
+
+    @property
     def _will_roll_back(self) -> bool:
         """An interrupt undoes the transaction, which the handler of a failed step may still commit."""
         return self._step is None and self._work.has_failed
@@ -164,7 +175,10 @@ class _LeftWork:
     def _outcome_stands(self) -> bool:
         """Whether it counts in spite of a cancellation, which could replace a final outcome with a retry."""
         # Only a job records a success after its cancellation. A message comes again.
-        return self._step is None and (self._work.has_failed or self._is_hurried)
+        if self._step is None:
+            return self._work.has_failed or self._is_hurried
+        # The handler may catch the error and go on. Only the wait for a driver's thread can run into the time limit.
+        return self._work.has_failed and self._has_awaited_driver
 
     @property
     def _name(self) -> str:
@@ -187,39 +201,66 @@ class _LeftWork:
     async def _take_connections(self, late: Sequence[PoolCall]) -> None:
         """A close under a statement would block the event loop, or crash the driver."""
         sessions = {call: self._search.sessions_of(call.function) for call in late}
-        drivers = {call: list(filter(serves_threads, own)) for call, own in sessions.items()}
-        taken = [(each, call) for call in late if self._work.has_failed or call.is_cancelled for each in drivers[call]]
+        uses = [(each, call) for call in late for each in sessions[call] if serves_threads(each)]
+        taken = [use for use in uses if self._can_take(*use)]
         for connection, call in taken:
             self._warn("takes its connection from a thread that still runs")
             refuse_thread(connection, call)
         for call in late:
-            await self._wait(_end_of(call), partial(self._end_statements, call, sessions, drivers))
+            await self._wait(_end_of(call), partial(self._end_sqlalchemy_statements, call, sessions))
+        for connection, call in taken:
+            await self._wait_for_driver(call, partial(self._end_statement, connection, call))
+            if not is_guarded(connection, call):
+                close_under_thread(connection)
+                self._note_lost_connection()
+        for connection, call in uses:
+            if (connection, call) not in taken and not (call.done() or was_closed(connection)):
+                self._warn("waits for the end of its thread, from which acemq cannot take the connection")
+                await self._wait_for_driver(call, partial(self._end_deadlock, connection, call))
         await self._wait_briefly(list(map(asyncio.wrap_future, self._interrupts.requests.values())))
-        await self._wait_for_sqlite([(each, call) for call in late for each in drivers[call]])
-        for connection in {id(each): each for each, _ in taken}.values():
-            calls = [call for each, call in taken if each is connection]
-            is_closed = take_from_threads(connection, calls, has_failed=self._work.has_failed)
-            if is_closed or id(connection) in self._interrupts.requests:  # An aborted transaction commits nothing.
-                for work in self._work.with_outer():
-                    work.has_lost_connection = True
+        if self._interrupts.requests:  # PostgreSQL answers the commit of an aborted transaction without an error.
+            self._note_lost_connection()
 
-    async def _wait_for_sqlite(self, uses: Sequence[tuple[object, PoolCall]]) -> None:
-        """Any call beside its statement can block the process for ever. This wait counts towards the time limit."""
-        while busy := [use for use in uses if is_sqlite_connection(use[0]) and is_in_statement(*use)]:
-            connection, call = busy[0]
-            await self._wait_within_time_limit(_end_of(call), partial(is_in_statement, connection, call))
+    def _note_lost_connection(self) -> None:
+        for work in self._work.with_outer():
+            work.has_lost_connection = True
 
-    def _end_statements(self, awaited: PoolCall, sessions: ByCall, drivers: ByCall) -> bool:
+    def _can_take(self, connection: object, call: PoolCall) -> bool:
+        """Without a guard, that means a close. It would undo a success, and nothing reopens a lasting SQLite."""
+        if is_guarded(connection, call):
+            return self._work.has_failed or call.is_cancelled
+        return self._work.has_failed and self._search.is_lent(connection) and not is_sqlite_connection(connection)
+
+    def _end_statement(self, connection: object, call: PoolCall) -> bool:
         """Return whether to wait longer."""
-        is_busy = awaited.is_in_package("sqlalchemy") or any(is_in_statement(it, awaited) for it in drivers[awaited])
-        if self._waited >= _STATEMENT_WAIT_SECONDS or awaited.done() or not is_busy:
+        is_lost = self._will_roll_back or not is_guarded(connection, call)
+        is_running = is_in_statement(connection, call)
+        if is_running and (self._is_cancelled or (is_lost and self._search.is_lent(connection))):
+            self._interrupts.end_statement(connection, call)
+        return is_running
+
+    def _end_deadlock(self, connection: object, call: PoolCall) -> bool:
+        """PostgreSQL would wait for ever for a lock of another dependency. Return whether to wait longer."""
+        sessions = self._search.sessions
+        has_others = len([*filter(is_connection_of_driver, sessions), *_connections_under(sessions)]) > 1
+        if has_others and self._is_cancelled and is_postgresql(connection):
+            self._interrupts.end_statement(connection, call)
+        return True
+
+    def _end_sqlalchemy_statements(self, awaited: PoolCall, sessions: dict[PoolCall, list[object]]) -> bool:
+        """Return whether to wait longer."""
+        if self._waited >= _STATEMENT_WAIT_SECONDS or awaited.done() or not awaited.is_in_package("sqlalchemy"):
             return False
-        for call, own in sessions.items():
-            for connection in (*drivers[call], *_connections_under(own if self._will_roll_back else ())):
-                will_close = self._work.has_failed and "psycopg2.connection" in class_names_of(connection)
-                if self._will_roll_back or will_close:
+        if self._will_roll_back:
+            for call, own in sessions.items():
+                for connection in _connections_under(own):
                     self._interrupts.end_statement(connection, call)
         return True
+
+    async def _wait_for_driver(self, call: PoolCall, may_wait: Callable[[], bool]) -> None:
+        self._has_awaited_driver = True
+        with waiting_in_block("a thread that they have left behind with a driver's connection"):
+            await self._wait_within_time_limit(_end_of(call), may_wait)
 
     async def _wait_briefly(self, ends: Sequence[asyncio.Future[Any]]) -> None:
         limit = self._waited + _CANCEL_SECONDS
@@ -255,11 +296,11 @@ class _LeftWork:
             for session, work in product(self._search.sessions, self._ended_works):
                 refuse_session(session, work, only_if_written=not is_late, only_commit=only_commit)
 
-    def _refuse_commits(self, refusals: ExitStack, *, is_alone: bool) -> None:
+    def _refuse_commits(self, refusals: ExitStack) -> None:
         begun = [call for call in self._work.calls.copy() if call.end.running()]
         for connection in filter(is_connection_of_driver, self._search.sessions):
             calls = [call for call in begun if id(connection) in map(id, self._search.sessions_of(call.function))]
-            only_user = calls[0] if is_alone and len(calls) == 1 and calls[0].work.has_ended else None
+            only_user = calls[0] if len(calls) == 1 and calls[0].work.has_ended else None
             refusals.enter_context(commit_refused(connection, self._ended_works, only_user))
 
     async def _may_commit_half(self, users: Sequence[Left]) -> bool:
@@ -267,15 +308,12 @@ class _LeftWork:
         for call in users:
             if isinstance(call, PoolCall) and not call.work.has_failed and (call.has_raised or not call.done()):
                 for session in self._search.sessions_of(call.function):
-                    if await self._may_commit_work_of(call, session):
+                    if await self._may_commit_writes(session):
                         return True
         return self._work.has_lost_connection
 
-    async def _may_commit_work_of(self, call: PoolCall, session: object) -> bool:
+    async def _may_commit_writes(self, session: object) -> bool:
         if serves_threads(session):
-            keeps_connection = self._step is None and not (call.done() or call.is_cancelled)
-            if keeps_connection or is_in_statement(session, call):
-                return True
             answer = run_in_own_thread(partial(may_have_writes, session), "acemq checks a connection")
             await self._wait_briefly([asyncio.wrap_future(answer)])
             return not answer.done() or answer.result()

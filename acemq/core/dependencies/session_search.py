@@ -12,12 +12,12 @@ from typing import Any, cast
 
 from acemq._util.aio.threads import run_in_own_thread
 from acemq._util.inspection import class_names_of, is_async
-from acemq._util.object_parts import is_constant, parts_of
+from acemq._util.object_parts import attributes_of, is_constant, parts_of
 from acemq._util.resources import is_sqlite_connection
 
 _MAX_ITEMS = 10
 _MAX_PARTS = 200
-_LIBRARIES = ("acemq.", "aiosqlite.", "asyncio.", "logging", "psycopg", "sqlalchemy.", "uvloop")
+_LIBRARIES = ("acemq.", "aiosqlite.", "asyncio.", "asyncpg.", "logging", "psycopg", "sqlalchemy.", "uvloop")
 """Beyond their own attributes, the objects of these packages lead to the sessions of others."""
 
 
@@ -34,6 +34,10 @@ class SessionSearch:
         """Sessions in context variables count only for threads, as libraries start lasting tasks in any context."""
         inputs = _nearest([code, *(self._in_context if callable(code) else ())], _parts_of)
         return [each for each in self.sessions if id(each) in inputs]
+
+    def is_lent(self, connection: object) -> bool:
+        """Whether a dependency is this connection, or has it as an attribute. Others may lie in a pool."""
+        return any(each is connection for value in self._dependencies for each in (value, *attributes_of(value)))
 
     def has_lent_driver(self, coroutine: object) -> bool:
         """SQLite has no pools, so its connection within a service is closed by the cleanup, or is meant to last."""

@@ -26,13 +26,13 @@ from acemq.core.dependencies.left_work import with_left_work
 from acemq.core.reasons import is_unanswered
 from acemq.core.retry import RetryPolicy
 from acemq.errors import AcemqError, FatalError, HandlerTypeError, JobError, JobStoppedError, UnreadableResultError
-from acemq.jobs.context import WaitRequest
+from acemq.jobs.context import CancelReason, WaitRequest
 from acemq.jobs.notes import Note, StepRetry
 from acemq.jobs.stores.signals import StoredWait, as_entry
 from acemq.jobs.values import Retry
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.failures import GivenUp, decide
-from acemq.jobs.worker.step_dependencies import StepDependencies
+from acemq.jobs.worker.step_dependencies import StepDependencies, has_driver_transaction
 from acemq.jobs.worker.workflow.branches import Suspended
 from acemq.jobs.worker.workflow.child_ids import ChildIds
 from acemq.jobs.worker.workflow.journal import Journal
@@ -309,13 +309,23 @@ class Steps:
                 # A lambda or a plain decorator around an `async def` has not done the work yet.
                 if inspect.isawaitable(returned):
                     if yielded := self.dependencies.yielded():
+                        begins_alone = len(self.running) == 1 and not has_driver_transaction(yielded)
                         returned = with_left_work(
-                            returned, yielded, step=step.name, has_siblings=lambda: len(self.running) > 1
+                            returned,
+                            yielded,
+                            step=step.name,
+                            owns_transaction=lambda: begins_alone and len(self.running) == 1,
+                            may_stand=partial(self._outlasts_cancellation, step),
                         )
                     returned = await returned
                 return CallOutcome(returned)
         except Exception as error:
             return CallOutcome(error=error)
+
+    def _outlasts_cancellation(self, step: Step, error: BaseException) -> bool:
+        """The handler takes the error as final. After a stop, another run may already repeat the step."""
+        is_final = step.retry is None or isinstance(error, (FatalError, *step.retry.never_for))
+        return is_final and self._run.cancelled is CancelReason.TIMEOUT
 
     async def _call_in_thread(self, step: Step) -> Any:
         """Nothing can cancel a thread, so a cancellation waits for it and records its result."""
