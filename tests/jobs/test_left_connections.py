@@ -85,6 +85,11 @@ class Bank:
             await end_of(handle)
             return await handle.get()
 
+    async def go_on_when_late(self):
+        await until(lambda: any(each in self._caplog.text for each in ("takes its connection", "cannot take")))
+        self.go_on.set()
+        await until(self.has_ended.is_set)
+
     def entries(self, query=READ):
         with closing(self.connect()) as connection:
             (cursor := connection.cursor()).execute(query)
@@ -120,14 +125,10 @@ def no_wait(monkeypatch):
 
 
 @pytest.mark.parametrize("driver", [*DRIVERS, "psycopg block"])
-@pytest.mark.parametrize("shape", ["handler", "step"])
 @pytest.mark.parametrize(("first", "entries"), [(DEBIT, []), (READ, ["credit"])], ids=["write", "read"])
-async def test_a_thread_commits_only_if_no_write_was_open_at_the_failure(bank, driver, shape, first, entries):
-    async def handler(job: JobContext, connection=Depends(bank.database)):
-        async def pay():
-            await bank.time_out(connection, first, in_block="block" in driver)
-
-        await (pay() if shape == "handler" else asyncio.gather(job.step("pay", pay)))
+async def test_a_thread_commits_only_if_no_write_was_open_at_the_failure(bank, driver, first, entries):
+    async def handler(connection=Depends(bank.database)):
+        await bank.time_out(connection, first, in_block="block" in driver)
 
     await bank.run(handler)
     assert bank.entries() == entries
@@ -151,32 +152,6 @@ async def test_a_hanging_thread_loses_its_connection_and_the_error_stands(bank, 
         assert bank.entries() == ["debit"]
 
 
-@pytest.mark.usefixtures("no_wait")
-@pytest.mark.parametrize("driver", ["psycopg", "pymysql"])
-async def test_a_handler_goes_on_beside_the_hanging_thread_of_its_step(bank):
-    async def handler(job: JobContext, connection=Depends(bank.database)):
-        with suppress(TimeoutError):
-            await job.step("pay", bank.time_out, connection)
-        connection.rollback()
-        connection.cursor().execute("INSERT INTO entries VALUES ('in doubt')")
-
-    assert ((await bank.run(handler, hangs=True)).state, bank.entries()) == ("succeeded", ["in doubt"])
-
-
-@pytest.mark.usefixtures("no_wait")
-@pytest.mark.parametrize("driver", ["psycopg"])
-async def test_no_run_succeeds_whose_connection_was_closed(bank):
-    def database():
-        with bank.connection:  # This skips the commit of a closed connection.
-            yield bank.connection
-
-    async def handler(job: JobContext, connection=Depends(database)):
-        with suppress(TimeoutError):
-            await job.step("pay", bank.time_out, connection, in_block=True)
-
-    assert (await bank.run(handler, hangs=True)).state == "dead"
-
-
 @pytest.mark.parametrize("driver", DRIVERS)
 @pytest.mark.parametrize(("first", "state"), [(DEBIT, "dead"), ("SELECT 1", "succeeded")])
 async def test_the_error_of_a_thread_fails_a_success_only_after_a_write(bank, first, state):
@@ -187,20 +162,9 @@ async def test_the_error_of_a_thread_fails_a_success_only_after_a_write(bank, fi
     assert ((await bank.run(handler)).state, bank.entries()) == (state, [])
 
 
-@pytest.mark.usefixtures("no_wait")
-@pytest.mark.parametrize("driver", ["psycopg", "pymysql"])
-@pytest.mark.parametrize(("first", "state"), [("SELECT 1", "succeeded"), (DEBIT, "dead")])
-async def test_a_success_commits_nothing_of_a_hanging_thread(bank, first, state):
-    async def handler(connection=Depends(bank.database)):
-        with suppress(TimeoutError):
-            await bank.time_out(connection, first)
-
-    assert ((await bank.run(handler, hangs=True)).state, bank.entries()) == (state, [])
-
-
 @pytest.mark.parametrize("driver", ["aiosqlite", "asyncmy", "asyncpg", "psycopg", "sqlalchemy"])
 @pytest.mark.parametrize("case", ["raised", "caught", "only read"])
-async def test_the_task_of_a_failed_step_leaves_all_of_its_work_or_none(bank, driver, case, request, tmp_path):
+async def test_a_task_leaves_all_of_its_work_or_none(bank, driver, case, request, tmp_path):
     async def database():
         async with AsyncExitStack() as stack:
             yield (connection := await connect(stack))
@@ -229,7 +193,8 @@ async def test_the_task_of_a_failed_step_leaves_all_of_its_work_or_none(bank, dr
                 bank.has_begun.set()
                 await until(bank.go_on.is_set)
                 await execute(as_statement(CREDIT))
-            await connection.commit()
+            if driver != "asyncpg":
+                await connection.commit()
         finally:
             bank.has_ended.set()
 
@@ -242,13 +207,12 @@ async def test_the_task_of_a_failed_step_leaves_all_of_its_work_or_none(bank, dr
             await asyncio.gather(transfer(connection), mail())
 
         with suppress(OSError if case == "caught" else ()):
-            await job.step("pay", pay)
+            await (job.step("pay", pay) if case == "caught" else pay())
 
     path = tmp_path / "books.db"
     await bank.run(handler)
-    whole = [] if driver == "asyncpg" else ["debit", "credit"]  # A block ends with a rollback.
     later = [] if driver == "asyncmy" else ["credit"]  # Its status does not tell a read from a write.
-    assert bank.entries() == {"raised": [], "caught": whole, "only read": later}[case]
+    assert bank.entries() == {"raised": [], "caught": ["debit", "credit"], "only read": later}[case]
 
 
 async def run_job(handler):
@@ -406,34 +370,23 @@ async def test_a_statement_ends_with_its_connection_and_the_error_stands(bank, d
             raise TimeoutError
 
         with suppress(TimeoutError):
-            await (pay() if driver == "pymysql" else job.step("pay", pay))
-        assert driver == "pymysql" or connection.closed or connection.info.transaction_status.name == "INERROR"
+            await pay()
         raise FatalError("the payment is in doubt")
 
     monkeypatch.setattr(left_work, "_WAIT_SECONDS", 0)
     assert "in doubt" in str((await run_job(handler)).last_error)
 
 
-@pytest.mark.parametrize("driver", DRIVERS)
-async def test_a_handler_can_commit_after_the_thread_of_its_failed_step(bank):
-    async def handler(job: JobContext, connection=Depends(bank.database)):
-        connection.cursor().execute(DEBIT)
-        with suppress(TimeoutError):
-            await job.step("look up", bank.time_out, connection, "SELECT 1", OSError())
-
-    assert ((await bank.run(handler)).state, bank.entries()) == ("succeeded", ["debit"])
-
-
 @pytest.mark.usefixtures("no_wait")
 @pytest.mark.parametrize("driver", DRIVERS)
-async def test_a_committed_success_stands_beside_a_late_thread(bank, driver):
+async def test_a_committed_success_stands_beside_a_late_thread(bank):
     async def handler(connection=Depends(bank.database)):
         connection.cursor().execute(DEBIT)
         connection.commit()
         with suppress(TimeoutError):
             await bank.time_out(connection, "SELECT 1", OSError())
 
-    job = await bank.run(handler, hangs=driver in ("psycopg", "pymysql"))
+    job = await bank.run(handler)
     assert (job.state, bank.entries()) == ("succeeded", ["debit"])
 
 
@@ -487,16 +440,6 @@ async def test_a_step_that_leaves_its_write_open_causes_a_warning(bank, commits,
     assert ("Commit inside the step" in caplog.text) != commits
 
 
-@pytest.mark.parametrize("driver", DRIVERS)
-async def test_the_thread_of_a_step_may_commit_the_earlier_writes_of_its_handler(bank):
-    async def handler(job: JobContext, connection=Depends(bank.database)):
-        connection.cursor().execute(DEBIT)
-        await job.step("pay", bank.time_out, connection, READ)
-
-    await bank.run(handler)
-    assert bank.entries() == ["debit", "credit"]
-
-
 @pytest.mark.usefixtures("no_wait")
 @pytest.mark.parametrize("driver", ["psycopg2"])
 async def test_no_other_connection_of_a_pool_is_closed(bank):
@@ -510,3 +453,45 @@ async def test_no_other_connection_of_a_pool_is_closed(bank):
     with closing(bank.connect()) as other:
         await bank.run(handler)
         assert (bank.connection.closed, other.closed) == (True, False)
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("driver", SERVER_DRIVERS)
+async def test_a_late_thread_finishes_in_autocommit_mode(bank, driver):
+    async def handler(connection=Depends(bank.database)):
+        await bank.time_out(connection)
+
+    (bank.connection.autocommit if driver == "pymysql" else bank.connection.set_autocommit)(True)
+    await asyncio.gather(run_job(handler), bank.go_on_when_late())
+    assert bank.entries() == ["debit", "credit"]
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
+async def test_a_wait_for_the_lock_of_another_dependency_ends_deep_in_a_service(bank, monkeypatch):
+    def service():
+        with bank.connect() as other:
+            other.execute("LOCK entries")
+            yield SimpleNamespace(other=other, books=SimpleNamespace(connection=bank.connection))
+
+    async def handler(shop=Depends(service)):
+        call = asyncio.get_running_loop().run_in_executor(None, shop.books.connection.execute, DEBIT)
+        await until(lambda: DEBIT in bank.entries(RUNNING["psycopg2"]))
+        call.cancel()
+        raise FatalError("the payment is in doubt")
+
+    bank.connection.execute(f"SET lock_timeout = '{2 * LIMIT_SECONDS}s'")
+    monkeypatch.setattr(left_work, "_STATEMENT_WAIT_SECONDS", 0)
+    assert "in doubt" in str((await run_job(handler)).last_error)
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("driver", DRIVERS)
+@pytest.mark.parametrize("shape", ["handler", "step"])
+async def test_a_late_thread_finishes_if_its_handler_may_still_commit(bank, shape):
+    async def handler(job: JobContext, connection=Depends(bank.database)):
+        with suppress(TimeoutError):
+            await (bank.time_out(connection) if shape == "handler" else job.step("pay", bank.time_out, connection))
+
+    job, _ = await asyncio.gather(run_job(handler), bank.go_on_when_late())
+    assert (job.state, bank.entries()) == ("succeeded", ["debit", "credit"])

@@ -37,8 +37,6 @@ class StartedWork:
     """Whether the cleanup of dependencies follows."""
     has_ended = has_failed = False
     """These describe its handler or step, once that has left work behind."""
-    has_lost_connection = False
-    """acemq has closed or interrupted a connection of its dependencies, to take it from a thread."""
     is_hurried = False
     """Its job was cancelled, and will soon be abandoned."""
     waiters = 0
@@ -78,8 +76,6 @@ class PoolCall:
         self.end: Future[None] = Future()
         self._thread = 0
         self.has_raised = False
-        self.is_cancelled = False
-        """Its caller no longer wants the result, as after a timeout."""
         self.is_given_up = False
         """One wait for it has run out, so outer handlers need not wait again."""
         for each in work.with_outer():
@@ -116,11 +112,7 @@ class PoolCall:
             self._forget()
             self.end.set_result(None)
 
-    def note_outcome(self, outcome: asyncio.Future[Any]) -> None:
-        self.is_cancelled = outcome.cancelled()
-        self.drop_unless_begun()
-
-    def drop_unless_begun(self) -> None:
+    def drop_unless_begun(self, *_: object) -> None:
         if self.end.cancel():
             self._forget()
 
@@ -157,5 +149,5 @@ def _run_in_executor(
     except BaseException:
         call.drop_unless_begun()
         raise
-    outcome.add_done_callback(call.note_outcome)
+    outcome.add_done_callback(call.drop_unless_begun)
     return outcome

@@ -1,4 +1,4 @@
-"""Gives a driver's connection the rules of a SQLAlchemy session for the work that a handler has left behind.
+"""Gives a driver's connection the rules of a SQLAlchemy session for the work that a failed handler has left.
 
 That work cannot commit the writes that were open at a failure, and it loses the connection if it outlasts the wait.
 A guard does both. Drivers that are written in C can have none, so they need the help of their database.
@@ -10,7 +10,7 @@ from collections.abc import Collection, Generator, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
 from typing import Any, cast
 
-from acemq._util.aio.started_work import STARTED_WORK, PoolCall, StartedWork
+from acemq._util.aio.started_work import PoolCall, StartedWork
 from acemq._util.inspection import class_names_of
 from acemq._util.resources import is_in_transaction, is_sqlite_connection
 from acemq.core.dependencies.connection_guards import IDLE_IN_TRANSACTION, REFUSED, WRITE_LOCKS, guard_of, shows_writes
@@ -60,6 +60,10 @@ def _has_sqlite_writes(connection: Any) -> bool:
     return bool(is_in_transaction(connection) and connection.total_changes)
 
 
+def has_autocommit(connection: object) -> bool:
+    return any(getattr(connection, name, None) is True for name in ("autocommit", "autocommit_mode"))
+
+
 def refuse_thread(connection: Any, call: PoolCall) -> None:
     if guard := guard_of(connection, call.work):
         guard.refuses_all = True
@@ -78,13 +82,13 @@ def close_under_thread(connection: Any) -> None:
         CLOSED.add(connection)
 
 
-def was_closed(connection: object) -> bool:
+def _was_closed(connection: object) -> bool:
     return id(connection) in map(id, CLOSED)
 
 
 def has_closed_connection(dependencies: Sequence[object]) -> bool:
     """Whether acemq has closed one of them, which can make their cleanup fail."""
-    return bool(CLOSED) and any(map(was_closed, SessionSearch(dependencies, only_direct=False).sessions))
+    return bool(CLOSED) and any(map(_was_closed, SessionSearch(dependencies, only_direct=False).sessions))
 
 
 def is_in_statement(connection: object, call: PoolCall) -> bool:
@@ -100,7 +104,6 @@ def is_in_statement(connection: object, call: PoolCall) -> bool:
 
 def may_have_writes(connection: Any) -> bool:
     """This asks the server, so call it in a thread of its own. MySQL tells only whether a transaction is open."""
-    STARTED_WORK.set(None)  # The work of the caller may be refused.
     with suppress(Exception):  # The transaction has failed, or the connection is lost.
         if is_postgresql(connection) and is_in_transaction(connection):
             with connection.cursor() as cursor:

@@ -1,7 +1,7 @@
 """Keeps a session open for the threads and tasks that its handler leaves behind, as after an error in `gather`.
 
 If it were closed under them, they would commit half of their work, keep its locks, or crash its driver. They may hang
-in a call that has nothing to do with the session, so after a while acemq takes the session from them.
+in a call that has nothing to do with the session, so the wait ends wherever acemq can take the session from them.
 """
 
 from __future__ import annotations
@@ -24,11 +24,11 @@ from acemq.core.dependencies.interrupts import Interrupts, is_postgresql
 from acemq.core.dependencies.left_connections import (
     close_under_thread,
     commit_refused,
+    has_autocommit,
     is_guarded,
     is_in_statement,
     may_have_writes,
     refuse_thread,
-    was_closed,
 )
 from acemq.core.dependencies.session_search import SessionSearch, is_connection_of_driver, serves_threads
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT, HandlerTimeLimit
@@ -68,12 +68,10 @@ async def with_left_work(
     is_success: Callable[[T], bool] = lambda _: True,
     *,
     step: str | None = None,
-    owns_transaction: Callable[[], bool] = lambda: True,
     may_stand: Callable[[BaseException], bool] = lambda _: True,
 ) -> T:
     """Await the call, and return when the dependencies may be cleaned up.
 
-    `owns_transaction`: whether all open writes are its own, as a refused commit may undo them.
     `may_stand`: whether an error of the call may count in spite of a cancellation during the wait.
     """
     token = STARTED_WORK.set(work := StartedWork(STARTED_WORK.get()))
@@ -81,14 +79,13 @@ async def with_left_work(
     try:
         result = await call
         has_failed = result is not None and not is_success(result)
-        if (work.calls or work.has_lost_connection) and not has_failed:
+        if work.calls and not has_failed:
             await _LeftWork(work, dependencies, step, failure=None).finish()
     except GeneratorExit:  # The garbage collector ends a handler that was left behind.
         raise
     except BaseException as error:
         STARTED_WORK.reset(token)
-        left = _LeftWork(work, dependencies, step, failure=type(error))
-        await left.finish(partial(may_stand, error), owns_transaction=owns_transaction())
+        await _LeftWork(work, dependencies, step, failure=type(error)).finish(partial(may_stand, error))
         raise
     STARTED_WORK.reset(token)
     if has_failed:
@@ -112,14 +109,14 @@ class _LeftWork:
         self._has_warned = self._has_awaited_driver = False
         self._cancellation: asyncio.CancelledError | None = None
 
-    async def finish(self, may_stand: Callable[[], bool] = lambda: True, *, owns_transaction: bool = True) -> None:
+    async def finish(self, may_stand: Callable[[], bool] = lambda: True) -> None:
         with ExitStack() as refusals:
             self._refuse_sessions(is_late=False)
-            users = await self._wait_for_users(refusals, refuses_commits=owns_transaction and self._work.has_failed)
+            users = await self._wait_for_users(refusals)
             late = [each for each in users if not each.done()]
             self._refuse_sessions(is_late=bool(late))
             await self._cancel_tasks_with_driver([each for each in late if isinstance(each, asyncio.Task)])
-            await self._take_connections([each for each in late if isinstance(each, PoolCall)])
+            await self._wait_for_late_threads([each for each in late if isinstance(each, PoolCall)])
         is_unsafe = not self._work.has_failed and await self._may_commit_half(users)
         if self._cancellation is not None and not (self._outcome_stands and may_stand()):
             raise self._cancellation
@@ -129,14 +126,14 @@ class _LeftWork:
                 "commit could store half of that work; await it, or give it a session of its own"
             )
 
-    async def _wait_for_users(self, refusals: ExitStack, *, refuses_commits: bool) -> list[Left]:
+    async def _wait_for_users(self, refusals: ExitStack) -> list[Left]:
         checked: set[Left] = set()
         users: list[Left] = []
         while self._search.sessions and (unchecked := self._left() - checked):
             checked |= unchecked
             for each in unchecked:
                 if not each.done() and self._search.is_given_to(_code_of(each)):
-                    if refuses_commits and not users:
+                    if self._will_roll_back and not users:
                         self._refuse_commits(refusals)
                     users.append(each)
                     await self._wait(_end_of(each), partial(self._has_time_for, each))
@@ -168,17 +165,18 @@ class _LeftWork:
 
     @property
     def _will_roll_back(self) -> bool:
-        """An interrupt undoes the transaction, which the handler of a failed step may still commit."""
+        """An interrupt or a refusal spoils the transaction, which the handler of a failed step may still commit."""
         return self._step is None and self._work.has_failed
 
     @property
     def _outcome_stands(self) -> bool:
         """Whether it counts in spite of a cancellation, which could replace a final outcome with a retry."""
         # Only a job records a success after its cancellation. A message comes again.
+        may_commit = self._is_hurried and not self._interrupts.requests
         if self._step is None:
-            return self._work.has_failed or self._is_hurried
+            return self._work.has_failed or may_commit
         # The handler may catch the error and go on. Only the wait for a driver's thread can run into the time limit.
-        return self._work.has_failed and self._has_awaited_driver
+        return self._work.has_failed and may_commit and self._has_awaited_driver
 
     @property
     def _name(self) -> str:
@@ -198,7 +196,7 @@ class _LeftWork:
                 task.cancel()
             await self._wait_briefly(tasks)
 
-    async def _take_connections(self, late: Sequence[PoolCall]) -> None:
+    async def _wait_for_late_threads(self, late: Sequence[PoolCall]) -> None:
         """A close under a statement would block the event loop, or crash the driver."""
         sessions = {call: self._search.sessions_of(call.function) for call in late}
         uses = [(each, call) for call in late for each in sessions[call] if serves_threads(each)]
@@ -212,39 +210,34 @@ class _LeftWork:
             await self._wait_for_driver(call, partial(self._end_statement, connection, call))
             if not is_guarded(connection, call):
                 close_under_thread(connection)
-                self._note_lost_connection()
         for connection, call in uses:
-            if (connection, call) not in taken and not (call.done() or was_closed(connection)):
+            if (connection, call) not in taken and not call.done():
                 self._warn("waits for the end of its thread, from which acemq cannot take the connection")
-                await self._wait_for_driver(call, partial(self._end_deadlock, connection, call))
+                await self._wait_for_driver(call, partial(self._end_deadlocks, call))
         await self._wait_briefly(list(map(asyncio.wrap_future, self._interrupts.requests.values())))
-        if self._interrupts.requests:  # PostgreSQL answers the commit of an aborted transaction without an error.
-            self._note_lost_connection()
-
-    def _note_lost_connection(self) -> None:
-        for work in self._work.with_outer():
-            work.has_lost_connection = True
 
     def _can_take(self, connection: object, call: PoolCall) -> bool:
-        """Without a guard, that means a close. It would undo a success, and nothing reopens a lasting SQLite."""
-        if is_guarded(connection, call):
-            return self._work.has_failed or call.is_cancelled
-        return self._work.has_failed and self._search.is_lent(connection) and not is_sqlite_connection(connection)
+        """A rollback must undo the first half of the work. A lasting connection to SQLite would stay closed."""
+        if not self._will_roll_back or has_autocommit(connection) or is_sqlite_connection(connection):
+            return False
+        has_running_step = any(not each.work.has_ended for each in self._work.calls.copy())
+        return not has_running_step and (is_guarded(connection, call) or self._search.is_lent(connection))
 
     def _end_statement(self, connection: object, call: PoolCall) -> bool:
         """Return whether to wait longer."""
-        is_lost = self._will_roll_back or not is_guarded(connection, call)
         is_running = is_in_statement(connection, call)
-        if is_running and (self._is_cancelled or (is_lost and self._search.is_lent(connection))):
+        if is_running and self._search.is_lent(connection):
             self._interrupts.end_statement(connection, call)
-        return is_running
+        return is_running and self._end_deadlocks(call)
 
-    def _end_deadlock(self, connection: object, call: PoolCall) -> bool:
+    def _end_deadlocks(self, call: PoolCall) -> bool:
         """PostgreSQL would wait for ever for a lock of another dependency. Return whether to wait longer."""
         sessions = self._search.sessions
         has_others = len([*filter(is_connection_of_driver, sessions), *_connections_under(sessions)]) > 1
-        if has_others and self._is_cancelled and is_postgresql(connection):
-            self._interrupts.end_statement(connection, call)
+        is_overdue = self._will_roll_back and self._waited >= _STATEMENT_WAIT_SECONDS
+        if has_others and (self._is_cancelled or is_overdue):
+            for connection in filter(is_postgresql, self._search.sessions_of(call.function)):
+                self._interrupts.end_statement(connection, call)
         return True
 
     def _end_sqlalchemy_statements(self, awaited: PoolCall, sessions: dict[PoolCall, list[object]]) -> bool:
@@ -310,7 +303,7 @@ class _LeftWork:
                 for session in self._search.sessions_of(call.function):
                     if await self._may_commit_writes(session):
                         return True
-        return self._work.has_lost_connection
+        return False
 
     async def _may_commit_writes(self, session: object) -> bool:
         if serves_threads(session):

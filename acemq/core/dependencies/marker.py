@@ -36,15 +36,17 @@ def Depends(dependency: Callable[..., Any] | None = None, *, use_cache: bool = T
     An `async` function may fail and leave threads or tasks behind, as after an error in `gather`. The clean-up waits up
     to 30 s, beyond the time limit, for those that were given its session or connection; the tasks of a cancelled job
     get 3 s. If acemq sees uncommitted writes at the failure, it refuses their commit. Otherwise they can commit, and
-    the retry repeats their work. Either way it repeats their calls of other services, so use idempotency keys. On
-    sqlite3 and psycopg2, acemq can refuse only the commit of a lone thread that waits outside of a statement.
-    With a driver's connection, it refuses no commit of a step that may share its transaction with other code.
+    the retry repeats their work. Either way it repeats their calls of other services, so use idempotency keys. After
+    the wait they lose the session, and the statement of a failed handler is interrupted.
 
-    After the wait they lose the session. acemq refuses their calls, and cancels a task that has a driver's connection
-    other than asyncpg's, so roll back if you catch the error of a step. A connection of psycopg2, or of psycopg in a
-    `transaction()` block, is closed, which fails the run. If a handler has failed, acemq also interrupts a running
-    statement. Where it cannot take the connection, as with sqlite3, it awaits the thread to its end, like a plain
-    handler, and the time limit counts again. So set timeouts on the thread's calls, and on its waits for the handler.
+    On a driver's own connection, acemq refuses only the work of a failed handler, not that of a step. On sqlite3 and
+    psycopg2, it can refuse only the commit of a lone thread that waits outside of a statement. After the wait, it
+    closes a connection of psycopg2, or of psycopg in a `transaction()` block. It also cancels a task with a connection
+    other than asyncpg's, so roll back if you catch the error of a step.
+
+    In a step, after a success, on sqlite3 and in autocommit mode, a thread keeps a driver's connection. acemq awaits it
+    to its end, like a plain handler, and the time limit counts again. So set timeouts on the thread's calls, and on
+    its waits for the handler.
 
     Await all threads and tasks before you return or use their session, also after a timeout. A success waits only for
     threads that were given the session itself. If one of them then raises or outlasts the wait, and the session may

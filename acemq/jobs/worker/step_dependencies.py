@@ -206,13 +206,6 @@ def connections_in(values: Sequence[object]) -> list[object]:
     return list({id(each): each for each in _with_attributes(values) if is_connection(each)}.values())
 
 
-def has_driver_transaction(values: Sequence[object]) -> bool:
-    return any(
-        is_in_transaction(each) if is_driver_connection(each) else shows_mysql_transaction(each)
-        for each in _with_attributes(values)
-    )
-
-
 def _with_attributes(level: Sequence[object]) -> Iterator[object]:
     for _ in range(_ATTRIBUTE_DEPTH):
         level = [each for each in level if isinstance(cast("object", type(each)), Hashable)]  # For the caches.

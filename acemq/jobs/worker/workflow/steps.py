@@ -32,7 +32,7 @@ from acemq.jobs.stores.signals import StoredWait, as_entry
 from acemq.jobs.values import Retry
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.failures import GivenUp, decide
-from acemq.jobs.worker.step_dependencies import StepDependencies, has_driver_transaction
+from acemq.jobs.worker.step_dependencies import StepDependencies
 from acemq.jobs.worker.workflow.branches import Suspended
 from acemq.jobs.worker.workflow.child_ids import ChildIds
 from acemq.jobs.worker.workflow.journal import Journal
@@ -309,14 +309,8 @@ class Steps:
                 # A lambda or a plain decorator around an `async def` has not done the work yet.
                 if inspect.isawaitable(returned):
                     if yielded := self.dependencies.yielded():
-                        begins_alone = len(self.running) == 1 and not has_driver_transaction(yielded)
-                        returned = with_left_work(
-                            returned,
-                            yielded,
-                            step=step.name,
-                            owns_transaction=lambda: begins_alone and len(self.running) == 1,
-                            may_stand=partial(self._outlasts_cancellation, step),
-                        )
+                        may_stand = partial(self._outlasts_cancellation, step)
+                        returned = with_left_work(returned, yielded, step=step.name, may_stand=may_stand)
                     returned = await returned
                 return CallOutcome(returned)
         except Exception as error:
