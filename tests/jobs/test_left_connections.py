@@ -18,7 +18,6 @@ from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
 from acemq import Depends, FatalError, JobContext, Jobs, MemoryJobStore, RetryPolicy
 from acemq.core.dependencies import left_connections, left_work
-from acemq.jobs.context import CancelReason
 from acemq.jobs.worker import step_dependencies
 from tests.jobs.cluster import end_of
 from tests.waiting import LIMIT_SECONDS, until
@@ -124,7 +123,7 @@ def no_wait(monkeypatch):
     monkeypatch.setattr(left_work, "_WAIT_SECONDS", 0)
 
 
-@pytest.mark.parametrize("driver", [*DRIVERS, "psycopg block"])
+@pytest.mark.parametrize("driver", ["psycopg", "pymysql", "psycopg block"])
 @pytest.mark.parametrize(("first", "entries"), [(DEBIT, []), (READ, ["credit"])], ids=["write", "read"])
 async def test_a_thread_commits_only_if_no_write_was_open_at_the_failure(bank, driver, first, entries):
     async def handler(connection=Depends(bank.database)):
@@ -189,7 +188,7 @@ async def test_a_task_leaves_all_of_its_work_or_none(bank, driver, case, request
         as_statement = text if driver == "sqlalchemy" else str
         try:
             async with connection.transaction() if driver == "asyncpg" else nullcontext():
-                await execute(as_statement(READ if case == "only read" else DEBIT))
+                await execute(as_statement(read if case == "only read" else DEBIT))
                 bank.has_begun.set()
                 await until(bank.go_on.is_set)
                 await execute(as_statement(CREDIT))
@@ -210,9 +209,9 @@ async def test_a_task_leaves_all_of_its_work_or_none(bank, driver, case, request
             await (job.step("pay", pay) if case == "caught" else pay())
 
     path = tmp_path / "books.db"
+    read = "SELECT 1" if driver == "asyncmy" else READ  # Newer versions show the read of a table like a write.
     await bank.run(handler)
-    later = [] if driver == "asyncmy" else ["credit"]  # Its status does not tell a read from a write.
-    assert bank.entries() == {"raised": [], "caught": ["debit", "credit"], "only read": later}[case]
+    assert bank.entries() == {"raised": [], "caught": ["debit", "credit"], "only read": ["credit"]}[case]
 
 
 async def run_job(handler):
@@ -251,18 +250,7 @@ async def test_the_thread_of_a_failed_step_hinders_no_commit_of_a_parallel_step(
 
 @pytest.mark.usefixtures("no_wait")
 @pytest.mark.parametrize("driver", ["sqlite3"])
-@pytest.mark.parametrize(("first", "entries"), [(DEBIT, []), (READ, ["credit"])], ids=["write", "read"])
-async def test_sqlite_reaches_its_next_user_only_after_the_thread(bank, first, entries):
-    async def handler(connection=Depends(bank.database)):
-        await bank.time_out(connection, first)
-
-    await bank.run(handler)
-    assert bank.entries() == entries
-
-
-@pytest.mark.usefixtures("no_wait")
-@pytest.mark.parametrize("driver", ["sqlite3"])
-async def test_no_interrupt_of_sqlite_hits_the_rollback(bank, monkeypatch):
+async def test_no_interrupt_of_sqlite_hits_the_rollback(bank):
     async def handler(connection=Depends(bank.database)):
         open_cursors.append(connection.execute("VALUES (1), (2), (3)"))
         with suppress(TimeoutError):
@@ -270,25 +258,8 @@ async def test_no_interrupt_of_sqlite_hits_the_rollback(bank, monkeypatch):
         raise FatalError("the payment is in doubt")
 
     open_cursors = []
-    monkeypatch.setattr(left_work.PoolCall, "is_waiting", lambda _: False)
     assert "in doubt" in str((await bank.run(handler)).last_error)
     assert not bank.connection.in_transaction
-
-
-@pytest.mark.usefixtures("no_wait")
-@pytest.mark.parametrize("driver", ["sqlite3"])
-async def test_the_time_limit_does_not_replace_the_final_error_of_a_step(bank, monkeypatch):
-    async def handler(job: JobContext, connection=Depends(bank.database)):
-        async def pay():
-            with suppress(TimeoutError):
-                await bank.time_out(connection)
-            asyncio.get_running_loop().call_soon(job._run.cancel, CancelReason.TIMEOUT)
-            raise FatalError("the payment is in doubt")
-
-        await job.step("pay", pay)
-
-    monkeypatch.setattr(left_work.PoolCall, "is_waiting", lambda _: False)
-    assert "in doubt" in str((await bank.run(handler)).last_error)
 
 
 @pytest.mark.usefixtures("no_wait")
@@ -391,29 +362,6 @@ async def test_a_committed_success_stands_beside_a_late_thread(bank):
 
 
 @pytest.mark.usefixtures("no_wait")
-@pytest.mark.parametrize("driver", ["sqlite3"])
-async def test_the_cleanup_waits_for_a_thread_that_may_be_in_sqlite(bank, monkeypatch):
-    def load(connection):
-        connection.execute(DEBIT)
-        has_begun.append(True)
-        while not bank.go_on._flag:  # A call of `threading` would look like a wait.
-            pass
-        connection.execute(CREDIT)
-        connection.commit()
-        bank.has_ended.set()
-
-    async def handler(connection=Depends(bank.database)):
-        asyncio.get_running_loop().run_in_executor(None, load, connection)
-        await until(lambda: has_begun)
-        raise TimeoutError
-
-    has_begun = []
-    monkeypatch.setattr(left_work, "_STATEMENT_WAIT_SECONDS", 0)
-    await bank.run(handler)
-    assert bank.entries() == ["debit", "credit"]
-
-
-@pytest.mark.usefixtures("no_wait")
 @pytest.mark.parametrize("driver", ["psycopg2"])
 async def test_a_thread_that_is_always_found_busy_commits_no_half(bank, monkeypatch):
     async def handler(connection=Depends(bank.database)):
@@ -495,3 +443,63 @@ async def test_a_late_thread_finishes_if_its_handler_may_still_commit(bank, shap
 
     job, _ = await asyncio.gather(run_job(handler), bank.go_on_when_late())
     assert (job.state, bank.entries()) == ("succeeded", ["debit", "credit"])
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("driver", ["psycopg", "pymysql"])
+async def test_the_next_user_commits_no_half_if_the_dependency_has_no_rollback(bank):
+    def database():
+        yield bank.connection
+
+    async def handler(connection=Depends(database)):
+        await bank.time_out(connection)
+
+    await bank.run(handler, hangs=True)
+    bank.connection.commit()
+    assert bank.entries() == []
+
+
+@pytest.mark.parametrize("driver", ["psycopg"])
+async def test_no_commit_is_refused_in_autocommit_mode(bank):
+    async def handler(connection=Depends(bank.database)):
+        await bank.time_out(connection, f"BEGIN; {DEBIT}")
+
+    bank.connection.autocommit = True
+    await bank.run(handler)
+    assert bank.entries() == ["debit", "credit"]
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("driver", ["psycopg"])
+async def test_a_thread_that_keeps_one_connection_keeps_all(bank):
+    def ledger():
+        with bank.connect() as connection:
+            connection.autocommit = True
+            yield connection
+
+    def pay(connection, books):
+        books.execute(DEBIT)
+        bank.transfer(connection, READ, READ, in_block=False)
+        books.execute(CREDIT)
+
+    async def handler(connection=Depends(bank.database), books=Depends(ledger)):
+        await leave_thread(bank, pay, connection, books)
+        raise TimeoutError
+
+    await asyncio.gather(run_job(handler), bank.go_on_when_late())
+    assert bank.entries() == ["debit", "credit"]
+
+
+@pytest.mark.parametrize("driver", ["pymysql"])
+async def test_a_success_fails_if_a_failed_thread_has_undone_its_write(bank):
+    def look_up(connection):
+        try:
+            bank.transfer(connection, READ, OSError(), in_block=False)
+        finally:
+            connection.rollback()
+
+    async def handler(connection=Depends(bank.database)):
+        connection.cursor().execute(DEBIT)
+        await leave_thread(bank, look_up, connection)
+
+    assert (await bank.run(handler)).state == "dead"

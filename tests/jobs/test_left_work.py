@@ -542,7 +542,7 @@ async def test_a_late_thread_commits_no_half_on_a_driver_that_stays_open(jobs, l
 
     async with jobs, jobs.work("default"):
         await task.enqueue()
-        assert await ledger.entries_after(runs=1) == (WHOLE if is_caught or shape == "step" else [])
+        assert await ledger.entries_after(runs=1) == WHOLE
     sqlite3.Connection.close(pooled)
 
 

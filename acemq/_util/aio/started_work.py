@@ -7,7 +7,6 @@ loop's `create_task` and `run_in_executor`. Outside of handlers that changes not
 from __future__ import annotations
 
 import asyncio
-import linecache
 import socket
 import sys
 import threading
@@ -24,7 +23,6 @@ from acemq._util.aio.loop_methods import wrap_method
 OnTask: TypeAlias = Callable[[asyncio.Task[Any]], None]
 
 STARTED_WORK: ContextVar[StartedWork | None] = ContextVar("acemq_started_work", default=None)
-_WAITING_PACKAGES = {"httpcore", "selectors", "socket", "ssl", "subprocess", "threading", "urllib3"}
 
 
 class StartedWork:
@@ -89,13 +87,6 @@ class PoolCall:
         while frame is not None and not frame.f_globals.get("__name__", "").startswith(f"{package}."):
             frame = frame.f_back
         return frame is not None
-
-    def is_waiting(self) -> bool:
-        """Whether its thread surely sleeps, or waits for the network or another thread."""
-        frame = sys._current_frames().get(self._thread)  # pyright: ignore[reportPrivateUsage]
-        if frame is None or frame.f_globals.get("__name__", "").partition(".")[0] in _WAITING_PACKAGES:
-            return True
-        return "sleep(" in linecache.getline(frame.f_code.co_filename, frame.f_lineno or 0)
 
     def run(self) -> object:
         if not self.end.set_running_or_notify_cancel():

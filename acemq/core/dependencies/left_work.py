@@ -19,7 +19,7 @@ from acemq._util.aio.started_work import STARTED_WORK, PoolCall, StartedWork
 from acemq._util.aio.threads import run_in_own_thread
 from acemq._util.aio.waits import waiting_in_block
 from acemq._util.inspection import has_sqlalchemy
-from acemq._util.resources import is_sqlite_connection
+from acemq._util.resources import is_sqlite_connection, shows_mysql_transaction
 from acemq.core.dependencies.interrupts import Interrupts, is_postgresql
 from acemq.core.dependencies.left_connections import (
     close_under_thread,
@@ -29,6 +29,7 @@ from acemq.core.dependencies.left_connections import (
     is_in_statement,
     may_have_writes,
     refuse_thread,
+    roll_back,
 )
 from acemq.core.dependencies.session_search import SessionSearch, is_connection_of_driver, serves_threads
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT, HandlerTimeLimit
@@ -110,6 +111,7 @@ class _LeftWork:
         self._cancellation: asyncio.CancelledError | None = None
 
     async def finish(self, may_stand: Callable[[], bool] = lambda: True) -> None:
+        written = [] if self._work.has_failed else list(filter(shows_mysql_transaction, self._search.sessions))
         with ExitStack() as refusals:
             self._refuse_sessions(is_late=False)
             users = await self._wait_for_users(refusals)
@@ -117,7 +119,7 @@ class _LeftWork:
             self._refuse_sessions(is_late=bool(late))
             await self._cancel_tasks_with_driver([each for each in late if isinstance(each, asyncio.Task)])
             await self._wait_for_late_threads([each for each in late if isinstance(each, PoolCall)])
-        is_unsafe = not self._work.has_failed and await self._may_commit_half(users)
+        is_unsafe = not self._work.has_failed and await self._may_commit_half(users, written)
         if self._cancellation is not None and not (self._outcome_stands and may_stand()):
             raise self._cancellation
         if is_unsafe:
@@ -210,6 +212,9 @@ class _LeftWork:
             await self._wait_for_driver(call, partial(self._end_statement, connection, call))
             if not is_guarded(connection, call):
                 close_under_thread(connection)
+            elif self._search.is_lent(connection):
+                rollback = run_in_own_thread(partial(roll_back, connection), "acemq rolls back")
+                await self._wait_briefly([asyncio.wrap_future(rollback)])
         for connection, call in uses:
             if (connection, call) not in taken and not call.done():
                 self._warn("waits for the end of its thread, from which acemq cannot take the connection")
@@ -218,7 +223,8 @@ class _LeftWork:
 
     def _can_take(self, connection: object, call: PoolCall) -> bool:
         """A rollback must undo the first half of the work. A lasting connection to SQLite would stay closed."""
-        if not self._will_roll_back or has_autocommit(connection) or is_sqlite_connection(connection):
+        own = self._search.sessions_of(call.function)
+        if not self._will_roll_back or any(has_autocommit(each) or is_sqlite_connection(each) for each in own):
             return False
         has_running_step = any(not each.work.has_ended for each in self._work.calls.copy())
         return not has_running_step and (is_guarded(connection, call) or self._search.is_lent(connection))
@@ -290,18 +296,18 @@ class _LeftWork:
                 refuse_session(session, work, only_if_written=not is_late, only_commit=only_commit)
 
     def _refuse_commits(self, refusals: ExitStack) -> None:
-        begun = [call for call in self._work.calls.copy() if call.end.running()]
         for connection in filter(is_connection_of_driver, self._search.sessions):
-            calls = [call for call in begun if id(connection) in map(id, self._search.sessions_of(call.function))]
-            only_user = calls[0] if len(calls) == 1 and calls[0].work.has_ended else None
-            refusals.enter_context(commit_refused(connection, self._ended_works, only_user))
+            refusals.enter_context(commit_refused(connection, self._ended_works))
 
-    async def _may_commit_half(self, users: Sequence[Left]) -> bool:
-        """The thread of a failed step is refused, and its handler must roll back."""
+    async def _may_commit_half(self, users: Sequence[Left], written: Sequence[object]) -> bool:
+        """The thread of a failed step is refused, and its handler must roll back.
+
+        `written`: the connections with writes at the handler's end, which a failing thread may have rolled back.
+        """
         for call in users:
             if isinstance(call, PoolCall) and not call.work.has_failed and (call.has_raised or not call.done()):
                 for session in self._search.sessions_of(call.function):
-                    if await self._may_commit_writes(session):
+                    if id(session) in map(id, written) or await self._may_commit_writes(session):
                         return True
         return False
 

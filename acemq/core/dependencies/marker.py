@@ -39,10 +39,10 @@ def Depends(dependency: Callable[..., Any] | None = None, *, use_cache: bool = T
     the retry repeats their work. Either way it repeats their calls of other services, so use idempotency keys. After
     the wait they lose the session, and the statement of a failed handler is interrupted.
 
-    On a driver's own connection, acemq refuses only the work of a failed handler, not that of a step. On sqlite3 and
-    psycopg2, it can refuse only the commit of a lone thread that waits outside of a statement. After the wait, it
-    closes a connection of psycopg2, or of psycopg in a `transaction()` block. It also cancels a task with a connection
-    other than asyncpg's, so roll back if you catch the error of a step.
+    On a driver's own connection, acemq refuses only the work of a failed handler, not that of a step. It refuses no
+    commit on sqlite3, on psycopg2 or in autocommit mode, and earlier commits stay. After the wait, it closes a
+    connection of psycopg2, or of psycopg in a `transaction()` block. It also cancels a task with a connection other
+    than asyncpg's, so roll back if you catch the error of a step.
 
     In a step, after a success, on sqlite3 and in autocommit mode, a thread keeps a driver's connection. acemq awaits it
     to its end, like a plain handler, and the time limit counts again. So set timeouts on the thread's calls, and on
