@@ -503,3 +503,32 @@ async def test_a_success_fails_if_a_failed_thread_has_undone_its_write(bank):
         await leave_thread(bank, look_up, connection)
 
     assert (await bank.run(handler)).state == "dead"
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("driver", ["psycopg"])
+async def test_a_thread_keeps_a_connection_that_acemq_may_not_roll_back(bank):
+    def service():
+        yield SimpleNamespace(books=SimpleNamespace(connection=bank.connection))
+
+    async def handler(shop=Depends(service)):
+        await bank.time_out(shop.books.connection)
+
+    await asyncio.gather(run_job(handler), bank.go_on_when_late())
+    bank.connection.commit()
+    assert bank.entries() == ["debit", "credit"]
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("driver", ["psycopg2"])
+async def test_a_closed_connection_hides_no_cancellation_of_the_cleanup(bank):
+    async def database():
+        try:
+            yield bank.connection
+        finally:
+            raise asyncio.CancelledError
+
+    async def handler(connection=Depends(database)):
+        await bank.time_out(connection)
+
+    assert "CancelledError" in str((await bank.run(handler, hangs=True)).last_error)

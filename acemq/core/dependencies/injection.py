@@ -120,7 +120,7 @@ class Injection:
                     else:
                         task.wait_for(_finish_async(generator, error))
                 except BaseException as failure:
-                    if error is None or not has_closed_connection(yielded):
+                    if error is None or not (isinstance(failure, Exception) and has_closed_connection(yielded)):
                         error = _prevailing(error, failure, each.name)
             if error is not None and error is not refusal:
                 raise error

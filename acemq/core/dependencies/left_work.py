@@ -212,7 +212,7 @@ class _LeftWork:
             await self._wait_for_driver(call, partial(self._end_statement, connection, call))
             if not is_guarded(connection, call):
                 close_under_thread(connection)
-            elif self._search.is_lent(connection):
+            else:
                 rollback = run_in_own_thread(partial(roll_back, connection), "acemq rolls back")
                 await self._wait_briefly([asyncio.wrap_future(rollback)])
         for connection, call in uses:
@@ -227,12 +227,12 @@ class _LeftWork:
         if not self._will_roll_back or any(has_autocommit(each) or is_sqlite_connection(each) for each in own):
             return False
         has_running_step = any(not each.work.has_ended for each in self._work.calls.copy())
-        return not has_running_step and (is_guarded(connection, call) or self._search.is_lent(connection))
+        return not has_running_step and self._search.is_lent(connection)
 
     def _end_statement(self, connection: object, call: PoolCall) -> bool:
         """Return whether to wait longer."""
         is_running = is_in_statement(connection, call)
-        if is_running and self._search.is_lent(connection):
+        if is_running:
             self._interrupts.end_statement(connection, call)
         return is_running and self._end_deadlocks(call)
 
