@@ -55,10 +55,18 @@ def is_in_transaction(connection: object) -> bool | None:
         return None
 
 
+def is_mysql_connection(value: object) -> bool:
+    return not _MYSQL_CONNECTIONS.isdisjoint(class_names_of(value))
+
+
 def shows_mysql_transaction(value: object) -> bool:
     """Whether it is a connection to MySQL whose last known status has an open transaction."""
-    is_mysql = not _MYSQL_CONNECTIONS.isdisjoint(class_names_of(value))
-    return is_mysql and bool(getattr(value, "server_status", 0) & _MYSQL_IN_TRANSACTION)
+    return is_mysql_connection(value) and bool(getattr(value, "server_status", 0) & _MYSQL_IN_TRANSACTION)
+
+
+def shows_transaction(connection: object) -> bool:
+    """A read begins no transaction on SQLite, and leaves the status of PyMySQL as it was."""
+    return is_in_transaction(connection) or shows_mysql_transaction(connection)
 
 
 def is_empty_session(value: Any) -> bool:

@@ -10,6 +10,7 @@ import aiosqlite
 import asyncmy
 import asyncpg
 import psycopg
+import psycopg2
 import pymysql
 import pytest
 from psycopg_pool import ConnectionPool
@@ -30,8 +31,6 @@ RUNNING = {
 }
 SERVER_DRIVERS = ["psycopg", "psycopg2", "pymysql"]
 DRIVERS = ["sqlite3", *SERVER_DRIVERS]
-NamedLikePsycopg2 = type("connection", (psycopg.Connection,), {"__module__": "psycopg2"})
-"""acemq treats it as a connection that can have no guard."""
 
 
 class Bank:
@@ -106,7 +105,7 @@ def bank(driver, request, tmp_path, caplog, monkeypatch):
             return sqlite3.connect(tmp_path / "books.db", check_same_thread=False)
         if driver in ("pymysql", "asyncmy"):
             return pymysql.connect(**mysql_options(request))
-        kind = NamedLikePsycopg2 if driver == "psycopg2" else psycopg.Connection
+        kind = psycopg2 if driver == "psycopg2" else psycopg
         return kind.connect(request.getfixturevalue("postgres_url"))
 
     monkeypatch.setattr(left_work, "_LOOK_SECONDS", 0.01)
@@ -409,7 +408,10 @@ async def test_a_late_thread_finishes_in_autocommit_mode(bank, driver):
     async def handler(connection=Depends(bank.database)):
         await bank.time_out(connection)
 
-    (bank.connection.autocommit if driver == "pymysql" else bank.connection.set_autocommit)(True)
+    if driver == "pymysql":
+        bank.connection.autocommit(True)
+    else:
+        bank.connection.autocommit = True
     await asyncio.gather(run_job(handler), bank.go_on_when_late())
     assert bank.entries() == ["debit", "credit"]
 
@@ -419,16 +421,16 @@ async def test_a_late_thread_finishes_in_autocommit_mode(bank, driver):
 async def test_a_wait_for_the_lock_of_another_dependency_ends_deep_in_a_service(bank, monkeypatch):
     def service():
         with bank.connect() as other:
-            other.execute("LOCK entries")
+            other.cursor().execute("LOCK entries")
             yield SimpleNamespace(other=other, books=SimpleNamespace(connection=bank.connection))
 
     async def handler(shop=Depends(service)):
-        call = asyncio.get_running_loop().run_in_executor(None, shop.books.connection.execute, DEBIT)
+        call = asyncio.get_running_loop().run_in_executor(None, lambda: shop.books.connection.cursor().execute(DEBIT))
         await until(lambda: DEBIT in bank.entries(RUNNING["psycopg2"]))
         call.cancel()
         raise FatalError("the payment is in doubt")
 
-    bank.connection.execute(f"SET lock_timeout = '{2 * LIMIT_SECONDS}s'")
+    bank.connection.cursor().execute(f"SET lock_timeout = '{2 * LIMIT_SECONDS}s'")
     monkeypatch.setattr(left_work, "_STATEMENT_WAIT_SECONDS", 0)
     assert "in doubt" in str((await run_job(handler)).last_error)
 

@@ -8,17 +8,17 @@ from __future__ import annotations
 from collections.abc import Callable, Generator
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import cache, partialmethod
+from functools import cache, partial
 from typing import Any, TypeAlias, cast
 from weakref import WeakKeyDictionary
 
 from acemq._util.aio.started_work import STARTED_WORK, StartedWork
 from acemq._util.inspection import class_names_of, is_async
-from acemq._util.resources import is_in_transaction, shows_mysql_transaction
+from acemq._util.resources import shows_transaction
+from acemq._util.subclasses import Method, wrapping_subclass
 from acemq.core.dependencies.interrupts import is_busy, is_postgresql
 from acemq.errors import AcemqError
 
-Method: TypeAlias = Callable[..., Any]
 Exchange: TypeAlias = Generator[Any, Any, Any]
 """psycopg makes each exchange with the server in such a generator."""
 
@@ -61,11 +61,6 @@ def guard_of(connection: object, work: StartedWork) -> Guard | None:
     return _GUARDS.setdefault(work, {}).setdefault(id(connection), Guard(connection))
 
 
-def shows_writes(connection: Any) -> bool:
-    """A read begins no transaction on SQLite, and leaves the status of PyMySQL as it was."""
-    return is_in_transaction(connection) or shows_mysql_transaction(connection)
-
-
 def is_in_psycopg_statement(connection: Any) -> bool:
     """`copy()` and `stream()` hold the connection's lock between their calls, and need a last call to end."""
     is_psycopg = is_postgresql(connection) and hasattr(connection, "pgconn")
@@ -83,17 +78,12 @@ def _guarded_class(base: Any, names: frozenset[str]) -> type:
         checks = {"commit": _commit, "query": _use, "_execute": _use}
     else:
         checks = {"commit": _commit, **dict.fromkeys(("begin", "close", "cursor", "query", "rollback"), _use)}
-    methods = {
-        name: partialmethod(_guarded_call, check, getattr(base, name))
-        for name, check in checks.items()
-        if callable(getattr(base, name, None))
-    }
-    members = {"__slots__": (), "__module__": base.__module__, "is_guarded_by_acemq": True}
-    return type(base.__name__, (base,), members | methods)
+    wrappers = {name: partial(_guarded_call, check) for name, check in checks.items()}
+    return wrapping_subclass(base, wrappers, "is_guarded_by_acemq")
 
 
-def _guarded_call(connection: object, check: Method, method: Any, /, *args: Any, **options: Any) -> Any:
-    work, bound = STARTED_WORK.get(), method.__get__(connection)
+def _guarded_call(check: Method, connection: object, bound: Method, /, *args: Any, **options: Any) -> Any:
+    work = STARTED_WORK.get()
     guard = None if work is None else _GUARDS.get(work, {}).get(id(connection))
     if guard is None:
         return bound(*args, **options)
@@ -116,12 +106,12 @@ def _commit(guard: Guard, commit: Method, /, *args: Any, **options: Any) -> Any:
 
 def _note_writes(guard: Guard) -> None:
     if guard.refuses_commit is None:
-        guard.refuses_commit = shows_writes(guard.connection)
+        guard.refuses_commit = shows_transaction(guard.connection)
 
 
 async def _asyncpg_execute(guard: Guard, execute: Method, /, query: str, *args: Any, **options: Any) -> Any:
     if guard.refuses_commit is None:
-        guard.refuses_commit = shows_writes(guard.connection)
+        guard.refuses_commit = shows_transaction(guard.connection)
         with suppress(Exception):  # The transaction has failed.
             guard.refuses_commit &= await guard.connection.execute(WRITE_LOCKS) != "SELECT 0"
     if guard.refuses_commit and query == "COMMIT;":  # A `transaction()` block ends.
@@ -137,7 +127,7 @@ def _psycopg_wait(guard: Guard, wait: Method, /, gen: Any, *args: Any, **options
                 query: Exchange = connection._exec_command(WRITE_LOCKS)
                 guard.refuses_commit = (yield from query).ntuples > 0
             else:
-                guard.refuses_commit = shows_writes(connection)
+                guard.refuses_commit = shows_transaction(connection)
         if guard.refuses_commit and gen.__name__ == "_commit_gen":
             raise AcemqError(REFUSED)
         return (yield from cast("Exchange", gen))

@@ -12,8 +12,8 @@ from typing import Any, cast
 
 from acemq._util.aio.started_work import PoolCall, StartedWork
 from acemq._util.inspection import class_names_of
-from acemq._util.resources import is_in_transaction
-from acemq.core.dependencies.connection_guards import WRITE_LOCKS, guard_of, shows_writes
+from acemq._util.resources import is_in_transaction, shows_transaction
+from acemq.core.dependencies.connection_guards import WRITE_LOCKS, guard_of
 from acemq.core.dependencies.interrupts import CLOSED, is_busy, is_postgresql
 from acemq.core.dependencies.session_search import SessionSearch
 
@@ -83,6 +83,6 @@ def may_have_writes(connection: Any) -> bool:
                 return bool(cursor.rowcount)
         if "pymysql.Connection" in class_names_of(cast("object", connection)):
             connection.ping(reconnect=False)  # This renews the status.
-            return shows_writes(connection)
+            return shows_transaction(connection)
         return is_in_transaction(connection) is not False
     return True

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 import logging
+import sys
 import threading
 from collections.abc import Awaitable, Callable, Generator, Mapping, Sequence
 from contextlib import contextmanager, suppress
@@ -45,6 +46,7 @@ from acemq.jobs.worker.children.context import refuse_steps
 from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.dependency_results import read_dependency_results
+from acemq.jobs.worker.driver_writes.on_psycopg2 import is_psycopg2, listen_to_cursors
 from acemq.jobs.worker.end_in_transaction import EndInTransaction
 from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned, GivenUp, decide, is_sure_retry, with_failed_steps
 from acemq.jobs.worker.idempotency_claim import ClaimOfJob
@@ -61,6 +63,7 @@ if TYPE_CHECKING:
     from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
     from sqlalchemy.orm import Session
 
+    from acemq.jobs.worker.driver_writes.run_writes import DriverWrites
     from acemq.jobs.worker.left_jobs import LeftJobs
     from acemq.jobs.worker.open_writes import OpenWrites
     from acemq.jobs.worker.sessions import FinishInSession
@@ -126,6 +129,7 @@ class JobRun:
     _workflow: Workflow | None = None
     dependencies: Sequence[object] = ()
     open_writes: OpenWrites | None = None
+    driver_writes: DriverWrites | None = None
     transaction: _Transaction | None = None
     """The handler's own transaction, in which it has recorded the end of the job."""
     finish_in_session: FinishInSession | None = None
@@ -139,7 +143,7 @@ class JobRun:
 
     def __init__(self, worker: WorkerContext, job: FetchedJob, task: Task[..., Any], now: float, on_end: OnEnd) -> None:
         self._worker, self.job, self.task, self._on_end = worker, job, task, on_end
-        self._started = StartedWork(on_task=note_branch)
+        self.started = StartedWork(on_task=note_branch)
         self.renewed_at = now
         """The moment before the last call that began or renewed its lease, by the worker's clock."""
 
@@ -189,7 +193,7 @@ class JobRun:
             return
         is_first = self.cancelled is None
         self.cancelled = reason
-        self._started.is_hurried = True
+        self.started.is_hurried = True
         if not is_first or not self._has_entered:
             return
         self._stop_timer()
@@ -206,7 +210,7 @@ class JobRun:
     def end_if_only_cleanup_remains(self) -> None:
         """A stopping worker gives such a job back. Its dependencies stay open for the threads and tasks."""
         steps = self._workflow.steps.running if self._workflow else []
-        only_waits = all(each.waiters for each in (self._started, *(step.started for step in steps)))
+        only_waits = all(each.waiters for each in (self.started, *(step.started for step in steps)))
         if only_waits and self.cancelled is CancelReason.SHUTDOWN and self._thread is None:
             self._end(asyncio.CancelledError())
 
@@ -239,7 +243,7 @@ class JobRun:
     async def _run(self, left_jobs: LeftJobs) -> None:
         self._has_entered = True
         kind = JobContext if self.task.is_async else PlainContext
-        STARTED_WORK.set(self._started)
+        STARTED_WORK.set(self.started)
         OUTSIDE_TIME_LIMIT.set(self.outside_time_limit)
         CURRENT_JOB.set(context := kind(self.job, self, self._worker.clock.now()))
         try:
@@ -269,6 +273,8 @@ class JobRun:
                 self.is_repeatable = result is not of_handler or self.task.defaults.is_saga
             else:
                 self.is_repeatable = not self.is_in_new_saga_step
+        if self.driver_writes is not None:
+            await self.driver_writes.note_cleanup(result)
         # After a stop, the end of the process ends the threads.
         if self.cancelled not in (None, CancelReason.SHUTDOWN):
             await self.wait_for_threads()
@@ -276,7 +282,7 @@ class JobRun:
 
     async def wait_for_threads(self) -> None:
         """Wait for the calls in thread pools that a cancellation has left running. A retry would run beside them."""
-        for call in self._started.calls.copy():
+        for call in self.started.calls.copy():
             while not self.is_over and not call.end.done():
                 self._left = self._worker.loop.create_future()
                 with suppress(asyncio.CancelledError), shield_from_anyio():  # the run has the reason
@@ -290,6 +296,13 @@ class JobRun:
     def fault(self) -> Exception | None:
         """The error of acemq's own that ends this run, such as a record that does not fit the code."""
         return None if (steps := self._workflow) is None else steps.turns.fault
+
+    @property
+    def lost_step(self) -> str | None:
+        """After the run, the first recorded step whose writes were not committed."""
+        return next(
+            (name for each in (self.open_writes, self.driver_writes) if each and (name := each.lost_step)), None
+        )
 
     @property
     def attempt(self) -> int:
@@ -394,14 +407,21 @@ class JobRun:
         except GeneratorExit:  # The garbage collector ends a handler that was left behind.
             raise
         except BaseException:
-            if late_steps := self._late_steps(will_commit=False):
-                await late_steps.finish()
-                self._raise_fault()
+            await self._prepare_cleanup(will_commit=False)
             raise
-        if late_steps := self._late_steps(will_commit=is_success(result)):
+        if self._workflow is not None:
+            await self._prepare_cleanup(will_commit=is_success(result))
+        return result
+
+    async def _prepare_cleanup(self, *, will_commit: bool) -> None:
+        if late_steps := self._late_steps(will_commit=will_commit):
             await late_steps.finish()
             self._raise_fault()
-        return result
+        self._note_handler_end(will_commit=will_commit)
+
+    def _note_handler_end(self, *, will_commit: bool) -> None:
+        if self.driver_writes and (workflow := self._workflow):
+            self.driver_writes.note_handler_end(will_commit=will_commit and not (workflow.needs_rollback or self.fault))
 
     def _late_steps(self, *, will_commit: bool) -> LateSteps | None:
         if (workflow := self._workflow) is None or not (workflow.steps.running or workflow.steps.deadlock_watch):
@@ -455,10 +475,11 @@ class JobRun:
             raise
         finally:
             context.close()
-            if self.dependencies and (
-                late_steps := self._late_steps(will_commit=not has_failed and is_success(result))
-            ):
-                late_steps.finish_sync()
+            if self.dependencies:
+                will_commit = not has_failed and is_success(result)
+                if late_steps := self._late_steps(will_commit=will_commit):
+                    late_steps.finish_sync()
+                self._note_handler_end(will_commit=will_commit)
             self._raise_fault()
 
     def _raise_fault(self) -> None:
@@ -592,4 +613,7 @@ def _guarded(
 
         # Only steps need the sessions of repositories.
         guard_writes(connections_in(values) if task.arguments.takes_context else values)
+    if task.arguments.takes_context and "psycopg2" in sys.modules:  # The handler may make the cursors of its steps.
+        for connection in filter(is_psycopg2, connections_in(values)):
+            listen_to_cursors(connection)
     return call(*first, **dependencies)

@@ -18,9 +18,7 @@ from sqlalchemy.orm import InstanceState, Mapper, PassiveFlag, Session, SessionT
 
 from acemq._drivers.sql.write_outcomes import Write, note_commit_of_joined_session
 from acemq._drivers.sql.write_statements import has_changed_rows, may_only_read, temporary_table_of, writes_only_to
-from acemq.core.dependencies.overrides import OVERRIDES
 from acemq.jobs.context import CURRENT_JOB
-from acemq.jobs.stores import JobStore
 from acemq.jobs.worker.workflow.step_inputs import inputs_of
 from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
 
@@ -41,9 +39,9 @@ _WARNED: set[tuple[str, bool]] = set()
 class OpenWrites:
     """The writes of one run that have outlasted their steps."""
 
-    def __init__(self, task: str, sessions: Iterable[Session], recorded: Container[str], store: JobStore) -> None:
+    def __init__(self, task: str, sessions: Iterable[Session], recorded: Container[str], *, is_test: bool) -> None:
         self._task, self._recorded = task, recorded
-        self._is_test = any(OVERRIDES) or not (store.capabilities.durable or store.capabilities.shared)
+        self._is_test = is_test
         self._sessions = [_watch(each) for each in sessions]
         self._open: dict[str, list[Write]] = {}
         self._of_failed: list[tuple[str, Write]] = []

@@ -225,7 +225,7 @@ class Runs:
             return _dead(run, DeadReason.FATAL, error)
         if isinstance(outcome, Succeed):
             return replace(outcome, completed=run.completed, result=run.result)
-        if outcome is not None and run.open_writes is not None and (step := run.open_writes.lost_step):
+        if outcome is not None and (step := run.lost_step):
             return after_lost_writes(outcome, step, run.task, result)
         return outcome
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import logging
 import threading
-from collections.abc import Container, Hashable, Iterator, Sequence
-from contextlib import AbstractContextManager, nullcontext
+from collections.abc import Container, Generator, Hashable, Iterator, Sequence
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from functools import cached_property
 from typing import TYPE_CHECKING, cast
 
@@ -15,11 +15,15 @@ from acemq._util.resources import (
     is_connection,
     is_driver_connection,
     is_in_transaction,
+    is_mysql_connection,
     is_sqlite_connection,
     is_stateless_client,
     shows_mysql_transaction,
 )
+from acemq.core.dependencies.overrides import OVERRIDES
 from acemq.jobs.stores import JobStore
+from acemq.jobs.worker.driver_writes.on_sqlite3 import is_given_to
+from acemq.jobs.worker.driver_writes.run_writes import DriverWrites
 from acemq.jobs.worker.leftovers import MAX_PARTS, DependencySnapshot, keeps_no_work
 from acemq.jobs.worker.workflow.step_inputs import inputs_of
 
@@ -102,14 +106,18 @@ class StepDependencies:
 
     def watching(self, step: Step) -> AbstractContextManager[None]:
         """Return the context of one attempt."""
-        if not self._run.dependencies:
-            return nullcontext()
+        return self._watching(step) if self._run.dependencies else nullcontext()
+
+    @contextmanager
+    def _watching(self, step: Step) -> Generator[None]:
         self._pass_sessions_to(step)
         if step.has_siblings:
             self._unfinished.add(step)
         if step.retry is not None and step.has_siblings:
             step.snapshot = DependencySnapshot(self._run.dependencies, self.yielded())
-        return self._open_writes().watching(step) if has_sqlalchemy() else nullcontext()
+        in_sessions = self._open_writes().watching(step) if has_sqlalchemy() else nullcontext()
+        with in_sessions, self._driver_writes().watching(step):
+            yield
 
     def _pass_sessions_to(self, step: Step) -> None:
         """A step that goes on in the transaction of a failed one, as after a savepoint, must keep its connection."""
@@ -127,8 +135,34 @@ class StepDependencies:
             if self._run.open_writes is None:
                 guard_writes(self.connections)
                 sessions = sessions_among(self.connections)
-                self._run.open_writes = OpenWrites(self._run.task.name, sessions, self._recorded, self._store)
+                self._run.open_writes = OpenWrites(self._run.task.name, sessions, self._recorded, is_test=self._is_test)
             return self._run.open_writes
+
+    def _driver_writes(self) -> DriverWrites:
+        with self._lock:
+            if self._run.driver_writes is None:
+                parts = {id(each): each for each in _with_attributes(self.yielded())}.values()
+                drivers = [each for each in parts if is_driver_connection(each) or is_mysql_connection(each)]
+                self._run.driver_writes = DriverWrites(drivers, self._recorded, self._is_shared, is_test=self._is_test)
+            return self._run.driver_writes
+
+    @property
+    def _is_test(self) -> bool:
+        return any(OVERRIDES) or not (self._store.capabilities.durable or self._store.capabilities.shared)
+
+    def _is_shared(self, connection: object, step: Step | None) -> bool:
+        with suppress(RuntimeError):  # Another thread starts a branch.
+            return self._run.is_over or any(is_given_to(connection, each) for each in self._code_beside(step))
+        return True
+
+    def _code_beside(self, step: Step | None) -> Iterator[object]:
+        """Yield the calls and coroutines of the other steps, threads and branches."""
+        own = [] if step is None else step.started.with_outer()
+        yield from (each.call for each in self._unfinished.copy() if each.is_running and each.started not in own)
+        yield from (each.function for each in self._run.started.calls.copy())
+        if branches := self._run.branches:
+            lineage = list(branch.lineage()) if step and (branch := step.outermost.branch) else []
+            yield from (each.task.get_coro() for each in branches.others() if each not in lineage)
 
     def note_success(self, step: Step) -> None:
         self._unfinished.discard(step)
@@ -143,7 +177,7 @@ class StepDependencies:
                 self._unfinished.discard(step)
 
     def _warn_if_open(self, step: Step) -> None:
-        """A driver's connection does not tell whether it has written."""
+        """Any open transaction of a driver counts, as a function or procedure may have written."""
         if self._run.open_writes is not None:
             self._run.open_writes.warn_if_open(step)
         if not self._run.dependencies or (task := self._run.task.name) in _WARNED:
@@ -151,7 +185,8 @@ class StepDependencies:
         given = [each for each in self.connections if is_driver_connection(each) and _is_given(each, step)]
         on_mysql = filter(shows_mysql_transaction, _with_attributes(self.yielded()))
         is_open = any(self._is_idle(each) and is_in_transaction(each) for each in given)
-        if is_open or any(_is_given(each, step) for each in on_mysql):
+        has_written = self._run.driver_writes is not None and step.name in self._run.driver_writes.open_steps
+        if has_written or is_open or any(_is_given(each, step) for each in on_mysql):
             _WARNED.add(task)
             log.warning(
                 "step %r of task %r has ended with an open transaction. If it has written, a later failure or crash "

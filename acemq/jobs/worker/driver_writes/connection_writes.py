@@ -1,0 +1,63 @@
+"""The writes that the steps of one run have left open on one connection."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from acemq._util.resources import shows_transaction
+from acemq.jobs.worker.driver_writes.listeners import listen_to
+from acemq.jobs.worker.driver_writes.transactions import TRANSACTIONS, DriverTransaction
+
+if TYPE_CHECKING:
+    from acemq.jobs.worker.workflow.steps import Step
+
+
+class ConnectionWrites:
+    """Listeners see each commit of most drivers. The subclasses are for the others."""
+
+    def __init__(self, connection: Any) -> None:
+        self._connection = connection
+        self._open: dict[Step, DriverTransaction] = {}
+        self._has_handler_ended = False
+
+    def note_start(self, step: Step) -> None:
+        listen_to(self._connection)
+
+    def note_return(self, step: Step) -> bool:
+        """Return whether it has left writes open."""
+        if (transaction := self._transaction_of(step)) is not None:
+            self._open[step] = transaction
+        return transaction is not None
+
+    def _transaction_of(self, step: Step) -> DriverTransaction | None:
+        transaction = TRANSACTIONS.get(self._connection)
+        return transaction if transaction is not None and step.started in transaction.writers else None
+
+    def note_handler_end(self, *, will_commit: bool) -> None:
+        if not self._has_handler_ended:
+            self._has_handler_ended = True
+            self._before_cleanup(will_commit=will_commit)
+
+    def _before_cleanup(self, *, will_commit: bool) -> None:
+        """This is the last moment at which the connection belongs to the run."""
+
+    async def note_cleanup(self, result: object) -> None:
+        """`result` is the value, error or outcome with which the run ends."""
+
+    def lost_steps(self, *, is_test: bool) -> Iterator[str]:
+        """A test may keep its outer transaction open for the retry."""
+        for step, transaction in self._open.copy().items():
+            is_kept = transaction.is_committed or (is_test and not transaction.has_ended and self._is_still_open)
+            if not (is_kept and step.started in transaction.writers):
+                yield step.name
+
+    @property
+    def _is_still_open(self) -> bool:
+        """The status of a closed connection stays as it was, and each driver has its own word for "closed"."""
+        get = partial(getattr, self._connection)
+        is_closed = (
+            get("closed", False) or get("is_closed", bool)() or not (get("open", True) and get("connected", True))
+        )
+        return not is_closed and shows_transaction(self._connection)

@@ -1,0 +1,71 @@
+"""The writes that the steps of one run have left open on the connections that its dependencies have yielded."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Container, Generator, Iterable
+from contextlib import contextmanager
+from typing import TYPE_CHECKING
+
+from acemq._util.inspection import class_names_of
+from acemq.jobs.worker.driver_writes.connection_writes import ConnectionWrites
+from acemq.jobs.worker.driver_writes.on_psycopg2 import Psycopg2Writes, is_psycopg2
+from acemq.jobs.worker.driver_writes.on_sqlite3 import IsShared, Sqlite3Writes
+
+if TYPE_CHECKING:
+    from acemq.jobs.worker.workflow.steps import Step
+
+
+class DriverWrites:
+    def __init__(
+        self, connections: Iterable[object], recorded: Container[str], is_shared: IsShared, *, is_test: bool
+    ) -> None:
+        self._connections = [_writes_on(each, is_shared) for each in map(_unwrapped, connections) if each is not None]
+        self._recorded, self._is_test = recorded, is_test
+        self.open_steps: set[str] = set()
+
+    @contextmanager
+    def watching(self, step: Step) -> Generator[None]:
+        for each in self._connections:
+            each.note_start(step)
+        try:
+            yield
+        except asyncio.CancelledError:
+            if step.name in self._recorded:  # Its thread has returned.
+                self._note_return(step)
+            raise
+        self._note_return(step)
+
+    def _note_return(self, step: Step) -> None:
+        for each in self._connections:
+            if each.note_return(step):
+                self.open_steps.add(step.name)
+
+    def note_handler_end(self, *, will_commit: bool) -> None:
+        for each in self._connections:
+            each.note_handler_end(will_commit=will_commit)
+
+    async def note_cleanup(self, result: object) -> None:
+        self.note_handler_end(will_commit=False)  # The wait for late steps may have raised.
+        for each in self._connections:
+            await each.note_cleanup(result)
+
+    @property
+    def lost_step(self) -> str | None:
+        """After the run, the first recorded step whose writes were not committed."""
+        self.note_handler_end(will_commit=False)  # The handler may be abandoned.
+        lost = (name for each in self._connections for name in each.lost_steps(is_test=self._is_test))
+        return next((name for name in lost if name in self._recorded), None)
+
+
+def _unwrapped(connection: object) -> object:
+    is_proxy = "asyncpg.PoolConnectionProxy" in class_names_of(connection)
+    return getattr(connection, "_con", None) if is_proxy else connection
+
+
+def _writes_on(connection: object, is_shared: IsShared) -> ConnectionWrites:
+    if "sqlite3.Connection" in class_names_of(connection):
+        return Sqlite3Writes(connection, is_shared)
+    if is_psycopg2(connection):
+        return Psycopg2Writes(connection)
+    return ConnectionWrites(connection)

@@ -1,0 +1,90 @@
+"""Tells from the statements on a connection who has written in its transaction, and whether that was committed."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Generator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from weakref import WeakKeyDictionary
+
+from acemq._drivers.sql.write_statements import is_write, temporary_table_of, writes_only_to
+from acemq._util.aio.started_work import STARTED_WORK, StartedWork
+from acemq._util.resources import shows_transaction
+
+_MAX_TEXT = 4000
+_SAVEPOINT = re.compile(r"(SAVEPOINT|RELEASE|ROLLBACK\s+(?:\w+\s+)?TO)\s+(?:SAVEPOINT\s+)?\W?(\w+)")
+
+
+class DriverTransaction:
+    def __init__(self) -> None:
+        self.is_committed = self.has_ended = False
+        self.writers: WeakKeyDictionary[StartedWork, int] = WeakKeyDictionary()
+        """The handlers and steps that have written, each with the number of savepoints before its first write."""
+        self._savepoints: dict[str, int] = {}
+        self._savepoint_count = 0
+        self._temporary: set[str] = set()
+
+    def note_statement(self, text: str, *, has_changed_rows: bool) -> None:
+        """A function or procedure may only have read."""
+        if table := temporary_table_of(text):
+            self._temporary.add(table)
+        may_write = has_changed_rows and not text.startswith(("SELECT", "CALL")) and is_write(text)
+        if may_write and not writes_only_to(self._temporary, text) and (work := STARTED_WORK.get()):
+            for each in work.with_outer():
+                self.writers.setdefault(each, self._savepoint_count)
+
+    def note_savepoint(self, verb: str, name: str) -> None:
+        if verb == "SAVEPOINT":
+            self._savepoints[name] = self._savepoint_count = self._savepoint_count + 1
+        elif verb == "RELEASE":
+            self._savepoints.pop(name, None)
+        else:
+            savepoint = self._savepoints.get(name, 0)
+            self.writers = WeakKeyDictionary({work: count for work, count in self.writers.items() if count < savepoint})
+
+
+TRANSACTIONS: WeakKeyDictionary[object, DriverTransaction] = WeakKeyDictionary()
+"""The open transaction of each connection that acemq listens to."""
+
+
+@dataclass
+class DriverStatement:
+    text: object
+    has_changed_rows: bool = True
+
+
+@contextmanager
+def noting(connection: object, text: object = "") -> Generator[DriverStatement]:
+    """Surround one statement. The block may correct it from the result."""
+    try:
+        yield (statement := DriverStatement(text))
+    except Exception:
+        if not shows_transaction(connection):
+            _end_transaction(connection, is_committed=False)
+        raise
+    text = normalized(statement.text)
+    savepoint = _SAVEPOINT.match(text)
+    if text.startswith(("ROLLBACK", "ABORT")) and not savepoint:
+        _end_transaction(connection, is_committed=False)
+    elif text.startswith(("COMMIT", "END")) or not shows_transaction(connection):
+        _end_transaction(connection, is_committed=True)
+    elif savepoint:
+        _transaction_of(connection).note_savepoint(*savepoint.groups())
+    elif text:
+        _transaction_of(connection).note_statement(text, has_changed_rows=statement.has_changed_rows)
+
+
+def normalized(text: object) -> str:
+    if isinstance(text, bytes | bytearray):
+        text = text[:_MAX_TEXT].decode(errors="replace")
+    return text[:_MAX_TEXT].lstrip().upper() if isinstance(text, str) else ""
+
+
+def _transaction_of(connection: object) -> DriverTransaction:
+    return TRANSACTIONS.get(connection) or TRANSACTIONS.setdefault(connection, DriverTransaction())
+
+
+def _end_transaction(connection: object, *, is_committed: bool) -> None:
+    if transaction := TRANSACTIONS.pop(connection, None):
+        transaction.is_committed, transaction.has_ended = is_committed, True

@@ -1,0 +1,253 @@
+"""A step that does not commit on a driver's own connection. No retry may succeed without its writes."""
+
+import asyncio
+import inspect
+import sqlite3
+from contextlib import AsyncExitStack, closing, suppress
+
+import aiosqlite
+import asyncmy
+import asyncpg
+import psycopg
+import psycopg2
+import pymysql
+import pytest
+from psycopg2.extras import RealDictConnection
+from sqlalchemy import make_url
+
+from acemq import Depends, JobContext, Jobs, MemoryJobStore, RetryPolicy
+from tests.jobs.cluster import end_of
+
+DEBIT, CREDIT = (f"INSERT INTO entries VALUES ('{side}')" for side in ("debit", "credit"))
+READ = "SELECT side FROM entries"
+PLAIN = ["psycopg", "psycopg2", "pymysql", "sqlite3"]
+DRIVERS = [*PLAIN, "aiosqlite", "asyncmy", "asyncpg", "async psycopg"]
+WITH_STATEMENTS = [each for each in DRIVERS if each != "sqlite3"]
+LOST, BOOKED = ("lost", []), ("succeeded", ["debit"])
+
+
+async def result_of(value):
+    return await value if inspect.isawaitable(value) else value
+
+
+async def execute(connection, *statements):
+    for statement in statements:
+        if isinstance(connection, asyncpg.Connection):
+            if not connection.is_in_transaction():
+                await connection.execute("BEGIN")
+            await connection.execute(statement)
+        elif statement in ("commit", "rollback"):
+            await result_of(getattr(connection, statement)())
+        else:
+            cursor = await connection.cursor() if isinstance(connection, aiosqlite.Connection) else connection.cursor()
+            await result_of(cursor.execute(statement))
+
+
+class Books:
+    def __init__(self, driver, request):
+        self._driver, self._errors = driver, [OSError("the mail server did not answer")]
+        if "sqlite" in driver:
+            self.url = request.getfixturevalue("tmp_path") / "books.db"
+        elif "my" in driver:
+            self._options = make_url(request.getfixturevalue("mariadb_url")).translate_connect_args(username="user")
+        else:
+            self.url = request.getfixturevalue("postgres_url")
+
+    def connect(self):
+        if "sqlite" in self._driver:
+            return sqlite3.connect(self.url, check_same_thread=False)
+        if "my" in self._driver:
+            return pymysql.connect(**self._options)
+        return (psycopg2 if self._driver == "psycopg2" else psycopg).connect(self.url)
+
+    async def open(self, stack):
+        if self._driver in PLAIN:
+            return stack.enter_context(closing(self.connect()))
+        if self._driver == "aiosqlite":
+            return await stack.enter_async_context(aiosqlite.connect(self.url))
+        if self._driver == "asyncmy":
+            return await stack.enter_async_context(asyncmy.connect(**self._options))
+        if self._driver == "asyncpg":
+            pool = await stack.enter_async_context(asyncpg.create_pool(self.url, min_size=1))
+            connection = await stack.enter_async_context(pool.acquire())
+            stack.push_async_callback(connection.execute, "ROLLBACK")
+            return connection
+        return await stack.enter_async_context(await psycopg.AsyncConnection.connect(self.url))
+
+    async def database(self):
+        async with AsyncExitStack() as stack:
+            yield (connection := await self.open(stack))
+            await execute(connection, "commit")
+
+    def fail_once(self):
+        if self._errors:
+            raise self._errors.pop()
+
+    async def run(self, handler):
+        """Return the job's state, or "lost" if its error names the step, and the committed entries."""
+        jobs = Jobs(MemoryJobStore())
+        task = jobs.task("t", retry=RetryPolicy.fixed(2, 0.01))(handler)
+        async with jobs, jobs.work("default"):
+            await end_of(handle := await task.enqueue())
+            job = await handle.get()
+        is_lost = job.state == "dead" and "step 'book' is recorded, but" in str(job.last_error)
+        with closing(self.connect()) as connection:
+            (cursor := connection.cursor()).execute(READ)
+            return "lost" if is_lost else job.state, [side for (side,) in cursor.fetchall()]
+
+    async def fail_after(self, before=(), step=(DEBIT,), after=(), database=None):
+        async def handler(job: JobContext, connection=Depends(database or self.database)):
+            await execute(connection, *before)
+            await job.step("book", execute, connection, *step)
+            await execute(connection, *after)
+            self.fail_once()
+
+        return await self.run(handler)
+
+
+@pytest.fixture
+def books(driver, request):
+    books = Books(driver, request)
+    with closing(books.connect()) as connection:
+        connection.cursor().execute("CREATE TABLE entries (side text)")
+        connection.commit()
+    return books
+
+
+@pytest.mark.parametrize("driver", DRIVERS)
+@pytest.mark.parametrize("around", [{}, {"before": [CREDIT], "after": [CREDIT]}, {"after": ["rollback"]}], ids=str)
+async def test_a_run_that_drops_the_writes_of_a_step_is_not_retried(books, around):
+    assert await books.fail_after(**around) == LOST
+
+
+@pytest.mark.parametrize("driver", DRIVERS)
+@pytest.mark.parametrize(
+    ("statements", "entries"),
+    [
+        ({"step": [DEBIT, "commit", READ]}, ["debit"]),
+        ({"after": ["commit", CREDIT]}, ["debit", "credit"]),
+        ({"before": [CREDIT], "step": [READ, "DELETE FROM entries WHERE side = 'none'"]}, ["credit"]),
+    ],
+    ids=["the step commits", "the handler commits", "only the handler writes"],
+)
+async def test_a_run_that_drops_no_write_of_a_step_is_retried(books, statements, entries):
+    assert await books.fail_after(**statements) == ("succeeded", entries)
+
+
+@pytest.mark.parametrize("driver", WITH_STATEMENTS)
+@pytest.mark.parametrize(("first", "outcome"), [(DEBIT, LOST), (READ, ("succeeded", []))], ids=["write", "read"])
+async def test_only_writes_before_a_savepoint_count_after_its_rollback(books, first, outcome):
+    assert await books.fail_after(step=[first, "SAVEPOINT one", CREDIT, "ROLLBACK TO SAVEPOINT one"]) == outcome
+
+
+@pytest.mark.parametrize("driver", DRIVERS)
+async def test_a_step_that_outlasts_the_failure_of_its_handler_counts(books):
+    async def mail():
+        await has_begun.wait()
+        books.fail_once()
+
+    async def book(connection):
+        has_begun.set()
+        await has_failed.wait()
+        await execute(connection, DEBIT)
+
+    async def handler(job: JobContext, connection=Depends(books.database)):
+        try:
+            await asyncio.gather(job.step("book", book, connection), mail())
+        finally:
+            has_failed.set()
+
+    has_begun, has_failed = asyncio.Event(), asyncio.Event()
+    assert await books.run(handler) == LOST
+
+
+@pytest.mark.parametrize("driver", DRIVERS)
+async def test_the_write_of_another_branch_does_not_count(books):
+    async def audit(connection):
+        await has_begun.wait()
+        await execute(connection, DEBIT)
+        has_written.set()
+
+    async def look_up(connection):
+        has_begun.set()
+        await has_written.wait()
+
+    async def handler(job: JobContext, connection=Depends(books.database)):
+        await asyncio.gather(job.step("book", look_up, connection), audit(connection))
+        books.fail_once()
+
+    has_begun, has_written = asyncio.Event(), asyncio.Event()
+    assert await books.run(handler) == BOOKED
+
+
+@pytest.mark.parametrize("driver", DRIVERS)
+async def test_the_commit_at_a_suspension_keeps_the_writes(books):
+    async def handler(job: JobContext, connection=Depends(books.database)):
+        await job.step("book", execute, connection, DEBIT)
+        await job.sleep("pause", 0.01)
+        books.fail_once()
+
+    assert await books.run(handler) == BOOKED
+
+
+@pytest.mark.parametrize("driver", DRIVERS)
+async def test_a_cleanup_that_fails_before_its_commit_drops_the_writes(books):
+    async def database():
+        async with AsyncExitStack() as stack:
+            yield await books.open(stack)
+            books.fail_once()
+
+    async def handler(job: JobContext, connection=Depends(database)):
+        await job.step("book", execute, connection, DEBIT)
+
+    assert await books.run(handler) == LOST
+
+
+@pytest.mark.parametrize("driver", ["asyncpg", "psycopg", "psycopg2"])
+async def test_the_commit_of_a_failed_transaction_is_a_rollback(books):
+    async def handler(job: JobContext, connection=Depends(books.database)):
+        await job.step("book", execute, connection, DEBIT)
+        with suppress(Exception):
+            await execute(connection, "SELECT 1 / 0")
+        await execute(connection, "commit")
+        books.fail_once()
+
+    assert await books.run(handler) == LOST
+
+
+@pytest.mark.parametrize("driver", PLAIN)
+async def test_a_plain_handler_may_make_the_cursor_of_its_step(books):
+    def book(cursor):
+        cursor.execute(DEBIT)
+
+    def handler(job: JobContext, connection=Depends(books.database)):
+        job.step_sync("book", book, connection.cursor())
+        books.fail_once()
+
+    assert await books.run(handler) == LOST
+
+
+@pytest.mark.parametrize("driver", DRIVERS)
+async def test_a_test_may_keep_its_transaction_open_for_the_retry(books):
+    def database():
+        yield connection
+
+    async with AsyncExitStack() as stack:
+        connection = await books.open(stack)
+        assert await books.fail_after(database=database) == ("succeeded", [])
+
+
+@pytest.mark.parametrize("driver", ["psycopg2"])
+async def test_a_connection_keeps_its_kind_of_rows(books):
+    def database():
+        with closing(psycopg2.connect(books.url, connection_factory=RealDictConnection)) as connection:
+            yield connection
+
+    def look_up(connection):
+        (cursor := connection.cursor()).execute("SELECT 1 AS one")
+        return cursor.fetchone()["one"]
+
+    def handler(job: JobContext, connection=Depends(database)):
+        job.step_sync("book", look_up, connection)
+
+    assert await books.run(handler) == ("succeeded", [])
