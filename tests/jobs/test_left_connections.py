@@ -398,8 +398,8 @@ async def test_no_other_connection_of_a_pool_is_closed(bank):
         raise TimeoutError
 
     with closing(bank.connect()) as other:
-        await bank.run(handler)
-        assert (bank.connection.closed, other.closed) == (True, False)
+        await asyncio.gather(run_job(handler), bank.go_on_when_late())
+        assert (bank.entries(), other.closed) == (["debit", "credit"], False)
 
 
 @pytest.mark.usefixtures("no_wait")
@@ -534,3 +534,67 @@ async def test_a_closed_connection_hides_no_cancellation_of_the_cleanup(bank):
         await bank.time_out(connection)
 
     assert "CancelledError" in str((await bank.run(handler, hangs=True)).last_error)
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("driver", ["psycopg"])
+@pytest.mark.parametrize("case", ["deep in a service", "autocommit beside a second thread"])
+async def test_threads_lose_all_of_their_connections_or_none(bank, case):
+    def service():
+        yield SimpleNamespace(books=SimpleNamespace(connection=books))
+
+    def pay(connection, books):
+        books.execute(DEBIT)
+        bank.transfer(connection, READ, READ, in_block=False)
+        books.execute(CREDIT)
+
+    async def handler(connection=Depends(bank.database), shop=Depends(service)):
+        await leave_thread(bank, pay, connection, shop.books.connection)
+        if books.autocommit:
+            await leave_thread(bank, bank.transfer, connection, READ, READ, False)
+        raise TimeoutError
+
+    with bank.connect() as books:
+        books.autocommit = "autocommit" in case
+        await asyncio.gather(run_job(handler), bank.go_on_when_late())
+    assert bank.entries() == ["debit", "credit"]
+
+
+@pytest.mark.parametrize("driver", ["psycopg", "pymysql"])
+async def test_no_rollback_hits_another_user_of_a_shared_connection(bank, caplog, monkeypatch):
+    def database():
+        yield bank.connection
+
+    async def handler(connection=Depends(database)):
+        await bank.time_out(connection, "SELECT 1", OSError())
+
+    job = asyncio.create_task(run_job(handler))
+    await until(lambda: "waits for a thread" in caplog.text)
+    bank.connection.cursor().execute(DEBIT)
+    monkeypatch.setattr(left_work, "_WAIT_SECONDS", 0)
+    await asyncio.gather(job, bank.go_on_when_late())
+    bank.transfer(bank.connection, READ, CREDIT, in_block=False)
+    assert bank.entries() == ["debit", "credit"]
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("driver", SERVER_DRIVERS)
+async def test_no_rollback_hits_a_silent_handler_with_the_same_connection(bank):
+    def database():
+        yield bank.connection
+
+    async def handler(connection=Depends(database)):
+        await has_written.wait()
+        await bank.time_out(connection, "SELECT 1", OSError())
+
+    async def neighbour(connection=Depends(database)):
+        connection.cursor().execute(DEBIT)
+        has_written.set()
+        await bank.go_on_when_late()
+        await failing
+        bank.transfer(connection, READ, CREDIT, in_block=False)
+
+    has_written = asyncio.Event()
+    failing = asyncio.create_task(run_job(handler))
+    await run_job(neighbour)
+    assert bank.entries() == ["debit", "credit"]

@@ -46,6 +46,8 @@ class Guard:
 
 
 _GUARDS: WeakKeyDictionary[StartedWork, dict[int, Guard]] = WeakKeyDictionary()
+UNSHARED: set[int] = set()
+"""The ids of the connections on which no other user was seen since their handler failed."""
 
 
 def guard_of(connection: object, work: StartedWork) -> Guard | None:
@@ -86,6 +88,7 @@ def _guarded_call(check: Method, connection: object, bound: Method, /, *args: An
     work = STARTED_WORK.get()
     guard = None if work is None else _GUARDS.get(work, {}).get(id(connection))
     if guard is None:
+        UNSHARED.discard(id(connection))
         return bound(*args, **options)
     if guard.refuses_all and not is_in_psycopg_statement(connection):
         raise AcemqError(REFUSED)

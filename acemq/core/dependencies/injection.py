@@ -18,6 +18,7 @@ from acemq.core.dependencies.left_work import prepare_for_left_work, with_left_w
 from acemq.core.dependencies.loop_task import LoopTask
 from acemq.core.dependencies.overrides import OVERRIDES
 from acemq.core.dependencies.plan import Arguments, DependencyCall, DependencyPlan, Planner
+from acemq.core.dependencies.session_search import YIELDED
 from acemq.core.reasons import note_dependency
 from acemq.errors import AcemqError
 
@@ -71,6 +72,7 @@ class Injection:
             plan = self.current_plan() if OVERRIDES else self.declared_plan
         entered: list[tuple[DependencyCall, Any]] = []
         yielded: list[object] = []
+        YIELDED[key := object()] = yielded
         result: Any = None
         error: BaseException | None = None
         refusal: BaseException | None = None
@@ -126,6 +128,7 @@ class Injection:
                 raise error
             return result
         finally:
+            del YIELDED[key]
             error = refusal = None  # An error would otherwise keep itself alive, as its traceback has this frame.
 
     def run_in_thread(

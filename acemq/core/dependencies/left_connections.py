@@ -13,7 +13,7 @@ from typing import Any, cast
 from acemq._util.aio.started_work import PoolCall, StartedWork
 from acemq._util.inspection import class_names_of
 from acemq._util.resources import is_in_transaction, shows_transaction
-from acemq.core.dependencies.connection_guards import WRITE_LOCKS, guard_of
+from acemq.core.dependencies.connection_guards import UNSHARED, WRITE_LOCKS, guard_of
 from acemq.core.dependencies.interrupts import CLOSED, is_busy, is_postgresql
 from acemq.core.dependencies.session_search import SessionSearch
 
@@ -22,9 +22,11 @@ from acemq.core.dependencies.session_search import SessionSearch
 def commit_refused(connection: object, works: Collection[StartedWork]) -> Generator[None]:
     """In autocommit mode their other writes would stay, and the refused transaction would keep its locks."""
     guards = [] if has_autocommit(connection) else [guard for work in works if (guard := guard_of(connection, work))]
+    UNSHARED.add(id(connection))
     try:
         yield
     finally:
+        UNSHARED.discard(id(connection))
         for guard in guards:
             guard.refuses_commit = False  # A task may be meant to last.
 

@@ -20,6 +20,7 @@ from acemq._util.aio.threads import run_in_own_thread
 from acemq._util.aio.waits import waiting_in_block
 from acemq._util.inspection import has_sqlalchemy
 from acemq._util.resources import is_sqlite_connection, shows_mysql_transaction
+from acemq.core.dependencies.connection_guards import UNSHARED
 from acemq.core.dependencies.interrupts import Interrupts, is_postgresql
 from acemq.core.dependencies.left_connections import (
     close_under_thread,
@@ -202,7 +203,8 @@ class _LeftWork:
         """A close under a statement would block the event loop, or crash the driver."""
         sessions = {call: self._search.sessions_of(call.function) for call in late}
         uses = [(each, call) for call in late for each in sessions[call] if serves_threads(each)]
-        taken = [use for use in uses if self._can_take(*use)]
+        # The refusal of one connection would end a thread halfway through its work on another.
+        taken = uses if all(self._can_take(connection) for connection, _ in uses) else []
         for connection, call in taken:
             self._warn("takes its connection from a thread that still runs")
             refuse_thread(connection, call)
@@ -215,19 +217,18 @@ class _LeftWork:
             else:
                 rollback = run_in_own_thread(partial(roll_back, connection), "acemq rolls back")
                 await self._wait_briefly([asyncio.wrap_future(rollback)])
-        for connection, call in uses:
-            if (connection, call) not in taken and not call.done():
+        for _, call in uses:
+            if not taken and not call.done():
                 self._warn("waits for the end of its thread, from which acemq cannot take the connection")
                 await self._wait_for_driver(call, partial(self._end_deadlocks, call))
         await self._wait_briefly(list(map(asyncio.wrap_future, self._interrupts.requests.values())))
 
-    def _can_take(self, connection: object, call: PoolCall) -> bool:
+    def _can_take(self, connection: object) -> bool:
         """A rollback must undo the first half of the work. A lasting connection to SQLite would stay closed."""
-        own = self._search.sessions_of(call.function)
-        if not self._will_roll_back or any(has_autocommit(each) or is_sqlite_connection(each) for each in own):
+        if not self._will_roll_back or has_autocommit(connection) or is_sqlite_connection(connection):
             return False
         has_running_step = any(not each.work.has_ended for each in self._work.calls.copy())
-        return not has_running_step and self._search.is_lent(connection)
+        return not has_running_step and self._search.is_lent(connection) and id(connection) in UNSHARED
 
     def _end_statement(self, connection: object, call: PoolCall) -> bool:
         """Return whether to wait longer."""

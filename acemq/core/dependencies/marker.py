@@ -46,7 +46,8 @@ def Depends(dependency: Callable[..., Any] | None = None, *, use_cache: bool = T
 
     In a step, after a success, on sqlite3 and in autocommit mode, a thread keeps a driver's connection. acemq awaits it
     to its end, like a plain handler, and the time limit counts again. So set timeouts on the thread's calls, and on
-    its waits for the handler. The same holds for a connection that is neither a dependency nor an attribute of one.
+    its waits for the handler. The same holds for a connection that is neither a dependency nor an attribute of one,
+    that another running handler has too, or that acemq sees others use. Threads that keep one connection keep all.
 
     Await all threads and tasks before you return or use their session, also after a timeout. A success waits only for
     threads that were given the session itself. If one of them then raises or outlasts the wait, and the session may

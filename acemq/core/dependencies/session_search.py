@@ -19,6 +19,8 @@ _MAX_ITEMS = 10
 _MAX_PARTS = 200
 _LIBRARIES = ("acemq.", "aiosqlite.", "asyncio.", "asyncpg.", "logging", "psycopg", "sqlalchemy.", "uvloop")
 """Beyond their own attributes, the objects of these packages lead to the sessions of others."""
+YIELDED: dict[object, Sequence[object]] = {}
+"""What the dependencies of each running handler have yielded."""
 
 
 class SessionSearch:
@@ -36,8 +38,12 @@ class SessionSearch:
         return [each for each in self.sessions if id(each) in inputs]
 
     def is_lent(self, connection: object) -> bool:
-        """Whether a dependency is this connection, or has it as an attribute. Others may lie in a pool."""
-        return any(each is connection for value in self._dependencies for each in (value, *attributes_of(value)))
+        """Whether a dependency is this connection or has it as an attribute, in no other running handler.
+
+        Deeper ones may lie in a pool.
+        """
+        others = (each for each in YIELDED.copy().values() if each is not self._dependencies)
+        return _have(self._dependencies, connection) and not any(_have(each, connection) for each in others)
 
     def has_lent_driver(self, coroutine: object) -> bool:
         """SQLite has no pools, so its connection within a service is closed by the cleanup, or is meant to last."""
@@ -53,6 +59,10 @@ class SessionSearch:
             return True
         self._without_session |= inputs
         return False
+
+
+def _have(dependencies: Sequence[object], connection: object) -> bool:
+    return any(each is connection for value in dependencies for each in (value, *attributes_of(value)))
 
 
 def is_connection_of_driver(session: object) -> bool:
