@@ -903,3 +903,39 @@ async def test_a_late_thread_is_not_awaited_for_a_connection_that_it_cannot_use(
         await until(lambda: ledger.cleanups or ledger.is_awaited)
         ledger.go_on.set()
     assert not ledger.is_awaited
+
+
+@pytest.mark.parametrize(("is_caught", "state"), [(False, "pending"), (True, "running")])
+async def test_a_stop_gives_a_job_back_during_its_rollback_but_not_its_commit(jobs, is_caught, state):
+    async def database():
+        try:
+            yield
+        finally:
+            await has_free_thread.wait()
+
+    @jobs.task("t")
+    async def task(_=Depends(database)):
+        has_begun.set()
+        with suppress(asyncio.CancelledError if is_caught else ()):
+            await has_free_thread.wait()
+
+    has_begun, has_free_thread = asyncio.Event(), asyncio.Event()
+    async with jobs, jobs.work("default") as worker:
+        handle = await task.enqueue()
+        await has_begun.wait()
+        await worker.close(0)
+        has_free_thread.set()
+        assert (await handle.get()).state == state
+
+
+async def test_a_worker_is_degraded_while_an_abandoned_job_holds_a_thread_of_a_pool(jobs, ledger):
+    @jobs.task("t", timeout=0.2)
+    async def task():
+        await asyncio.to_thread(ledger.go_on.wait, LIMIT_SECONDS)
+
+    async with jobs, jobs.work("default", stop_grace=0) as worker:
+        await end_of(await task.enqueue())
+        status = worker.health().status
+        ledger.go_on.set()
+        assert status == "degraded"
+        await until(lambda: worker.health().status == "up")

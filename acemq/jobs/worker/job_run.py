@@ -135,7 +135,7 @@ class JobRun:
     finish_in_session: FinishInSession | None = None
     span: Span | None = None
     is_writing_end = False
-    _has_entered = _waits_for_child = False
+    _has_entered = _waits_for_child = _is_rolling_back = False
     _task: asyncio.Task[None] | None = None
     _thread: asyncio.Future[object] | None = None
     _left: asyncio.Future[object] | None = None
@@ -210,7 +210,7 @@ class JobRun:
     def end_if_only_cleanup_remains(self) -> None:
         """A stopping worker gives such a job back. Its dependencies stay open for the threads and tasks."""
         steps = self._workflow.steps.running if self._workflow else []
-        only_waits = all(each.waiters for each in (self.started, *(step.started for step in steps)))
+        only_waits = (self._is_rolling_back or self.started.waiters) and all(step.started.waiters for step in steps)
         if only_waits and self.cancelled is CancelReason.SHUTDOWN and self._thread is None:
             self._end(asyncio.CancelledError())
 
@@ -373,9 +373,12 @@ class JobRun:
         elif task.is_async and dependencies is not None:
             values: list[object] = [context]
             self.dependencies = values
-            value = await dependencies.run(
-                partial(_guarded, task, values, self._call_async), first, values, self._succeeded
-            )
+            try:
+                value = await dependencies.run(
+                    partial(_guarded, task, values, self._call_async), first, values, self._succeeded
+                )
+            finally:
+                self._is_rolling_back = False  # A middleware may go on.
         elif task.defaults.process and self._worker.children is not None:
             try:
                 value = await self._call_in_child(self._worker.children)
@@ -406,8 +409,9 @@ class JobRun:
             result = await self.until_suspended(self.task.function, *first, **self.arguments, **dependencies)
         except GeneratorExit:  # The garbage collector ends a handler that was left behind.
             raise
-        except BaseException:
+        except BaseException as error:
             await self._prepare_cleanup(will_commit=False)
+            self._is_rolling_back = isinstance(error, asyncio.CancelledError)  # Another error may forbid a retry.
             raise
         if self._workflow is not None:
             await self._prepare_cleanup(will_commit=is_success(result))

@@ -212,6 +212,7 @@ class Runs:
             run.cancelled = run.cancelled or CancelReason.SHUTDOWN
         elif isinstance(result, Abandoned):
             self._reporter.abandoned(run)
+            self._worker.threads.abandon_in_pool(run.started.calls.copy(), run.job.task)
         elif isinstance(result, Exception | SoftTimeoutError):
             run.error = result
         elif isinstance(result, BaseException) and run.cancelled is CancelReason.TIMEOUT:

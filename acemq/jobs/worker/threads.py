@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from contextvars import copy_context
 from functools import partial
 from typing import TypeAlias
 
 from acemq._util.aio import SingleThreadExecutor
+from acemq._util.aio.started_work import PoolCall
 from acemq._util.aio.threads import call_handler
 
 MAX_ABANDONED_THREADS = 10
@@ -27,6 +28,7 @@ class HandlerThreads:
     def __init__(self) -> None:
         self._idle: list[SingleThreadExecutor] = []
         self._abandoned: dict[asyncio.Future[object], str] = {}
+        self._in_pool: dict[object, str] = {}
         self._ends: deque[tuple[_Caller, object, BaseException | None]] = deque()
         self._is_loop_told = self._is_closed = False
         self.on_limit: Callable[[str], None] = lambda problem: None
@@ -73,6 +75,17 @@ class HandlerThreads:
             self._abandoned[result] = task
             if len(self._abandoned) == MAX_ABANDONED_THREADS:
                 self.on_limit(self.problem)
+
+    def abandon_in_pool(self, calls: Iterable[PoolCall], task: str) -> None:
+        for call in calls:
+            self._in_pool[call.end] = task
+            call.end.add_done_callback(self._in_pool.pop)
+
+    @property
+    def pool_problem(self) -> str:
+        """A pool replaces no thread that hangs, and that of asyncio has as few as five."""
+        tasks = ", ".join(sorted(set(self._in_pool.copy().values())))
+        return tasks and f"abandoned jobs of {tasks} still hold threads of a pool, so other jobs may wait for one"
 
     @property
     def problem(self) -> str:

@@ -227,7 +227,8 @@ class Worker(Closable):
         problem = self._context.threads.problem or self._outages.problem or self._heartbeats.problem
         if self._life.done():
             problem = "the worker has stopped"
-        if not problem and (waiting := self._runs.left_jobs.problem or find_standstill()):
+        waiting = self._runs.left_jobs.problem or find_standstill() or self._context.threads.pool_problem
+        if waiting and not problem:
             return HealthPart(f"jobs.worker {self.id}", "degraded", waiting)
         return HealthPart(f"jobs.worker {self.id}", "down" if problem else "up", without_secrets(problem))
 
