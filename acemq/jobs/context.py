@@ -263,6 +263,11 @@ class JobContext:
         if you cancel a step. It cannot free other locks, such as those on a driver's own connection. So if locks are
         held, the cleanup may begin under a step that still runs in the last tenth of the time limit.
 
+        Commit inside the step. If acemq sees an unfinished run drop a recorded step's writes, the job is dead. That is
+        only a safety net. It misses crashes, SQL functions, and connections that no dependency has yielded. On a
+        driver's own connection it also misses procedures, tracers' proxies, psycopg2's `cursor(cursor_factory=…)`,
+        asyncpg's `prepare()`, some `RETURNING` clauses, and on sqlite3 shared connections and any later commit.
+
         Steps may run side by side. If one fails, `asyncio.gather` lets the others end, but a `TaskGroup` cancels them,
         and the next attempt repeats them. On SQLite, run no step inside your own write transaction. An edit of the
         job's arguments keeps its steps.

@@ -2,6 +2,8 @@
 
 import asyncio
 import inspect
+import io
+import shutil
 import sqlite3
 from contextlib import AsyncExitStack, closing, suppress
 
@@ -251,3 +253,131 @@ async def test_a_connection_keeps_its_kind_of_rows(books):
         job.step_sync("book", look_up, connection)
 
     assert await books.run(handler) == ("succeeded", [])
+
+
+@pytest.mark.parametrize("driver", DRIVERS)
+async def test_a_cleanup_may_commit_after_a_failure(books):
+    async def database():
+        async with AsyncExitStack() as stack:
+            connection = await books.open(stack)
+            stack.push_async_callback(execute, connection, "commit")
+            yield connection
+
+    assert await books.fail_after(database=database) == BOOKED
+
+
+@pytest.mark.parametrize("driver", ["sqlite3"])
+async def test_a_step_without_the_connection_does_not_wait_for_it(books):
+    class Connection(sqlite3.Connection):
+        total_changes = property(lambda _: questions.append("blocks while another job runs a statement"))
+
+    async def database():
+        with closing(sqlite3.connect(books.url, factory=Connection)) as connection:
+            yield connection
+
+    async def handler(job: JobContext, connection=Depends(database)):
+        await job.step("mail", asyncio.sleep, 0)
+
+    questions = []
+    assert await books.run(handler) == ("succeeded", [])
+    assert not questions
+
+
+@pytest.mark.parametrize("driver", ["sqlite3"])
+async def test_a_cleanup_may_copy_the_closed_file(books, tmp_path):
+    def database():
+        with closing(books.connect()) as connection, connection:
+            connection.execute("PRAGMA journal_mode = WAL")
+            yield connection
+        books.url = shutil.copy(books.url, tmp_path / "export.db")
+
+    async def handler(job: JobContext, connection=Depends(database)):
+        await job.step("book", execute, connection, DEBIT)
+
+    assert await books.run(handler) == BOOKED
+
+
+@pytest.mark.parametrize("driver", ["asyncpg", "psycopg", "psycopg2"])
+@pytest.mark.parametrize(("table", "outcome"), [("entries", LOST), ("wanted", ("succeeded", []))])
+async def test_a_copy_counts_unless_its_table_ends_with_the_transaction(books, driver, table, outcome):
+    async def book(connection):
+        await execute(connection, "CREATE TEMP TABLE wanted (side text) ON COMMIT DROP")
+        if driver == "asyncpg":
+            await connection.copy_records_to_table(table, records=[("debit",)])
+        elif driver == "psycopg2":
+            connection.cursor().copy_from(io.StringIO("debit\n"), table)
+        else:
+            with connection.cursor().copy(f"COPY {table} FROM STDIN") as copy:
+                copy.write_row(["debit"])
+
+    async def handler(job: JobContext, connection=Depends(books.database)):
+        await job.step("book", book, connection)
+        books.fail_once()
+
+    assert await books.run(handler) == outcome
+
+
+@pytest.mark.parametrize("driver", ["asyncpg"])
+@pytest.mark.parametrize(("rows", "outcome"), [([("debit",)], LOST), ([], ("succeeded", []))])
+async def test_a_batch_counts_unless_it_is_empty(books, rows, outcome):
+    async def handler(job: JobContext, connection=Depends(books.database)):
+        await execute(connection, READ)
+        await job.step("book", connection.executemany, "INSERT INTO entries VALUES ($1)", rows)
+        books.fail_once()
+
+    assert await books.run(handler) == outcome
+
+
+@pytest.mark.parametrize("driver", ["asyncmy", "pymysql"])
+@pytest.mark.parametrize(("kind", "outcome"), [("TABLE", BOOKED), ("TEMPORARY TABLE", LOST)])
+async def test_a_new_table_commits_on_mysql(books, kind, outcome):
+    assert await books.fail_after(step=[DEBIT, f"CREATE {kind} other (id int)"]) == outcome
+
+
+async def test_a_step_asks_nothing_of_a_connection_that_another_job_has():
+    class Connection(sqlite3.Connection):
+        total_changes = property(lambda _: questions.append("blocks while the other job runs a statement"))
+
+    async def database():
+        yield shared
+
+    jobs, questions, both = Jobs(MemoryJobStore()), [], asyncio.Barrier(2)
+
+    @jobs.task("t")
+    async def task(job: JobContext, connection=Depends(database)):
+        await both.wait()
+        await job.step("look up", execute, connection, "SELECT 1")
+        await both.wait()
+
+    with closing(sqlite3.connect(":memory:", factory=Connection)) as shared:
+        async with jobs, jobs.work("default", concurrency=2):
+            for handle in [await task.enqueue(), await task.enqueue()]:
+                assert await end_of(handle) == ("succeeded", 1)
+    assert not questions
+
+
+@pytest.mark.parametrize("driver", DRIVERS)
+async def test_a_temporary_table_does_not_count(books):
+    step = ["CREATE TEMPORARY TABLE wanted (side text)", "INSERT INTO wanted VALUES ('debit')"]
+    assert await books.fail_after(step=step) == ("succeeded", [])
+
+
+@pytest.mark.parametrize("driver", DRIVERS)
+async def test_an_empty_transaction_after_the_commit_does_not_count(books):
+    assert await books.fail_after(step=[DEBIT, "commit", "BEGIN"]) == BOOKED
+
+
+@pytest.mark.parametrize("driver", ["aiosqlite", "asyncpg"])
+@pytest.mark.parametrize(
+    ("insert", "state"), [(f"{DEBIT} ON CONFLICT DO NOTHING", "succeeded"), (CREDIT, "lost")], ids=["known", "new"]
+)
+async def test_an_insert_without_a_count_counts_unless_it_may_do_nothing(books, driver, insert, state):
+    async def book(connection):
+        await execute(connection, DEBIT, "CREATE UNIQUE INDEX sides ON entries (side)", "commit", READ)
+        await (connection.fetch(insert) if driver == "asyncpg" else execute(connection, f"{insert} RETURNING side"))
+
+    async def handler(job: JobContext, connection=Depends(books.database)):
+        await job.step("book", book, connection)
+        books.fail_once()
+
+    assert await books.run(handler) == (state, ["debit"])

@@ -21,6 +21,7 @@ from acemq._util.resources import (
     shows_mysql_transaction,
 )
 from acemq.core.dependencies.overrides import OVERRIDES
+from acemq.core.dependencies.session_search import YIELDED
 from acemq.jobs.stores import JobStore
 from acemq.jobs.worker.driver_writes.on_sqlite3 import is_given_to
 from acemq.jobs.worker.driver_writes.run_writes import DriverWrites
@@ -150,18 +151,19 @@ class StepDependencies:
     def _is_test(self) -> bool:
         return any(OVERRIDES) or not (self._store.capabilities.durable or self._store.capabilities.shared)
 
-    def _is_shared(self, connection: object, step: Step | None) -> bool:
+    def _is_shared(self, connection: object, step: Step) -> bool:
         with suppress(RuntimeError):  # Another thread starts a branch.
-            return self._run.is_over or any(is_given_to(connection, each) for each in self._code_beside(step))
+            handlers = sum(connection in connections_in(each) for each in YIELDED.copy().values())
+            return handlers > 1 or any(is_given_to(connection, each) for each in self._code_beside(step))
         return True
 
-    def _code_beside(self, step: Step | None) -> Iterator[object]:
+    def _code_beside(self, step: Step) -> Iterator[object]:
         """Yield the calls and coroutines of the other steps, threads and branches."""
-        own = [] if step is None else step.started.with_outer()
+        own = step.started.with_outer()
         yield from (each.call for each in self._unfinished.copy() if each.is_running and each.started not in own)
         yield from (each.function for each in self._run.started.calls.copy())
         if branches := self._run.branches:
-            lineage = list(branch.lineage()) if step and (branch := step.outermost.branch) else []
+            lineage = list(branch.lineage()) if (branch := step.outermost.branch) else []
             yield from (each.task.get_coro() for each in branches.others() if each not in lineage)
 
     def note_success(self, step: Step) -> None:

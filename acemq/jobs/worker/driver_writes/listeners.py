@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import re
 from collections.abc import Callable
 from contextlib import suppress
 from contextvars import copy_context
@@ -15,7 +16,9 @@ from acemq.core.dependencies.connection_guards import Exchange
 from acemq.jobs.worker.driver_writes.transactions import normalized, noting
 
 MARK = "is_followed_by_acemq"
-_ANY_WRITE = "INSERT INTO any"
+_ROW_READERS = ("_read_gen", "_read_row_gen", "_stream_fetchone_gen")
+"""psycopg waits for one of these for each row."""
+_IMPLICIT_COMMIT = re.compile(r"BEGIN|START TRANSACTION|LOCK TABLE|ALTER|RENAME|TRUNCATE|(CREATE|DROP)(?!.*TEMPORARY)")
 _FAILED_TRANSACTION = 3
 """This is `PQTRANS_INERROR` of libpq. A commit then rolls back."""
 
@@ -53,6 +56,8 @@ def _psycopg_wait(connection: Any, wait: Method, /, gen: Any, *args: Any, **opti
             return result
 
     name: str = getattr(gen, "__name__", "")
+    if name in _ROW_READERS:
+        return wait(gen, *args, **options)
     cursor: Any = inspect.getgeneratorlocals(gen)["self"] if name.startswith(("_execute", "_start_copy")) else None
     exchange: Any = noted()
     exchange.__name__ = name  # A guard knows a commit by it.
@@ -69,8 +74,6 @@ def _psycopg_command(
 
 def _psycopg_text(query: object, has_failed: bool) -> str:
     text = normalized(query)
-    if text.startswith("COPY") and "STDIN" in text:
-        return _ANY_WRITE
     return "ROLLBACK" if has_failed and text.startswith("COMMIT") else text
 
 
@@ -81,16 +84,18 @@ async def _asyncpg_execute(connection: object, execute: Method, /, query: str, *
             statement.has_changed_rows = False
         elif result == "ROLLBACK" and normalized(query).startswith("COMMIT"):
             statement.text = result
+        elif result is None:  # `executemany` has no count, but may have got no rows.
+            statement.has_changed_rows = not any(isinstance(rows, list | tuple) and not rows for rows in args[:1])
         elif isinstance(result, str):
             statement.has_changed_rows = not result.endswith(" 0")
         else:
-            statement.has_changed_rows = result != [] or "RETURNING" not in normalized(query)
+            statement.has_changed_rows = True if result else None
         return result
 
 
-async def _asyncpg_copy(connection: object, copy: Method, /, *args: Any, **options: Any) -> Any:
-    with noting(connection, _ANY_WRITE) as statement:
-        status = await copy(*args, **options)
+async def _asyncpg_copy(connection: object, copy: Method, /, table_name: str, *args: Any, **options: Any) -> Any:
+    with noting(connection, f"COPY {table_name} FROM STDIN") as statement:
+        status = await copy(table_name, *args, **options)
         statement.has_changed_rows = status != "COPY 0"
         return status
 
@@ -101,7 +106,8 @@ def _aiosqlite_execute(connection: Any, execute: Method, /, function: Method, *a
     def noted() -> Any:
         with noting(connection, args[0] if args else name) as statement:
             result = function(*args, **options)
-            statement.has_changed_rows = getattr(result, "rowcount", 1) != 0 or result.description is not None
+            if getattr(result, "description", ()) is None:  # The rows of `RETURNING` are not counted yet.
+                statement.has_changed_rows = result.rowcount != 0
             return result
 
     name = getattr(function, "__name__", "")
@@ -125,6 +131,6 @@ def _mysql_call_sync(name: str, connection: object, method: Method, /, *args: An
 
 
 def _mysql_text(method: str, args: tuple[object, ...]) -> str:
-    """The start of a transaction commits the previous one."""
+    """The start of a transaction commits the previous one. So does DDL, after which asyncmy 0.2 keeps its status."""
     text = normalized(args[0] if args else method)
-    return "COMMIT" if text.startswith(("BEGIN", "START TRANSACTION", "LOCK TABLE")) else text
+    return "COMMIT" if _IMPLICIT_COMMIT.match(text) else text

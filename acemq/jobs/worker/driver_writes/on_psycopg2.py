@@ -41,7 +41,9 @@ def listen_to_cursors(connection: Any) -> None:
 
 @cache
 def _listening_cursor(base: type) -> type:
-    return wrapping_subclass(base, dict.fromkeys(("execute", "executemany"), _execute), MARK)
+    return wrapping_subclass(
+        base, dict.fromkeys(("execute", "executemany", "copy_expert", "copy_from"), _execute), MARK
+    )
 
 
 def _execute(cursor: Any, execute: Method, /, *args: Any, **options: Any) -> Any:

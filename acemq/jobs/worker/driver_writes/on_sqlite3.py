@@ -6,8 +6,10 @@ While a transaction has writes, no other can commit. So if a second connection s
 from __future__ import annotations
 
 import sys
+import threading
+import weakref
 from collections.abc import Callable
-from contextlib import closing, suppress
+from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from acemq._util.resources import is_in_transaction
@@ -18,8 +20,10 @@ from acemq.jobs.worker.driver_writes.transactions import DriverTransaction
 if TYPE_CHECKING:
     from acemq.jobs.worker.workflow.steps import Step
 
-IsShared: TypeAlias = Callable[[object, "Step | None"], bool]
+IsShared: TypeAlias = Callable[[object, "Step"], bool]
 """Whether other code than this step may be using the connection. Any question to it could then block."""
+_OBSERVED: dict[int, _FileTransaction] = {}
+"""The latest transaction of each open connection, by the connection's id."""
 
 
 class Sqlite3Writes(ConnectionWrites):
@@ -28,6 +32,7 @@ class Sqlite3Writes(ConnectionWrites):
         self._is_shared = is_shared
         self._changes_before: dict[Step, int] = {}
         self._transaction: _FileTransaction | None = None
+        self._will_commit = False
 
     def note_start(self, step: Step) -> None:
         if (changes := self._changes_for(step)) is not None:
@@ -37,70 +42,93 @@ class Sqlite3Writes(ConnectionWrites):
         changes, before = self._changes_for(step), self._changes_before.pop(step, None)
         if None in (changes, before) or changes == before or not is_in_transaction(self._connection):
             return None
-        self._transaction = self._transaction or _FileTransaction(self._connection)
-        self._transaction.writers[step.started] = 0
+        self._transaction = self._transaction or _observe(self._connection)
+        if self._transaction:
+            self._transaction.writers[step.started] = 0
         return self._transaction
 
     def _changes_for(self, step: Step) -> int | None:
         """Return the count if it belongs to this step alone. With `autocommit=False`, a transaction is always open."""
-        if self._has_handler_ended or (step.has_siblings and not is_given_to(self._connection, step.call)):
+        if self._has_handler_ended or not is_given_to(self._connection, step.call):
             return None
         if self._is_shared(self._connection, step):
             self._changes_before.clear()
             return None
-        if (earlier := self._transaction) and (earlier.has_new_data or not is_in_transaction(self._connection)):
-            self._end(earlier, is_committed=True)
+        if (earlier := self._transaction) and (earlier.has_new_data() or not is_in_transaction(self._connection)):
+            earlier.is_committed, self._transaction = True, None
+            earlier.close()
         with suppress(Exception):  # It is closed.
             return None if getattr(self._connection, "autocommit", None) is False else self._connection.total_changes
         return None
 
     def _before_cleanup(self, *, will_commit: bool) -> None:
-        """A commit that changes no value looks like a rollback, so only a failure is taken for one."""
-        if (transaction := self._transaction) and not will_commit:
-            is_committed = transaction.has_new_data
-            if is_committed is None:
-                is_committed = self._is_shared(self._connection, None) or not is_in_transaction(self._connection)
-            self._end(transaction, is_committed=is_committed)
+        self._will_commit = will_commit
+        if transaction := self._transaction:
+            transaction.is_committed = transaction.has_new_data()
 
     async def note_cleanup(self, result: object) -> None:
+        """A commit that changes no value looks like a rollback, so only a failure is taken for one."""
         if transaction := self._transaction:
-            has_commit_failed = isinstance(result, BaseException) and transaction.has_new_data is False
-            self._end(transaction, is_committed=not has_commit_failed)
-
-    def _end(self, transaction: _FileTransaction, *, is_committed: bool) -> None:
-        transaction.is_committed, self._transaction = is_committed, None
-        transaction.close()
+            transaction.close()
+            has_failed = isinstance(result, BaseException) or not self._will_commit
+            transaction.is_committed = transaction.has_new_data() or not has_failed
 
 
 class _FileTransaction(DriverTransaction):
-    def __init__(self, connection: object) -> None:
+    def __init__(self, observer: Any) -> None:
         super().__init__()
-        self._observer = _second_connection(connection)
-        self._first_version = self._version()
+        self._observer, self._lock = observer, threading.RLock()
+        self._first_version = self._last_version = self._version()
 
-    @property
-    def has_new_data(self) -> bool | None:
-        version = self._version()
-        return None if None in (version, self._first_version) else version != self._first_version
+    def has_new_data(self) -> bool:
+        """A lock counts too, as it may hide a commit."""
+        with self._lock, suppress(self._observer.Error):  # After the close, its last answer stands.
+            try:
+                self._last_version = self._version()
+            except self._observer.OperationalError:
+                self._last_version = None
+        return self._last_version != self._first_version
 
     def close(self) -> None:
-        if self._observer is not None:
+        with self._lock:
+            self.has_new_data()
             self._observer.close()
 
-    def _version(self) -> int | None:
-        with suppress(Exception):  # There is no file, or it is locked.
-            return int(self._observer.execute("PRAGMA data_version").fetchall()[0][0])
-        return None
+    def _version(self) -> object:
+        return self._observer.execute("PRAGMA data_version").fetchall()
 
 
 def is_given_to(connection: object, code: object) -> bool:
     return connection in SessionSearch([connection], only_direct=False).sessions_of(code)
 
 
-def _second_connection(connection: Any) -> Any:
+def _observe(connection: Any) -> _FileTransaction | None:
     """With attached or temporary tables, the writes may be in another file."""
     driver = sys.modules["sqlite3"]
-    with suppress(Exception), closing(driver.Cursor(connection)) as cursor:
+    with suppress(Exception), closing(driver.Cursor(connection)) as cursor, ExitStack() as unless_kept:
         ((_, _, path),) = cursor.execute("PRAGMA database_list").fetchall()
-        return driver.connect(path, timeout=0, check_same_thread=False) if path else None
+        observer = unless_kept.enter_context(closing(driver.connect(path, timeout=0, check_same_thread=False)))
+        if _has_writer(observer):
+            _close_with(connection, transaction := _FileTransaction(observer))
+            unless_kept.pop_all()
+            return transaction
     return None
+
+
+def _has_writer(observer: Any) -> bool:
+    """The step may have committed, and then begun an empty transaction."""
+    with suppress(observer.OperationalError):
+        observer.executescript("BEGIN IMMEDIATE; ROLLBACK")
+        return False
+    return True
+
+
+def _close_with(connection: Any, transaction: _FileTransaction) -> None:
+    """Only the last connection to close moves a write-ahead log into the file, which the program may then copy."""
+
+    def released_at_close() -> None: ...
+
+    if (key := id(connection)) not in _OBSERVED:
+        connection.create_function("acemq_released_at_close", 0, released_at_close)
+        weakref.finalize(released_at_close, lambda: _OBSERVED.pop(key).close())
+    _OBSERVED[key] = transaction

@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import re
+from collections import deque
 from collections.abc import Generator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from weakref import WeakKeyDictionary
 
-from acemq._drivers.sql.write_statements import is_write, temporary_table_of, writes_only_to
+from acemq._drivers.sql.write_statements import is_write, writes_only_to
 from acemq._util.aio.started_work import STARTED_WORK, StartedWork
 from acemq._util.resources import shows_transaction
 
 _MAX_TEXT = 4000
+_MAX_TEMPORARY_TABLES = 100
+_TEMPORARY_TABLE = re.compile(r"CREATE\s+TEMP(?:ORARY)?\s+TABLE\s+(?:IF NOT EXISTS\s+)?([^\s(]+)")
 _SAVEPOINT = re.compile(r"(SAVEPOINT|RELEASE|ROLLBACK\s+(?:\w+\s+)?TO)\s+(?:SAVEPOINT\s+)?\W?(\w+)")
 
 
@@ -23,14 +26,9 @@ class DriverTransaction:
         """The handlers and steps that have written, each with the number of savepoints before its first write."""
         self._savepoints: dict[str, int] = {}
         self._savepoint_count = 0
-        self._temporary: set[str] = set()
 
-    def note_statement(self, text: str, *, has_changed_rows: bool) -> None:
-        """A function or procedure may only have read."""
-        if table := temporary_table_of(text):
-            self._temporary.add(table)
-        may_write = has_changed_rows and not text.startswith(("SELECT", "CALL")) and is_write(text)
-        if may_write and not writes_only_to(self._temporary, text) and (work := STARTED_WORK.get()):
+    def note_write(self) -> None:
+        if work := STARTED_WORK.get():
             for each in work.with_outer():
                 self.writers.setdefault(each, self._savepoint_count)
 
@@ -46,12 +44,14 @@ class DriverTransaction:
 
 TRANSACTIONS: WeakKeyDictionary[object, DriverTransaction] = WeakKeyDictionary()
 """The open transaction of each connection that acemq listens to."""
+_TEMPORARY_TABLES: WeakKeyDictionary[object, deque[str]] = WeakKeyDictionary()
 
 
 @dataclass
 class DriverStatement:
     text: object
-    has_changed_rows: bool = True
+    has_changed_rows: bool | None = None
+    """`None` if the driver does not tell."""
 
 
 @contextmanager
@@ -64,6 +64,8 @@ def noting(connection: object, text: object = "") -> Generator[DriverStatement]:
             _end_transaction(connection, is_committed=False)
         raise
     text = normalized(statement.text)
+    if table := _TEMPORARY_TABLE.match(text):
+        _TEMPORARY_TABLES.setdefault(connection, deque(maxlen=_MAX_TEMPORARY_TABLES)).append(table[1])
     savepoint = _SAVEPOINT.match(text)
     if text.startswith(("ROLLBACK", "ABORT")) and not savepoint:
         _end_transaction(connection, is_committed=False)
@@ -71,14 +73,24 @@ def noting(connection: object, text: object = "") -> Generator[DriverStatement]:
         _end_transaction(connection, is_committed=True)
     elif savepoint:
         _transaction_of(connection).note_savepoint(*savepoint.groups())
-    elif text:
-        _transaction_of(connection).note_statement(text, has_changed_rows=statement.has_changed_rows)
+    elif _has_written(connection, text, has_changed_rows=statement.has_changed_rows):
+        _transaction_of(connection).note_write()
+
+
+def _has_written(connection: object, text: str, *, has_changed_rows: bool | None) -> bool:
+    """A function or procedure may only have read."""
+    if text.startswith("COPY") and "STDIN" in text:
+        text = text.replace("COPY", "INSERT INTO", 1)
+    if has_changed_rows is None:
+        has_changed_rows = text.startswith("INSERT INTO") and not ("CONFLICT" in text or "SELECT" in text)
+    may_write = has_changed_rows and not text.startswith(("SELECT", "CALL")) and is_write(text)
+    return may_write and not writes_only_to(set(_TEMPORARY_TABLES.get(connection, ())), text)
 
 
 def normalized(text: object) -> str:
     if isinstance(text, bytes | bytearray):
         text = text[:_MAX_TEXT].decode(errors="replace")
-    return text[:_MAX_TEXT].lstrip().upper() if isinstance(text, str) else ""
+    return text[:_MAX_TEXT].lstrip().upper().replace('"', "") if isinstance(text, str) else ""
 
 
 def _transaction_of(connection: object) -> DriverTransaction:
