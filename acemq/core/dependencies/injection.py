@@ -72,7 +72,7 @@ class Injection:
             plan = self.current_plan() if OVERRIDES else self.declared_plan
         entered: list[tuple[DependencyCall, Any]] = []
         yielded: list[object] = []
-        YIELDED[key := object()] = yielded
+        YIELDED[key := (id(values), id(yielded))] = yielded
         result: Any = None
         error: BaseException | None = None
         refusal: BaseException | None = None

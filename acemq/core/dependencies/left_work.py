@@ -259,7 +259,7 @@ class _LeftWork:
 
     async def _wait_for_driver(self, call: PoolCall, may_wait: Callable[[], bool]) -> None:
         self._has_awaited_driver = True
-        with waiting_in_block("a thread that they have left behind with a driver's connection"):
+        with waiting_in_block("a thread that was left behind with a driver's connection"):
             await self._wait_within_time_limit(_end_of(call), may_wait)
 
     async def _wait_briefly(self, ends: Sequence[asyncio.Future[Any]]) -> None:

@@ -19,8 +19,8 @@ _MAX_ITEMS = 10
 _MAX_PARTS = 200
 _LIBRARIES = ("acemq.", "aiosqlite.", "asyncio.", "asyncpg.", "logging", "psycopg", "sqlalchemy.", "uvloop")
 """Beyond their own attributes, the objects of these packages lead to the sessions of others."""
-YIELDED: dict[object, Sequence[object]] = {}
-"""What the dependencies of each running handler have yielded."""
+YIELDED: dict[tuple[int, int], Sequence[object]] = {}
+"""What the dependencies of running handlers have yielded, by run and part. Under `once`, a run has two parts."""
 
 
 class SessionSearch:
@@ -42,8 +42,8 @@ class SessionSearch:
 
         Deeper ones may lie in a pool.
         """
-        others = (each for each in YIELDED.copy().values() if each is not self._dependencies)
-        return _have(self._dependencies, connection) and not any(_have(each, connection) for each in others)
+        runs = {run for (run, _), yielded in YIELDED.copy().items() if _have(yielded, connection)}
+        return len(runs) == 1 and _have(self._dependencies, connection)
 
     def has_lent_driver(self, coroutine: object) -> bool:
         """SQLite has no pools, so its connection within a service is closed by the cleanup, or is meant to last."""
