@@ -39,7 +39,6 @@ UNSEEN = {
     "acemq/core/codec/avro/making.py",
     "acemq/core/dependencies/left_sessions.py",
     "acemq/jobs/worker/driver_writes/on_psycopg2.py",
-    "acemq/jobs/worker/driver_writes/on_sqlite3.py",
     "acemq/jobs/worker/sessions.py",
     "acemq/patterns/unit_of_work/other_sessions.py",
     "acemq/patterns/unit_of_work/transaction.py",

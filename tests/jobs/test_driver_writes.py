@@ -3,7 +3,6 @@
 import asyncio
 import inspect
 import io
-import shutil
 import sqlite3
 from contextlib import AsyncExitStack, closing, suppress
 
@@ -18,13 +17,13 @@ from psycopg2.extras import RealDictConnection
 from sqlalchemy import make_url
 
 from acemq import Depends, JobContext, Jobs, MemoryJobStore, RetryPolicy
+from acemq.jobs.worker import step_dependencies
 from tests.jobs.cluster import end_of
 
 DEBIT, CREDIT = (f"INSERT INTO entries VALUES ('{side}')" for side in ("debit", "credit"))
 READ = "SELECT side FROM entries"
-PLAIN = ["psycopg", "psycopg2", "pymysql", "sqlite3"]
+PLAIN = ["psycopg", "psycopg2", "pymysql"]
 DRIVERS = [*PLAIN, "aiosqlite", "asyncmy", "asyncpg", "async psycopg"]
-WITH_STATEMENTS = [each for each in DRIVERS if each != "sqlite3"]
 LOST, BOOKED = ("lost", []), ("succeeded", ["debit"])
 
 
@@ -63,7 +62,7 @@ class Books:
         return (psycopg2 if self._driver == "psycopg2" else psycopg).connect(self.url)
 
     async def open(self, stack):
-        if self._driver in PLAIN:
+        if self._driver in (*PLAIN, "sqlite3"):
             return stack.enter_context(closing(self.connect()))
         if self._driver == "aiosqlite":
             return await stack.enter_async_context(aiosqlite.connect(self.url))
@@ -92,7 +91,9 @@ class Books:
         async with jobs, jobs.work("default"):
             await end_of(handle := await task.enqueue())
             job = await handle.get()
+            requeued = await jobs.dead.requeue(job.id, by="test")
         is_lost = job.state == "dead" and "step 'book' is recorded, but" in str(job.last_error)
+        assert not is_lost or requeued.skipped == {"needs_inspection": 1}
         with closing(self.connect()) as connection:
             (cursor := connection.cursor()).execute(READ)
             return "lost" if is_lost else job.state, [side for (side,) in cursor.fetchall()]
@@ -136,7 +137,7 @@ async def test_a_run_that_drops_no_write_of_a_step_is_retried(books, statements,
     assert await books.fail_after(**statements) == ("succeeded", entries)
 
 
-@pytest.mark.parametrize("driver", WITH_STATEMENTS)
+@pytest.mark.parametrize("driver", DRIVERS)
 @pytest.mark.parametrize(("first", "outcome"), [(DEBIT, LOST), (READ, ("succeeded", []))], ids=["write", "read"])
 async def test_only_writes_before_a_savepoint_count_after_its_rollback(books, first, outcome):
     assert await books.fail_after(step=[first, "SAVEPOINT one", CREDIT, "ROLLBACK TO SAVEPOINT one"]) == outcome
@@ -267,16 +268,16 @@ async def test_a_cleanup_may_commit_after_a_failure(books):
 
 
 @pytest.mark.parametrize("driver", ["sqlite3"])
-async def test_a_step_without_the_connection_does_not_wait_for_it(books):
+async def test_a_step_does_not_wait_for_a_count_of_changes(books):
     class Connection(sqlite3.Connection):
-        total_changes = property(lambda _: questions.append("blocks while another job runs a statement"))
+        total_changes = property(lambda _: questions.append("blocks while another thread runs a statement"))
 
     async def database():
         with closing(sqlite3.connect(books.url, factory=Connection)) as connection:
             yield connection
 
     async def handler(job: JobContext, connection=Depends(database)):
-        await job.step("mail", asyncio.sleep, 0)
+        await job.step("look up", execute, connection, READ)
 
     questions = []
     assert await books.run(handler) == ("succeeded", [])
@@ -284,17 +285,14 @@ async def test_a_step_without_the_connection_does_not_wait_for_it(books):
 
 
 @pytest.mark.parametrize("driver", ["sqlite3"])
-async def test_a_cleanup_may_copy_the_closed_file(books, tmp_path):
-    def database():
-        with closing(books.connect()) as connection, connection:
-            connection.execute("PRAGMA journal_mode = WAL")
-            yield connection
-        books.url = shutil.copy(books.url, tmp_path / "export.db")
+async def test_a_handler_may_need_the_only_connection_to_its_file(books):
+    before, after = ["PRAGMA journal_mode = WAL"], ["commit", "PRAGMA journal_mode = DELETE"]
+    assert await books.fail_after(before=before, after=after) == BOOKED
 
-    async def handler(job: JobContext, connection=Depends(database)):
-        await job.step("book", execute, connection, DEBIT)
 
-    assert await books.run(handler) == BOOKED
+@pytest.mark.parametrize("driver", [*DRIVERS, "sqlite3"])
+async def test_a_write_of_no_rows_after_the_commit_does_not_count(books):
+    assert await books.fail_after(step=[DEBIT, "commit", "DELETE FROM entries WHERE side = 'none'"]) == BOOKED
 
 
 @pytest.mark.parametrize("driver", ["asyncpg", "psycopg", "psycopg2"])
@@ -334,28 +332,6 @@ async def test_a_new_table_commits_on_mysql(books, kind, outcome):
     assert await books.fail_after(step=[DEBIT, f"CREATE {kind} other (id int)"]) == outcome
 
 
-async def test_a_step_asks_nothing_of_a_connection_that_another_job_has():
-    class Connection(sqlite3.Connection):
-        total_changes = property(lambda _: questions.append("blocks while the other job runs a statement"))
-
-    async def database():
-        yield shared
-
-    jobs, questions, both = Jobs(MemoryJobStore()), [], asyncio.Barrier(2)
-
-    @jobs.task("t")
-    async def task(job: JobContext, connection=Depends(database)):
-        await both.wait()
-        await job.step("look up", execute, connection, "SELECT 1")
-        await both.wait()
-
-    with closing(sqlite3.connect(":memory:", factory=Connection)) as shared:
-        async with jobs, jobs.work("default", concurrency=2):
-            for handle in [await task.enqueue(), await task.enqueue()]:
-                assert await end_of(handle) == ("succeeded", 1)
-    assert not questions
-
-
 @pytest.mark.parametrize("driver", DRIVERS)
 async def test_a_temporary_table_does_not_count(books):
     step = ["CREATE TEMPORARY TABLE wanted (side text)", "INSERT INTO wanted VALUES ('debit')"]
@@ -381,3 +357,23 @@ async def test_an_insert_without_a_count_counts_unless_it_may_do_nothing(books, 
         books.fail_once()
 
     assert await books.run(handler) == (state, ["debit"])
+
+
+@pytest.mark.parametrize("driver", ["sqlite3"])
+@pytest.mark.parametrize(
+    ("version", "is_bound", "is_asked"),
+    [((3, 51, 2), False, True), ((3, 53, 0), False, False), ((3, 53, 0), True, True)],
+)
+async def test_sqlite3_is_asked_only_if_no_other_thread_can_block_that(books, monkeypatch, version, is_bound, is_asked):
+    class Connection(sqlite3.Connection):
+        in_transaction = property(lambda self: asked.append(self))
+
+    def database():
+        with closing(sqlite3.connect(books.url, factory=Connection, check_same_thread=is_bound)) as connection:
+            yield connection
+
+    asked = []
+    monkeypatch.setattr(sqlite3, "sqlite_version_info", version)
+    monkeypatch.setattr(step_dependencies, "_WARNED", set())
+    assert await books.fail_after(step=[DEBIT, "commit"], database=database) == BOOKED
+    assert bool(asked) == is_asked

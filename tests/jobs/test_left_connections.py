@@ -17,7 +17,7 @@ from psycopg_pool import ConnectionPool
 from sqlalchemy import make_url, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
-from acemq import Depends, FatalError, JobContext, Jobs, MemoryJobStore, RetryPolicy
+from acemq import App, Depends, FatalError, JobContext, Jobs, MemoryJobStore, RetryPolicy, Topology, UnitOfWork
 from acemq.core.dependencies import left_connections, left_work
 from acemq.jobs.worker import step_dependencies
 from tests.jobs.cluster import end_of
@@ -383,6 +383,7 @@ async def test_a_step_that_leaves_its_write_open_causes_a_warning(bank, commits,
         await job.step("book", book, connection)
 
     monkeypatch.setattr(step_dependencies, "_WARNED", set())
+    monkeypatch.setattr(sqlite3, "sqlite_version_info", (3, 51, 0))  # Newer ones are not asked if threads may use them.
     await run_job(handler)
     assert ("Commit inside the step" in caplog.text) != commits
 
@@ -598,3 +599,23 @@ async def test_no_rollback_hits_a_silent_handler_with_the_same_connection(bank):
     failing = asyncio.create_task(run_job(handler))
     await run_job(neighbour)
     assert bank.entries() == ["debit", "credit"]
+
+
+@pytest.mark.usefixtures("no_wait")
+@pytest.mark.parametrize("driver", ["psycopg"])
+async def test_a_hanging_thread_also_loses_its_connection_under_once(bank, tmp_path, caplog):
+    engine = create_async_engine(f"sqlite+aiosqlite:///{tmp_path / 'inbox.db'}")
+    app = App("memory://", database=engine)
+    app.declare(Topology().queue("orders", dead_letter=True))
+
+    @app.consume("orders", str, retry=RetryPolicy.none())
+    @app.once()
+    async def handler(order: str, unit: UnitOfWork, connection=Depends(bank.database)):
+        await bank.time_out(connection)
+
+    await app.create_tables()
+    async with app.lifespan():
+        await app.mq.send("orders", "o-1")
+        await bank.go_on_when_late()
+    await engine.dispose()
+    assert ("takes its connection" in caplog.text, bank.entries()) == (True, [])

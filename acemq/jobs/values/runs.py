@@ -270,7 +270,7 @@ class Bury(msgspec.Struct, frozen=True, kw_only=True):
     reason: DeadReason
     failure: FailureText | None = None
     abandoned: bool = False
-    """The handler ignored its cancellation, and may still run."""
+    """The work may be half done: the handler ignored its cancellation, or the writes of a step were lost."""
 
 
 JobOutcome: TypeAlias = Succeed | Retry | GiveBack | Snooze | Bury

@@ -164,19 +164,19 @@ def is_sure_retry(outcome: JobOutcome | None, attempt: int, limit: int | None, t
     return time_left is None or 2 * outcome.delay < time_left
 
 
-def after_lost_writes(outcome: JobOutcome, step: str, task: Task[..., object], result: object) -> Bury:
+def after_lost_writes(outcome: JobOutcome, step: str, task: Task[..., object]) -> Bury:
     """Return the outcome of a run that has not committed the writes of a recorded step. The next would skip it."""
     text = (
         f"step {step!r} is recorded, but its writes were not committed when the run ended, and no run repeats it; "
-        "restore any missing rows before you requeue the job, and commit inside the step"
+        "restore any missing rows before you requeue the job with inspected=True, and commit inside the step"
     )
     if isinstance(outcome, Retry | Bury) and (own := outcome.failure) is not None:
         failure = replace(own, text=cut(f"{cut(own.text, ERROR_LIMIT // 2)}; {text}", ERROR_LIMIT))
     else:
         failure = describe(task, "fatal", text)
     if isinstance(outcome, Bury) and outcome.reason is not DeadReason.UNREADABLE:  # Another build would run that.
-        return replace(outcome, failure=failure)
-    return Bury(job=outcome.job, reason=DeadReason.FATAL, failure=failure, abandoned=isinstance(result, Abandoned))
+        return replace(outcome, failure=failure, abandoned=True)
+    return Bury(job=outcome.job, reason=DeadReason.FATAL, failure=failure, abandoned=True)
 
 
 def is_unreadable(outcome: JobOutcome | None) -> TypeGuard[Bury]:

@@ -227,7 +227,7 @@ class Runs:
         if isinstance(outcome, Succeed):
             return replace(outcome, completed=run.completed, result=run.result)
         if outcome is not None and (step := run.lost_step):
-            return after_lost_writes(outcome, step, run.task, result)
+            return after_lost_writes(outcome, step, run.task)
         return outcome
 
     def _settle(self, run: JobRun, outcome: JobOutcome) -> None:

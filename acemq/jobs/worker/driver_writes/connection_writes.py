@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 class ConnectionWrites:
-    """Listeners see each commit of most drivers. The subclasses are for the others."""
+    """Listeners see each commit of most drivers. psycopg2 needs a subclass."""
 
     def __init__(self, connection: Any) -> None:
         self._connection = connection

@@ -10,17 +10,14 @@ from typing import TYPE_CHECKING
 from acemq._util.inspection import class_names_of
 from acemq.jobs.worker.driver_writes.connection_writes import ConnectionWrites
 from acemq.jobs.worker.driver_writes.on_psycopg2 import Psycopg2Writes, is_psycopg2
-from acemq.jobs.worker.driver_writes.on_sqlite3 import IsShared, Sqlite3Writes
 
 if TYPE_CHECKING:
     from acemq.jobs.worker.workflow.steps import Step
 
 
 class DriverWrites:
-    def __init__(
-        self, connections: Iterable[object], recorded: Container[str], is_shared: IsShared, *, is_test: bool
-    ) -> None:
-        self._connections = [_writes_on(each, is_shared) for each in map(_unwrapped, connections) if each is not None]
+    def __init__(self, connections: Iterable[object], recorded: Container[str], *, is_test: bool) -> None:
+        self._connections = [_writes_on(each) for each in map(_unwrapped, connections) if _can_follow(each)]
         self._recorded, self._is_test = recorded, is_test
         self.open_steps: set[str] = set()
 
@@ -63,9 +60,11 @@ def _unwrapped(connection: object) -> object:
     return getattr(connection, "_con", None) if is_proxy else connection
 
 
-def _writes_on(connection: object, is_shared: IsShared) -> ConnectionWrites:
-    if "sqlite3.Connection" in class_names_of(connection):
-        return Sqlite3Writes(connection, is_shared)
+def _can_follow(connection: object) -> bool:
+    return connection is not None and "sqlite3.Connection" not in class_names_of(connection)
+
+
+def _writes_on(connection: object) -> ConnectionWrites:
     if is_psycopg2(connection):
         return Psycopg2Writes(connection)
     return ConnectionWrites(connection)
