@@ -37,6 +37,7 @@ UNSEEN = {
     "acemq/contrib/django/task_results.py",
     "acemq/contrib/django/watch.py",
     "acemq/core/codec/avro/making.py",
+    "acemq/core/dependencies/busy_sqlite.py",
     "acemq/core/dependencies/left_sessions.py",
     "acemq/jobs/worker/driver_writes/on_psycopg2.py",
     "acemq/jobs/worker/sessions.py",

@@ -4,7 +4,10 @@ import asyncio
 import inspect
 import io
 import sqlite3
+import threading
+import time
 from contextlib import AsyncExitStack, closing, suppress
+from types import SimpleNamespace
 
 import aiosqlite
 import asyncmy
@@ -17,8 +20,10 @@ from psycopg2.extras import RealDictConnection
 from sqlalchemy import make_url
 
 from acemq import Depends, JobContext, Jobs, MemoryJobStore, RetryPolicy
-from acemq.jobs.worker import step_dependencies
+from acemq.core.dependencies.left_connections import may_have_writes
+from acemq.jobs.worker import late_steps, step_dependencies
 from tests.jobs.cluster import end_of
+from tests.waiting import LIMIT_SECONDS
 
 DEBIT, CREDIT = (f"INSERT INTO entries VALUES ('{side}')" for side in ("debit", "credit"))
 READ = "SELECT side FROM entries"
@@ -87,7 +92,7 @@ class Books:
     async def run(self, handler):
         """Return the job's state, or "lost" if its error names the step, and the committed entries."""
         jobs = Jobs(MemoryJobStore())
-        task = jobs.task("t", retry=RetryPolicy.fixed(2, 0.01))(handler)
+        task = jobs.task("t", retry=RetryPolicy.fixed(2, 0.01), retry_after_crash=True)(handler)
         async with jobs, jobs.work("default"):
             await end_of(handle := await task.enqueue())
             job = await handle.get()
@@ -377,3 +382,82 @@ async def test_sqlite3_is_asked_only_if_no_other_thread_can_block_that(books, mo
     monkeypatch.setattr(step_dependencies, "_WARNED", set())
     assert await books.fail_after(step=[DEBIT, "commit"], database=database) == BOOKED
     assert bool(asked) == is_asked
+
+
+@pytest.mark.parametrize("driver", ["aiosqlite", "sqlite3"])
+@pytest.mark.parametrize("statement", ["BEGIN IMMEDIATE", "INSERT INTO entries (rowid) VALUES (1), (1)"])
+async def test_the_lock_of_a_failed_step_does_not_fail_its_sibling(books, statement, monkeypatch):
+    async def database():
+        async with AsyncExitStack() as stack:
+            stack.push_async_callback(execute, connection := await books.open(stack), "rollback")
+            yield connection
+
+    def client():
+        yield SimpleNamespace()
+
+    async def book(connection):
+        if not has_locked.is_set():
+            try:
+                await execute(connection, statement)
+                books.fail_once()
+            finally:
+                has_locked.set()
+
+    def pay(bank):
+        has_locked.wait(LIMIT_SECONDS)
+        payments.append(bank)
+        with closing(books.connect()) as own, own:
+            own.execute(DEBIT)
+
+    async def handler(job: JobContext, connection=Depends(database), bank=Depends(client)):
+        await asyncio.gather(job.step("pay", pay, bank), job.step("book", book, connection))
+
+    payments, has_locked = [], threading.Event()
+    monkeypatch.setattr(late_steps, "_SQLITE_WAIT_SECONDS", 0)
+    assert (await books.run(handler), len(payments)) == (BOOKED, 1)
+
+
+@pytest.fixture
+def askers(monkeypatch):
+    """The threads that ask aiosqlite for its transaction."""
+    threads, ask = set(), aiosqlite.Connection.in_transaction.fget
+    noted = property(lambda self: threads.add(threading.get_ident()) or ask(self))
+    monkeypatch.setattr(aiosqlite.Connection, "in_transaction", noted)
+    return threads
+
+
+@pytest.mark.parametrize("driver", ["aiosqlite"])
+async def test_the_loop_does_not_ask_aiosqlite_for_the_transaction_of_a_test(books, askers):
+    def database():
+        yield connection
+
+    async with aiosqlite.connect(books.url) as connection:
+        assert await books.fail_after(database=database) == ("succeeded", [])
+    assert threading.get_ident() not in askers
+
+
+@pytest.mark.parametrize("driver", ["aiosqlite"])
+@pytest.mark.parametrize("rest", [["commit"], [CREDIT, "commit"]], ids=str)
+async def test_the_loop_does_not_ask_aiosqlite_before_it_refuses_a_commit(books, askers, rest):
+    async def handler(connection=Depends(books.database)):
+        await execute(connection, DEBIT)
+        asyncio.gather(execute(connection, *rest), return_exceptions=True)
+        raise OSError("the mail server did not answer")
+
+    assert await books.run(handler) == ("dead", [])
+    assert threading.get_ident() not in askers
+
+
+@pytest.mark.skipif(sqlite3.sqlite_version_info < (3, 53), reason="older versions answer at once")
+def test_the_check_for_writes_awaits_the_statement_of_another_thread():
+    class Connection(sqlite3.Connection):
+        in_transaction = property(lambda _: not has_ended.is_set())  # The real one would freeze the tests.
+
+    has_begun, has_ended = threading.Event(), threading.Event()
+    with closing(sqlite3.connect(":memory:", factory=Connection, check_same_thread=False)) as connection:
+        connection.create_function("slow", 0, lambda: has_begun.set() or time.sleep(0.2) or has_ended.set())
+        (thread := threading.Thread(target=connection.execute, args=["SELECT slow()"])).start()
+        has_begun.wait()
+        was_too_early = may_have_writes(connection)
+        thread.join()
+    assert not was_too_early

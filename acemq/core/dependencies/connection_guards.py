@@ -76,8 +76,10 @@ def _guarded_class(base: Any, names: frozenset[str]) -> type:
         checks = {"wait": _psycopg_wait, "_exec_command": _psycopg_command}
     elif "asyncpg.Connection" in names:
         checks = dict.fromkeys(("execute", "_execute", "_executemany"), _asyncpg_execute)
+    elif "aiosqlite.Connection" in names:
+        checks = {"commit": _aiosqlite_commit, "_execute": _aiosqlite_execute}
     elif is_async(base.rollback):
-        checks = {"commit": _commit, "query": _use, "_execute": _use}
+        checks = {"commit": _commit, "query": _use}
     else:
         checks = {"commit": _commit, **dict.fromkeys(("begin", "close", "cursor", "query", "rollback"), _use)}
     wrappers = {name: partial(_guarded_call, check) for name, check in checks.items()}
@@ -110,6 +112,20 @@ def _commit(guard: Guard, commit: Method, /, *args: Any, **options: Any) -> Any:
 def _note_writes(guard: Guard) -> None:
     if guard.refuses_commit is None:
         guard.refuses_commit = shows_transaction(guard.connection)
+
+
+async def _aiosqlite_execute(guard: Guard, execute: Method, /, *args: Any, **options: Any) -> Any:
+    """The connection's own thread asks. During a statement, the question of another would stop all threads."""
+    if guard.refuses_commit is None:
+        is_open = await execute(shows_transaction, guard.connection)
+        guard.refuses_commit = is_open if guard.refuses_commit is None else guard.refuses_commit
+    return await execute(*args, **options)
+
+
+async def _aiosqlite_commit(guard: Guard, commit: Method, /) -> None:
+    if guard.refuses_commit is None:
+        await guard.connection.cursor()  # Any call finds it out.
+    await _commit(guard, commit)
 
 
 async def _asyncpg_execute(guard: Guard, execute: Method, /, query: str, *args: Any, **options: Any) -> Any:

@@ -109,6 +109,8 @@ def check_ended(place: Place) -> None:
 
 def needs_inspection(reason: str | None, *, abandoned: bool, retry_after_crash: bool) -> bool:
     """Whether a person must check what a dead job has done, before it runs again."""
+    if abandoned and reason not in (DeadReason.CANCELLED, DeadReason.TIMEOUT, DeadReason.ZOMBIE):
+        return True  # It has lost the writes of a step, which even a task that is safe to repeat would skip.
     return not retry_after_crash and (reason == DeadReason.ZOMBIE or abandoned)
 
 

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import logging
-import sys
 import threading
 from collections.abc import Container, Generator, Hashable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import cached_property
 from typing import TYPE_CHECKING, cast
 
-from acemq._util.inspection import class_names_of, has_sqlalchemy
+from acemq._util.inspection import has_sqlalchemy
 from acemq._util.object_parts import attributes_of
 from acemq._util.resources import (
     is_connection,
@@ -21,11 +20,11 @@ from acemq._util.resources import (
     is_stateless_client,
     shows_mysql_transaction,
 )
+from acemq.core.dependencies.busy_sqlite import may_be_busy
 from acemq.core.dependencies.overrides import OVERRIDES
-from acemq.core.dependencies.session_search import serves_threads
 from acemq.jobs.stores import JobStore
 from acemq.jobs.worker.driver_writes.run_writes import DriverWrites
-from acemq.jobs.worker.driver_writes.transactions import TRANSACTIONS
+from acemq.jobs.worker.driver_writes.transactions import is_seen_open
 from acemq.jobs.worker.leftovers import MAX_PARTS, DependencySnapshot, keeps_no_work
 from acemq.jobs.worker.workflow.step_inputs import inputs_of
 
@@ -40,7 +39,6 @@ _ATTRIBUTE_DEPTH = 4
 """This leads from a service through its unit of work and a repository to the session."""
 _MAX_ITEMS = 10
 """A longer collection among the arguments of a step is data, and has no connection."""
-_SQLITE_WITH_WAIT = (3, 52)
 _WARNED: set[str] = set()
 """Each task gets one warning about a driver's connection."""
 
@@ -93,7 +91,7 @@ class StepDependencies:
             each
             for each in self.yielded_connections()
             if any(_may_have_used(step, each) for step in self.failed_steps)
-            if not any(_may_have_used(step, each) for step in running) and _is_seen_open(each)
+            if not any(_may_have_used(step, each) for step in running) and is_seen_open(each)
         ]
 
     @property
@@ -162,7 +160,7 @@ class StepDependencies:
         """If the step has rolled back, a later transaction on its connection is not its own."""
         if step in self._unfinished and not step.started.calls:
             used = [each for each in self.yielded_connections() if _may_have_used(step, each)]
-            if all(self._is_idle(each) and not _is_seen_open(each) for each in used):
+            if all(self._is_idle(each) and not is_seen_open(each) for each in used):
                 self._unfinished.discard(step)
 
     def _warn_if_open(self, step: Step) -> None:
@@ -173,7 +171,7 @@ class StepDependencies:
             return
         given = [each for each in self.connections if is_driver_connection(each) and _is_given(each, step)]
         on_mysql = filter(shows_mysql_transaction, _with_attributes(self.yielded()))
-        is_open = any(self._is_idle(each) and _is_seen_open(each) for each in given)
+        is_open = any(self._is_idle(each) and not may_be_busy(each) and is_seen_open(each) for each in given)
         has_written = self._run.driver_writes is not None and step.name in self._run.driver_writes.open_steps
         if has_written or is_open or any(_is_given(each, step) for each in on_mysql):
             _WARNED.add(task)
@@ -236,16 +234,6 @@ def _with_attributes(level: Sequence[object]) -> Iterator[object]:
         yield from level
         owners = [each for each in level if not (is_connection(each) or keeps_no_work(each))]
         level = [each for owner in owners for each in attributes_of(owner)][:MAX_PARTS]
-
-
-def _is_seen_open(connection: object) -> bool:
-    """Newer SQLite answers only after the statement of another thread, and all threads stand still until then."""
-    if is_sqlite_connection(connection) and sys.modules["sqlite3"].sqlite_version_info >= _SQLITE_WITH_WAIT:
-        if "aiosqlite.Connection" in class_names_of(connection):
-            return connection in TRANSACTIONS
-        if serves_threads(connection):
-            return False
-    return bool(is_in_transaction(connection))
 
 
 def _may_have_used(step: Step, connection: object) -> bool:

@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from acemq._util.resources import shows_transaction
 from acemq.jobs.worker.driver_writes.listeners import listen_to
-from acemq.jobs.worker.driver_writes.transactions import TRANSACTIONS, DriverTransaction
+from acemq.jobs.worker.driver_writes.transactions import TRANSACTIONS, DriverTransaction, is_seen_open
 
 if TYPE_CHECKING:
     from acemq.jobs.worker.workflow.steps import Step
@@ -55,9 +53,6 @@ class ConnectionWrites:
 
     @property
     def _is_still_open(self) -> bool:
-        """The status of a closed connection stays as it was, and each driver has its own word for "closed"."""
-        get = partial(getattr, self._connection)
-        is_closed = (
-            get("closed", False) or get("is_closed", bool)() or not (get("open", True) and get("connected", True))
-        )
-        return not is_closed and shows_transaction(self._connection)
+        """The drivers of PostgreSQL still show a transaction after their close."""
+        is_closed = getattr(self._connection, "closed", False) or getattr(self._connection, "is_closed", bool)()
+        return not is_closed and is_seen_open(self._connection)

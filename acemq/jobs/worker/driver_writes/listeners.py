@@ -42,6 +42,7 @@ def _listening_class(base: Any, names: frozenset[str]) -> type:
     else:
         call = _mysql_call if is_async(base.rollback) else _mysql_call_sync
         wrappers = {name: partial(call, name) for name in ("autocommit", "begin", "commit", "query", "rollback")}
+        wrappers["close"] = partial(_mysql_call_sync, "rollback")
     return wrapping_subclass(base, wrappers, MARK)
 
 
@@ -104,14 +105,14 @@ def _aiosqlite_execute(connection: Any, execute: Method, /, function: Method, *a
     """The connection's own thread makes the call, also after a cancellation."""
 
     def noted() -> Any:
-        with noting(connection, args[0] if args else name) as statement:
+        with noting(connection, args[0] if args else name.replace("close", "rollback")) as statement:
             result = function(*args, **options)
             if getattr(result, "description", ()) is None:  # The rows of `RETURNING` are not counted yet.
                 statement.has_changed_rows = result.rowcount != 0
             return result
 
     name = getattr(function, "__name__", "")
-    if "execute" not in name and name not in ("commit", "rollback"):
+    if "execute" not in name and name not in ("close", "commit", "rollback"):
         return execute(function, *args, **options)
     return execute(copy_context().run, noted)
 

@@ -11,7 +11,9 @@ from weakref import WeakKeyDictionary
 
 from acemq._drivers.sql.write_statements import is_write, writes_only_to
 from acemq._util.aio.started_work import STARTED_WORK, StartedWork
+from acemq._util.inspection import class_names_of
 from acemq._util.resources import shows_transaction
+from acemq.core.dependencies.busy_sqlite import has_write_lock, may_be_busy
 
 _MAX_TEXT = 4000
 _MAX_TEMPORARY_TABLES = 100
@@ -60,7 +62,9 @@ def noting(connection: object, text: object = "") -> Generator[DriverStatement]:
     try:
         yield (statement := DriverStatement(text))
     except Exception:
-        if not shows_transaction(connection):
+        if shows_transaction(connection):
+            _transaction_of(connection)  # A write that fails keeps its lock.
+        else:
             _end_transaction(connection, is_committed=False)
         raise
     text = normalized(statement.text)
@@ -75,6 +79,15 @@ def noting(connection: object, text: object = "") -> Generator[DriverStatement]:
         _transaction_of(connection).note_savepoint(*savepoint.groups())
     elif _has_written(connection, text, has_changed_rows=statement.has_changed_rows):
         _transaction_of(connection).note_write()
+    else:
+        _transaction_of(connection)
+
+
+def is_seen_open(connection: object) -> bool:
+    """Only its own thread may ask aiosqlite. During a statement, the question would stop all threads."""
+    if "aiosqlite.Connection" in class_names_of(connection):
+        return connection in TRANSACTIONS
+    return has_write_lock(connection) if may_be_busy(connection) else shows_transaction(connection)
 
 
 def _has_written(connection: object, text: str, *, has_changed_rows: bool | None) -> bool:

@@ -1,0 +1,35 @@
+"""Asks a connection of sqlite3 on which another thread may run a statement.
+
+In newer SQLite, `in_transaction` waits for that statement while it holds the GIL. If the statement calls a function
+in Python, the process stands still for ever.
+"""
+
+from __future__ import annotations
+
+import sys
+from contextlib import closing, suppress
+from typing import Any
+
+from acemq._util.resources import is_sqlite_connection
+from acemq.core.dependencies.session_search import serves_threads
+
+_FIRST_VERSION_THAT_WAITS = (3, 52)
+
+
+def may_be_busy(connection: object) -> bool:
+    waits = is_sqlite_connection(connection) and sys.modules["sqlite3"].sqlite_version_info >= _FIRST_VERSION_THAT_WAITS
+    return waits and serves_threads(connection)
+
+
+def has_write_lock(connection: Any) -> bool:
+    """A backup waits without the GIL, and is refused while its source writes. It does not see attached databases."""
+
+    def stop(status: int, *_: int) -> None:
+        statuses.append(status)
+        raise InterruptedError
+
+    driver = sys.modules["sqlite3"]
+    statuses: list[int] = []
+    with suppress(InterruptedError, driver.Error), closing(driver.connect(":memory:")) as target:
+        connection.backup(target, pages=1, progress=stop)
+    return driver.SQLITE_BUSY in statuses
