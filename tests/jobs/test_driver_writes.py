@@ -19,9 +19,12 @@ import pytest
 from psycopg2.extras import RealDictConnection
 from sqlalchemy import make_url
 
-from acemq import Depends, JobContext, Jobs, MemoryJobStore, RetryPolicy
-from acemq.core.dependencies.left_connections import may_have_writes
+from acemq import DbJobStore, Depends, JobContext, Jobs, MemoryJobStore, RedisJobStore, RetryPolicy
+from acemq._util.aio.started_work import STARTED_WORK, StartedWork
+from acemq.core.dependencies.left_connections import commit_refused, may_have_writes
 from acemq.jobs.worker import late_steps, step_dependencies
+from acemq.jobs.worker.driver_writes.listeners import listen_to
+from acemq.jobs.worker.driver_writes.transactions import is_seen_open
 from tests.jobs.cluster import end_of
 from tests.waiting import LIMIT_SECONDS
 
@@ -461,3 +464,67 @@ def test_the_check_for_writes_awaits_the_statement_of_another_thread():
         was_too_early = may_have_writes(connection)
         thread.join()
     assert not was_too_early
+
+
+@pytest.mark.parametrize("driver", ["aiosqlite"])
+@pytest.mark.parametrize(("after", "expected"), [([], LOST), (["commit"], BOOKED)], ids=str)
+async def test_the_close_of_a_cursor_is_no_rollback(books, after, expected):
+    async def book(connection):
+        await (await connection.execute(DEBIT)).close()
+
+    async def handler(job: JobContext, connection=Depends(books.database)):
+        await job.step("book", book, connection)
+        await execute(connection, *after)
+        books.fail_once()
+
+    assert await books.run(handler) == expected
+
+
+@pytest.mark.parametrize("driver", ["aiosqlite", "sqlite3"])
+async def test_a_read_lock_from_before_the_first_step_is_seen(books):
+    async with AsyncExitStack() as stack:
+        await execute(connection := await books.open(stack), "BEGIN", READ)
+        listen_to(connection)
+        assert is_seen_open(connection)
+
+
+@pytest.mark.parametrize("driver", ["sqlite3"])
+def test_writes_count_in_an_attached_database_but_not_on_another_connection(books):
+    with closing(sqlite3.connect(":memory:", check_same_thread=False)) as writer, closing(books.connect()) as idle:
+        writer.executescript(f"ATTACH '{books.url}' AS books; BEGIN; {DEBIT}")
+        assert may_have_writes(writer)
+        writer.executescript("BEGIN EXCLUSIVE")
+        assert not may_have_writes(idle)
+
+
+async def test_a_guard_keeps_a_cancelled_rollback_in_the_queue_of_aiosqlite():
+    async with aiosqlite.connect(":memory:") as connection:
+        await connection.execute("BEGIN")
+        token = STARTED_WORK.set(work := StartedWork(None))
+        with commit_refused(connection, [work]), suppress(TimeoutError):
+            async with asyncio.timeout(0):
+                await connection.rollback()
+        STARTED_WORK.reset(token)
+        await connection.cursor()
+        assert not connection.in_transaction
+
+
+@pytest.mark.parametrize("driver", ["aiosqlite"])
+@pytest.mark.parametrize("store", ["redis", "sql"])
+async def test_a_job_that_is_safe_to_repeat_needs_an_inspection_if_a_cancel_drops_its_writes(books, store, request):
+    url = request.getfixturevalue("redis_url" if store == "redis" else "postgres_url")
+    jobs = Jobs(RedisJobStore(url) if store == "redis" else DbJobStore(url, create_schema=True))
+    has_booked = asyncio.Event()
+
+    @jobs.task("t", retry_after_crash=True)
+    async def task(job: JobContext, connection=Depends(books.database)):
+        await job.step("book", execute, connection, DEBIT)
+        has_booked.set()
+        await asyncio.Event().wait()
+
+    async with jobs, jobs.work("default"):
+        handle = await task.enqueue()
+        await has_booked.wait()
+        await handle.cancel()
+        await end_of(handle)
+        assert (await jobs.dead.requeue(handle.id, by="test")).skipped == {"needs_inspection": 1}

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Generator
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import cache, partial
+from functools import cache, partial, wraps
 from typing import Any, TypeAlias, cast
 from weakref import WeakKeyDictionary
 
@@ -114,12 +114,9 @@ def _note_writes(guard: Guard) -> None:
         guard.refuses_commit = shows_transaction(guard.connection)
 
 
-async def _aiosqlite_execute(guard: Guard, execute: Method, /, *args: Any, **options: Any) -> Any:
+def _aiosqlite_execute(guard: Guard, execute: Method, /, function: Method, *args: Any, **options: Any) -> Any:
     """The connection's own thread asks. During a statement, the question of another would stop all threads."""
-    if guard.refuses_commit is None:
-        is_open = await execute(shows_transaction, guard.connection)
-        guard.refuses_commit = is_open if guard.refuses_commit is None else guard.refuses_commit
-    return await execute(*args, **options)
+    return execute(wraps(function)(partial(_use, guard, function)), *args, **options)
 
 
 async def _aiosqlite_commit(guard: Guard, commit: Method, /) -> None:

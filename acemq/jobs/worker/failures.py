@@ -27,6 +27,7 @@ from acemq.errors import (
 )
 from acemq.jobs.context import CancelReason
 from acemq.jobs.limits import ERROR_LIMIT, JOB_RETRY, LONGEST_DELAY, TRACEBACK_LIMIT, cut
+from acemq.jobs.stores.rules import needs_inspection
 from acemq.jobs.task import Task
 from acemq.jobs.values import (
     Bury,
@@ -174,7 +175,11 @@ def after_lost_writes(outcome: JobOutcome, step: str, task: Task[..., object]) -
         failure = replace(own, text=cut(f"{cut(own.text, ERROR_LIMIT // 2)}; {text}", ERROR_LIMIT))
     else:
         failure = describe(task, "fatal", text)
-    if isinstance(outcome, Bury) and outcome.reason is not DeadReason.UNREADABLE:  # Another build would run that.
+    if (
+        isinstance(outcome, Bury)
+        and outcome.reason is not DeadReason.UNREADABLE  # Another build would run that.
+        and needs_inspection(outcome.reason, abandoned=True, retry_after_crash=task.defaults.retry_after_crash)
+    ):
         return replace(outcome, failure=failure, abandoned=True)
     return Bury(job=outcome.job, reason=DeadReason.FATAL, failure=failure, abandoned=True)
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import inspect
 import logging
-import sys
 import threading
 from collections.abc import Awaitable, Callable, Generator, Mapping, Sequence
 from contextlib import contextmanager, suppress
@@ -18,7 +17,6 @@ from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, cast
 from acemq._util.aio import shield_from_anyio, shielded, start_eagerly
 from acemq._util.aio.run_scope import run_scope
 from acemq._util.aio.started_work import STARTED_WORK, StartedWork
-from acemq._util.inspection import has_sqlalchemy
 from acemq.core.ack import Ack
 from acemq.core.clock import Timer, sleep
 from acemq.core.dependencies import is_success
@@ -46,13 +44,12 @@ from acemq.jobs.worker.children.context import refuse_steps
 from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.dependency_results import read_dependency_results
-from acemq.jobs.worker.driver_writes.on_psycopg2 import is_psycopg2, listen_to_cursors
 from acemq.jobs.worker.end_in_transaction import EndInTransaction
 from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned, GivenUp, decide, is_sure_retry, with_failed_steps
 from acemq.jobs.worker.idempotency_claim import ClaimOfJob
 from acemq.jobs.worker.late_steps import LateSteps
 from acemq.jobs.worker.plain_context import PlainContext
-from acemq.jobs.worker.step_dependencies import connections_in
+from acemq.jobs.worker.step_dependencies import call_with_listeners
 from acemq.jobs.worker.versions import take_over
 from acemq.jobs.worker.workflow.branches import HANDLER_CALL, Branches, Suspended, is_suspension, note_branch
 from acemq.jobs.worker.workflow.workflow import Workflow
@@ -375,7 +372,7 @@ class JobRun:
             self.dependencies = values
             try:
                 value = await dependencies.run(
-                    partial(_guarded, task, values, self._call_async), first, values, self._succeeded
+                    partial(call_with_listeners, task, values, self._call_async), first, values, self._succeeded
                 )
             finally:
                 self._is_rolling_back = False  # A middleware may go on.
@@ -389,7 +386,7 @@ class JobRun:
             value = await self._call_in_thread(partial(self._call_plain, context, *first))
         else:
             self.dependencies = values = [context]
-            call = partial(_guarded, task, values, self._call_plain, context)
+            call = partial(call_with_listeners, task, values, self._call_plain, context)
             loop = self._worker.loop
             run = partial(dependencies.run_in_thread, call, first, values, self._succeeded, loop)
             value = await self._call_in_thread(run)
@@ -606,18 +603,3 @@ class JobRun:
 
     def lease_lost_error(self) -> LeaseLostError:
         return LeaseLostError(f"job {self.job.job.id}", self.job.job.fence)
-
-
-def _guarded(
-    task: Task[..., Any], values: list[object], call: Callable[..., object], /, *first: object, **dependencies: object
-) -> object:
-    """Call a handler. By now, `values` has all of its dependencies, and theirs."""
-    if has_sqlalchemy():
-        from acemq.jobs.worker.sessions import guard_writes
-
-        # Only steps need the sessions of repositories.
-        guard_writes(connections_in(values) if task.arguments.takes_context else values)
-    if task.arguments.takes_context and "psycopg2" in sys.modules:  # The handler may make the cursors of its steps.
-        for connection in filter(is_psycopg2, connections_in(values)):
-            listen_to_cursors(connection)
-    return call(*first, **dependencies)

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import logging
+import sys
 import threading
-from collections.abc import Container, Generator, Hashable, Iterator, Sequence
+from collections.abc import Callable, Container, Generator, Hashable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import cached_property
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from acemq._util.inspection import has_sqlalchemy
 from acemq._util.object_parts import attributes_of
@@ -23,6 +24,8 @@ from acemq._util.resources import (
 from acemq.core.dependencies.busy_sqlite import may_be_busy
 from acemq.core.dependencies.overrides import OVERRIDES
 from acemq.jobs.stores import JobStore
+from acemq.jobs.task import Task
+from acemq.jobs.worker.driver_writes.on_psycopg2 import is_psycopg2, listen_to_cursors
 from acemq.jobs.worker.driver_writes.run_writes import DriverWrites
 from acemq.jobs.worker.driver_writes.transactions import is_seen_open
 from acemq.jobs.worker.leftovers import MAX_PARTS, DependencySnapshot, keeps_no_work
@@ -214,6 +217,21 @@ class StepDependencies:
                 failed.name,
                 running[0].name,
             )
+
+
+def call_with_listeners(
+    task: Task[..., Any], values: list[object], call: Callable[..., object], /, *first: object, **dependencies: object
+) -> object:
+    """Call a handler. By now, `values` has all of its dependencies, and theirs."""
+    if has_sqlalchemy():
+        from acemq.jobs.worker.sessions import guard_writes
+
+        # Only steps need the sessions of repositories.
+        guard_writes(connections_in(values) if task.arguments.takes_context else values)
+    if task.arguments.takes_context and "psycopg2" in sys.modules:  # The handler may make the cursors of its steps.
+        for connection in filter(is_psycopg2, connections_in(values)):
+            listen_to_cursors(connection)
+    return call(*first, **dependencies)
 
 
 def _inputs_of(step: Step) -> list[object]:

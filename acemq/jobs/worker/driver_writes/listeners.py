@@ -13,7 +13,7 @@ from typing import Any, cast
 from acemq._util.inspection import class_names_of, is_async
 from acemq._util.subclasses import Method, wrapping_subclass
 from acemq.core.dependencies.connection_guards import Exchange
-from acemq.jobs.worker.driver_writes.transactions import normalized, noting
+from acemq.jobs.worker.driver_writes.transactions import HEARD_AIOSQLITE, normalized, noting
 
 MARK = "is_followed_by_acemq"
 _ROW_READERS = ("_read_gen", "_read_row_gen", "_stream_fetchone_gen")
@@ -38,7 +38,7 @@ def _listening_class(base: Any, names: frozenset[str]) -> type:
         wrappers = dict.fromkeys(("execute", "_execute", "_executemany"), _asyncpg_execute)
         wrappers |= dict.fromkeys(("copy_records_to_table", "copy_to_table"), _asyncpg_copy)
     elif "aiosqlite.Connection" in names:
-        wrappers = {"_execute": _aiosqlite_execute}
+        wrappers = {"_execute": _aiosqlite_execute, "close": _aiosqlite_close}
     else:
         call = _mysql_call if is_async(base.rollback) else _mysql_call_sync
         wrappers = {name: partial(call, name) for name in ("autocommit", "begin", "commit", "query", "rollback")}
@@ -105,16 +105,22 @@ def _aiosqlite_execute(connection: Any, execute: Method, /, function: Method, *a
     """The connection's own thread makes the call, also after a cancellation."""
 
     def noted() -> Any:
-        with noting(connection, args[0] if args else name.replace("close", "rollback")) as statement:
+        with noting(connection, args[0] if args else name) as statement:
             result = function(*args, **options)
             if getattr(result, "description", ()) is None:  # The rows of `RETURNING` are not counted yet.
                 statement.has_changed_rows = result.rowcount != 0
             return result
 
     name = getattr(function, "__name__", "")
-    if "execute" not in name and name not in ("close", "commit", "rollback"):
+    if "execute" not in name and name not in ("commit", "rollback"):
         return execute(function, *args, **options)
+    HEARD_AIOSQLITE.add(connection)
     return execute(copy_context().run, noted)
+
+
+async def _aiosqlite_close(connection: object, close: Method, /) -> None:
+    with noting(connection, "ROLLBACK"):
+        await close()
 
 
 async def _mysql_call(name: str, connection: object, method: Method, /, *args: Any, **options: Any) -> Any:

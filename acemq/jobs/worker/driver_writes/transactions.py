@@ -7,13 +7,12 @@ from collections import deque
 from collections.abc import Generator
 from contextlib import contextmanager
 from dataclasses import dataclass
-from weakref import WeakKeyDictionary
+from weakref import WeakKeyDictionary, WeakSet
 
 from acemq._drivers.sql.write_statements import is_write, writes_only_to
 from acemq._util.aio.started_work import STARTED_WORK, StartedWork
-from acemq._util.inspection import class_names_of
 from acemq._util.resources import shows_transaction
-from acemq.core.dependencies.busy_sqlite import has_write_lock, may_be_busy
+from acemq.core.dependencies.busy_sqlite import wait_for_statement
 
 _MAX_TEXT = 4000
 _MAX_TEMPORARY_TABLES = 100
@@ -46,6 +45,8 @@ class DriverTransaction:
 
 TRANSACTIONS: WeakKeyDictionary[object, DriverTransaction] = WeakKeyDictionary()
 """The open transaction of each connection that acemq listens to."""
+HEARD_AIOSQLITE: WeakSet[object] = WeakSet()
+"""Before its first noted statement, a connection may be in a transaction that `TRANSACTIONS` lacks."""
 _TEMPORARY_TABLES: WeakKeyDictionary[object, deque[str]] = WeakKeyDictionary()
 
 
@@ -85,9 +86,10 @@ def noting(connection: object, text: object = "") -> Generator[DriverStatement]:
 
 def is_seen_open(connection: object) -> bool:
     """Only its own thread may ask aiosqlite. During a statement, the question would stop all threads."""
-    if "aiosqlite.Connection" in class_names_of(connection):
+    if connection in HEARD_AIOSQLITE:
         return connection in TRANSACTIONS
-    return has_write_lock(connection) if may_be_busy(connection) else shows_transaction(connection)
+    wait_for_statement(connection)
+    return shows_transaction(connection)
 
 
 def _has_written(connection: object, text: str, *, has_changed_rows: bool | None) -> bool:

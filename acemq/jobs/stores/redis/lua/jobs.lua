@@ -214,7 +214,8 @@ end
 
 -- Follows `acemq.jobs.stores.rules`. Such a job keeps its claim, as its work may be half done or still under way.
 local function needs_inspection(job)
-  return job.state == 'dead' and (job.reason == 'zombie' or job.abandoned) and not job.retry_after_crash
+  local is_crash = job.reason == 'cancelled' or job.reason == 'timeout' or job.reason == 'zombie'
+  return job.state == 'dead' and (job.reason == 'zombie' or job.abandoned) and not (is_crash and job.retry_after_crash)
 end
 
 local function release_claim(job)
