@@ -528,3 +528,21 @@ async def test_a_job_that_is_safe_to_repeat_needs_an_inspection_if_a_cancel_drop
         await handle.cancel()
         await end_of(handle)
         assert (await jobs.dead.requeue(handle.id, by="test")).skipped == {"needs_inspection": 1}
+
+
+@pytest.mark.parametrize(
+    ("before", "running", "is_open"),
+    [("", "INSERT INTO t SELECT wait()", True), ("BEGIN", "SELECT wait()", True), ("", "SELECT wait()", False)],
+)
+async def test_a_transaction_of_aiosqlite_is_seen_during_its_first_noted_statement(before, running, is_open):
+    has_begun, may_end = threading.Event(), threading.Event()
+    async with aiosqlite.connect(":memory:") as connection:
+        await connection.create_function("wait", 0, lambda: has_begun.set() or may_end.wait(LIMIT_SECONDS))
+        await connection.executescript(f"CREATE TABLE t (k); {before}")
+        listen_to(connection)
+        statement = asyncio.create_task(execute(connection, running))
+        await asyncio.to_thread(has_begun.wait, LIMIT_SECONDS)
+        was_seen = is_seen_open(connection)
+        may_end.set()
+        await statement
+    assert was_seen == is_open

@@ -49,8 +49,9 @@ def Depends(dependency: Callable[..., Any] | None = None, *, use_cache: bool = T
     its waits for the handler. The same holds for a connection that is neither a dependency nor an attribute of one,
     that another running handler has too, or that acemq sees others use. Threads that keep one connection keep all.
 
-    After a failure, acemq may ask a yielded connection for its status, or roll it back, without your locks. So do not
-    share it with threads outside of handlers. From SQLite 3.53, their SQL functions in Python could then deadlock.
+    If a handler, step or thread fails, acemq may ask a yielded connection for its status, or roll it back, without
+    your locks. So do not share it with threads outside of handlers. From SQLite 3.52, their SQL functions in Python
+    could then deadlock.
 
     Await all threads and tasks before you return or use their session, also after a timeout. A success waits only for
     threads that were given the session itself. If one of them then raises or outlasts the wait, and the session may

@@ -13,7 +13,7 @@ from typing import Any, cast
 from acemq._util.inspection import class_names_of, is_async
 from acemq._util.subclasses import Method, wrapping_subclass
 from acemq.core.dependencies.connection_guards import Exchange
-from acemq.jobs.worker.driver_writes.transactions import HEARD_AIOSQLITE, normalized, noting
+from acemq.jobs.worker.driver_writes.transactions import HEARD_AIOSQLITE, normalized, note_begin, noting
 
 MARK = "is_followed_by_acemq"
 _ROW_READERS = ("_read_gen", "_read_row_gen", "_stream_fetchone_gen")
@@ -106,6 +106,7 @@ def _aiosqlite_execute(connection: Any, execute: Method, /, function: Method, *a
 
     def noted() -> Any:
         with noting(connection, args[0] if args else name) as statement:
+            note_begin(connection, statement.text)
             result = function(*args, **options)
             if getattr(result, "description", ()) is None:  # The rows of `RETURNING` are not counted yet.
                 statement.has_changed_rows = result.rowcount != 0

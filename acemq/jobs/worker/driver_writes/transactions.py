@@ -84,6 +84,12 @@ def noting(connection: object, text: object = "") -> Generator[DriverStatement]:
         _transaction_of(connection)
 
 
+def note_begin(connection: object, text: object) -> None:
+    """A statement of aiosqlite goes on after a timeout, so its step may fail before its end is noted."""
+    if shows_transaction(connection) or (text := normalized(text)).startswith("BEGIN") or is_write(text):
+        _transaction_of(connection)
+
+
 def is_seen_open(connection: object) -> bool:
     """Only its own thread may ask aiosqlite. During a statement, the question would stop all threads."""
     if connection in HEARD_AIOSQLITE:
