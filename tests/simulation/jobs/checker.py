@@ -552,7 +552,7 @@ def stops_are_orderly(scenario, history):
     """A stop gives handlers their time, keeps its limit, and leaves no task. No error escapes from acemq.
 
     jobs.md: "A stopping worker cancels running jobs 5 s before its time limit."
-    jobs.md: "Give a worker for jobs 5 s beyond its limit"
+    jobs.md: "Give a worker 5 s beyond its limit"
     """
     yield from history.errors
     yield from history.leftovers
