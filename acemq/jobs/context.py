@@ -266,8 +266,8 @@ class JobContext:
         Commit inside the step. If acemq sees an unfinished run drop a recorded step's writes, the job is dead. That is
         only a safety net. It misses crashes, SQL functions, and connections that no dependency has yielded. On a
         driver's own connection it also misses procedures, tracers' proxies, psycopg2's `cursor(cursor_factory=…)`,
-        asyncpg's `prepare()`, some `RETURNING` clauses, and all writes with the `sqlite3` module. For those it only
-        warns, and from SQLite 3.52 not with `check_same_thread=False`.
+        asyncpg's `prepare()`, some `RETURNING` clauses, and all writes with the `sqlite3` module. Some of these cause
+        a warning. From SQLite 3.52, a connection with `check_same_thread=False` causes none.
 
         Steps may run side by side. If one fails, `asyncio.gather` lets the others end, but a `TaskGroup` cancels them,
         and the next attempt repeats them. On SQLite, run no step inside your own write transaction. An edit of the

@@ -451,11 +451,11 @@ async def test_the_loop_does_not_ask_aiosqlite_before_it_refuses_a_commit(books,
     assert threading.get_ident() not in askers
 
 
-@pytest.mark.skipif(sqlite3.sqlite_version_info < (3, 53), reason="older versions answer at once")
-def test_the_check_for_writes_awaits_the_statement_of_another_thread():
+def test_the_check_for_writes_awaits_the_statement_of_another_thread(monkeypatch):
     class Connection(sqlite3.Connection):
         in_transaction = property(lambda _: not has_ended.is_set())  # The real one would freeze the tests.
 
+    monkeypatch.setattr(sqlite3, "sqlite_version_info", (3, 53, 0))
     has_begun, has_ended = threading.Event(), threading.Event()
     with closing(sqlite3.connect(":memory:", factory=Connection, check_same_thread=False)) as connection:
         connection.create_function("slow", 0, lambda: has_begun.set() or time.sleep(0.2) or has_ended.set())
@@ -546,3 +546,9 @@ async def test_a_transaction_of_aiosqlite_is_seen_during_its_first_noted_stateme
         may_end.set()
         await statement
     assert was_seen == is_open
+
+
+@pytest.mark.parametrize("driver", ["aiosqlite", "psycopg"])
+async def test_nested_savepoints_may_have_one_name(books):
+    after = ["SAVEPOINT one", "SAVEPOINT one", "RELEASE one", "ROLLBACK TO one", "commit"]
+    assert await books.fail_after(after=after) == BOOKED

@@ -20,7 +20,7 @@ class ConnectionWrites:
         self._open: dict[Step, DriverTransaction] = {}
         self._has_handler_ended = False
 
-    def note_start(self, step: Step) -> None:
+    def listen(self) -> None:
         listen_to(self._connection)
 
     def note_return(self, step: Step) -> bool:

@@ -61,7 +61,7 @@ class Psycopg2Writes(ConnectionWrites):
         self._ids: dict[DriverTransaction, int] = {}
         self._options: dict[str, object] = {}
 
-    def note_start(self, step: Step) -> None:
+    def listen(self) -> None:
         listen_to_cursors(self._connection)
 
     def _transaction_of(self, step: Step) -> DriverTransaction | None:

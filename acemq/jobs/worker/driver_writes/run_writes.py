@@ -24,7 +24,7 @@ class DriverWrites:
     @contextmanager
     def watching(self, step: Step) -> Generator[None]:
         for each in self._connections:
-            each.note_start(step)
+            each.listen()
         try:
             yield
         except asyncio.CancelledError:

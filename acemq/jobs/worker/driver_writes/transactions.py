@@ -25,7 +25,8 @@ class DriverTransaction:
         self.is_committed = self.has_ended = False
         self.writers: WeakKeyDictionary[StartedWork, int] = WeakKeyDictionary()
         """The handlers and steps that have written, each with the number of savepoints before its first write."""
-        self._savepoints: dict[str, int] = {}
+        self._savepoints: dict[str, list[int]] = {}
+        """The numbers of the savepoints with each name, as nested ones may share it."""
         self._savepoint_count = 0
 
     def note_write(self) -> None:
@@ -34,12 +35,14 @@ class DriverTransaction:
                 self.writers.setdefault(each, self._savepoint_count)
 
     def note_savepoint(self, verb: str, name: str) -> None:
+        numbers = self._savepoints.setdefault(name, [])
         if verb == "SAVEPOINT":
-            self._savepoints[name] = self._savepoint_count = self._savepoint_count + 1
+            self._savepoint_count += 1
+            numbers.append(self._savepoint_count)
         elif verb == "RELEASE":
-            self._savepoints.pop(name, None)
+            del numbers[-1:]
         else:
-            savepoint = self._savepoints.get(name, 0)
+            savepoint = numbers[-1] if numbers else 0
             self.writers = WeakKeyDictionary({work: count for work, count in self.writers.items() if count < savepoint})
 
 
