@@ -47,6 +47,10 @@ def is_sqlite_connection(value: object) -> bool:
     return _kind_of(value) in ("aiosqlite.Connection", "sqlite3.Connection")
 
 
+def is_aiosqlite_connection(value: object) -> bool:
+    return _kind_of(value) == "aiosqlite.Connection"
+
+
 def is_in_transaction(connection: object) -> bool | None:
     """Returns `None` if the connection cannot tell. SQLite's drivers block while another thread runs a statement."""
     try:

@@ -5,7 +5,6 @@ import inspect
 import io
 import sqlite3
 import threading
-import time
 from contextlib import AsyncExitStack, closing, suppress
 from types import SimpleNamespace
 
@@ -64,13 +63,13 @@ class Books:
 
     def connect(self):
         if "sqlite" in self._driver:
-            return sqlite3.connect(self.url, check_same_thread=False)
+            return sqlite3.connect(self.url, check_same_thread="default" in self._driver)
         if "my" in self._driver:
             return pymysql.connect(**self._options)
         return (psycopg2 if self._driver == "psycopg2" else psycopg).connect(self.url)
 
     async def open(self, stack):
-        if self._driver in (*PLAIN, "sqlite3"):
+        if self._driver in (*PLAIN, "sqlite3", "default sqlite3"):
             return stack.enter_context(closing(self.connect()))
         if self._driver == "aiosqlite":
             return await stack.enter_async_context(aiosqlite.connect(self.url))
@@ -451,19 +450,18 @@ async def test_the_loop_does_not_ask_aiosqlite_before_it_refuses_a_commit(books,
     assert threading.get_ident() not in askers
 
 
-def test_the_check_for_writes_awaits_the_statement_of_another_thread(monkeypatch):
+@pytest.mark.parametrize("check", [may_have_writes, is_seen_open])
+def test_a_shared_connection_never_gets_the_question_that_holds_the_gil(monkeypatch, check):
     class Connection(sqlite3.Connection):
-        in_transaction = property(lambda _: not has_ended.is_set())  # The real one would freeze the tests.
+        in_transaction = property(lambda self: asked.append(self))
 
+    asked = []
     monkeypatch.setattr(sqlite3, "sqlite_version_info", (3, 53, 0))
-    has_begun, has_ended = threading.Event(), threading.Event()
     with closing(sqlite3.connect(":memory:", factory=Connection, check_same_thread=False)) as connection:
-        connection.create_function("slow", 0, lambda: has_begun.set() or time.sleep(0.2) or has_ended.set())
-        (thread := threading.Thread(target=connection.execute, args=["SELECT slow()"])).start()
-        has_begun.wait()
-        was_too_early = may_have_writes(connection)
-        thread.join()
-    assert not was_too_early
+        assert not check(connection)
+        connection.executescript("BEGIN; CREATE TABLE notes (text)")
+        assert check(connection)
+    assert not asked
 
 
 @pytest.mark.parametrize("driver", ["aiosqlite"])
@@ -480,21 +478,26 @@ async def test_the_close_of_a_cursor_is_no_rollback(books, after, expected):
     assert await books.run(handler) == expected
 
 
-@pytest.mark.parametrize("driver", ["aiosqlite", "sqlite3"])
-async def test_a_read_lock_from_before_the_first_step_is_seen(books):
-    async with AsyncExitStack() as stack:
-        await execute(connection := await books.open(stack), "BEGIN", READ)
-        listen_to(connection)
+@pytest.mark.parametrize("driver", ["aiosqlite", "default sqlite3"])
+async def test_a_read_lock_from_before_the_first_step_is_seen(books, askers):
+    async def handler(job: JobContext, connection=Depends(books.database)):
+        assert not is_seen_open(connection)
+        await execute(connection, "BEGIN", READ)
         assert is_seen_open(connection)
+
+    assert await books.run(handler) == ("succeeded", [])
+    assert threading.get_ident() not in askers
 
 
 @pytest.mark.parametrize("driver", ["sqlite3"])
-def test_writes_count_in_an_attached_database_but_not_on_another_connection(books):
-    with closing(sqlite3.connect(":memory:", check_same_thread=False)) as writer, closing(books.connect()) as idle:
-        writer.executescript(f"ATTACH '{books.url}' AS books; BEGIN; {DEBIT}")
-        assert may_have_writes(writer)
-        writer.executescript("BEGIN EXCLUSIVE")
-        assert not may_have_writes(idle)
+@pytest.mark.parametrize(("version", "sees_attached"), [((3, 51, 0), True), ((3, 53, 0), False)])
+def test_only_the_writes_of_the_connection_itself_count(books, monkeypatch, version, sees_attached):
+    monkeypatch.setattr(sqlite3, "sqlite_version_info", version)
+    with closing(books.connect()) as writer, closing(books.connect()) as idle:
+        writer.execute(DEBIT)
+        assert (may_have_writes(writer), may_have_writes(idle)) == (True, False)
+        writer.executescript("ATTACH ':memory:' AS other; BEGIN; CREATE TABLE other.notes (text)")
+        assert may_have_writes(writer) == sees_attached
 
 
 async def test_a_guard_keeps_a_cancelled_rollback_in_the_queue_of_aiosqlite():
@@ -552,3 +555,36 @@ async def test_a_transaction_of_aiosqlite_is_seen_during_its_first_noted_stateme
 async def test_nested_savepoints_may_have_one_name(books):
     after = ["SAVEPOINT one", "SAVEPOINT one", "RELEASE one", "ROLLBACK TO one", "commit"]
     assert await books.fail_after(after=after) == BOOKED
+
+
+@pytest.mark.parametrize("driver", ["sqlite3"])
+async def test_a_slow_answer_of_sqlite3_delays_the_cleanup_but_not_the_loop(books, monkeypatch):
+    class Connection(sqlite3.Connection):
+        def backup(self, *_, **__):
+            was_asked.set()
+            events.append("answer" if may_answer.wait(LIMIT_SECONDS) else "blocked")
+
+    def database():
+        with closing(sqlite3.connect(books.url, factory=Connection, check_same_thread=False)) as connection:
+            try:
+                yield connection
+            finally:
+                events.append("cleanup")
+
+    async def book(connection):
+        await has_begun.wait()
+        books.fail_once()
+
+    async def pay():
+        has_begun.set()
+        await asyncio.to_thread(was_asked.wait, LIMIT_SECONDS)
+        asyncio.get_running_loop().call_later(0.1, may_answer.set)
+
+    async def handler(job: JobContext, connection=Depends(database)):
+        await asyncio.gather(job.step("book", book, connection), job.step("pay", pay))
+
+    events, has_begun, was_asked, may_answer = [], asyncio.Event(), threading.Event(), threading.Event()
+    monkeypatch.setattr(sqlite3, "sqlite_version_info", (3, 53, 0))
+    monkeypatch.setattr(late_steps, "_LOOK_SECONDS", 0.01)
+    await books.run(handler)
+    assert events[:2] == ["answer", "cleanup"]

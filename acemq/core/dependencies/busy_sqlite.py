@@ -1,7 +1,7 @@
-"""Waits for a connection of sqlite3 on which another thread may run a statement.
+"""Asks a connection of sqlite3 on which another thread may run a statement.
 
 In newer SQLite, `in_transaction` waits for that statement while it holds the GIL. If the statement calls a function
-in Python, the process stands still for ever.
+in Python, the process stands still for ever. So such a connection never gets that question.
 """
 
 from __future__ import annotations
@@ -21,9 +21,18 @@ def may_be_busy(connection: object) -> bool:
     return waits and serves_threads(connection)
 
 
-def wait_for_statement(connection: Any) -> None:
-    """A backup waits without the GIL. That of an unknown database then fails, before it needs a lock on a file."""
-    if may_be_busy(connection):
-        driver = sys.modules["sqlite3"]
-        with suppress(driver.Error), closing(driver.connect(":memory:")) as target:
-            connection.backup(target, name="no database of acemq")
+def has_write_lock(connection: Any) -> bool:
+    """A backup waits without the GIL, and is refused while its source writes. It does not see attached databases.
+
+    It also waits for the exclusive lock of another connection, which then counts. So call this in a thread.
+    """
+
+    def stop(status: int, *_: int) -> None:
+        statuses.append(status)
+        raise InterruptedError
+
+    driver = sys.modules["sqlite3"]
+    statuses: list[int] = []
+    with suppress(InterruptedError, driver.Error), closing(driver.connect(":memory:")) as target:
+        connection.backup(target, pages=1, progress=stop)
+    return driver.SQLITE_BUSY in statuses

@@ -13,7 +13,7 @@ from typing import Any, cast
 from acemq._util.aio.started_work import PoolCall, StartedWork
 from acemq._util.inspection import class_names_of
 from acemq._util.resources import is_in_transaction, shows_transaction
-from acemq.core.dependencies.busy_sqlite import wait_for_statement
+from acemq.core.dependencies.busy_sqlite import has_write_lock, may_be_busy
 from acemq.core.dependencies.connection_guards import UNSHARED, WRITE_LOCKS, guard_of
 from acemq.core.dependencies.interrupts import CLOSED, is_busy, is_postgresql
 from acemq.core.dependencies.session_search import SessionSearch
@@ -87,6 +87,5 @@ def may_have_writes(connection: Any) -> bool:
         if "pymysql.Connection" in class_names_of(cast("object", connection)):
             connection.ping(reconnect=False)  # This renews the status.
             return shows_transaction(connection)
-        wait_for_statement(connection)
-        return is_in_transaction(connection) is not False
+        return has_write_lock(connection) if may_be_busy(connection) else is_in_transaction(connection) is not False
     return True

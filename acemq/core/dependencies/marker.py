@@ -50,8 +50,8 @@ def Depends(dependency: Callable[..., Any] | None = None, *, use_cache: bool = T
     that another running handler has too, or that acemq sees others use. Threads that keep one connection keep all.
 
     If a handler, step or thread fails, acemq may ask a yielded connection for its status, or roll it back, without
-    your locks. So do not share it with threads outside of handlers. From SQLite 3.52, their SQL functions in Python
-    could then deadlock.
+    your locks. So do not share it with threads outside of handlers. From SQLite 3.52, a connection with
+    `check_same_thread=False` shows acemq only the writes in its main database.
 
     Await all threads and tasks before you return or use their session, also after a timeout. A success waits only for
     threads that were given the session itself. If one of them then raises or outlasts the wait, and the session may

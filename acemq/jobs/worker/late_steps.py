@@ -8,14 +8,18 @@ from __future__ import annotations
 
 import asyncio
 from concurrent import futures
+from functools import partial
 from math import inf
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
+from acemq._util.aio.threads import run_in_own_thread
 from acemq._util.inspection import has_sqlalchemy
 from acemq._util.resources import is_driver_connection, is_sqlite_connection
 from acemq.core.clock import Clock
+from acemq.core.dependencies.busy_sqlite import may_be_busy
 from acemq.errors import JobStoppedError
 from acemq.jobs.context import CancelReason
+from acemq.jobs.worker.driver_writes.transactions import is_seen_open
 from acemq.jobs.worker.step_dependencies import connections_given_to
 from acemq.jobs.worker.workflow.steps import Step, Steps
 
@@ -28,6 +32,7 @@ _SQLITE_WAIT_SECONDS = 3.0
 _LONG_WAIT_SHARE = 0.9
 """A step that has waited for the cleanup gets the rest of the run's time."""
 _LOOK_SECONDS = 1.0
+_ANSWER_SECONDS = 0.05
 
 
 class LateSteps:
@@ -43,6 +48,8 @@ class LateSteps:
         self._began_at = clock.monotonic()
         self._long_wait = _LONG_WAIT_SHARE * run.time_left
         self._short_wait = min(_SHORT_WAIT_SECONDS, run.time_left / 2)
+        self._answers: dict[tuple[int, int], futures.Future[bool]] = {}
+        """Whether a connection to SQLite is in a transaction, by its id and the number of running steps."""
         if steps.deadlock_watch is not None:
             steps.deadlock_watch.has_handler_failed = not will_commit
 
@@ -66,7 +73,8 @@ class LateSteps:
         """This frees no locks at once, as the thread of a failed step may still use its connection."""
         self._mark_session_users()
         while self._must_wait():
-            futures.wait(self._steps.returns, _LOOK_SECONDS, futures.FIRST_COMPLETED)
+            pending: list[futures.Future[Any]] = [each for each in self._answers.values() if not each.done()]
+            futures.wait([*self._steps.returns, *pending], _LOOK_SECONDS, futures.FIRST_COMPLETED)
         if (watch := self._steps.deadlock_watch) and (dropping := watch.stop()):
             futures.wait([dropping])
         if not self._will_commit:
@@ -81,12 +89,26 @@ class LateSteps:
             self._steps.cancel_running()
 
     def _must_wait(self) -> bool:
+        """A connection must not be closed during a question."""
+        return self._has_time_for_steps() or not all(each.done() for each in self._answers.values())
+
+    def _has_time_for_steps(self) -> bool:
         """After `finish_in`, the record of an inner step may wait for the lock that the cleanup releases."""
         if self._run.is_finishing or not (running := self._steps.running):
             return False
         waited = self._clock.monotonic() - self._began_at
-        abandoned = self._dependencies.abandoned_connections(running)
+        abandoned = [each for each in self._dependencies.abandoned_connections(running) if self._is_open(each, running)]
         return any(waited < self._seconds_for(step, abandoned) for step in running)
+
+    def _is_open(self, connection: object, running: list[Step]) -> bool:
+        """A busy connection to SQLite gives its answer for a later look."""
+        if not may_be_busy(connection):
+            return is_seen_open(connection)
+        if (answer := self._answers.get(key := (id(connection), len(running)))) is None:
+            answer = run_in_own_thread(partial(is_seen_open, connection), "acemq checks a connection")
+            self._answers[key] = answer
+            futures.wait([answer], _ANSWER_SECONDS)
+        return answer.done() and answer.result()
 
     def _seconds_for(self, step: Step, abandoned: list[object]) -> float:
         if step.has_used_session:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, cast
 from acemq._util.inspection import has_sqlalchemy
 from acemq._util.object_parts import attributes_of
 from acemq._util.resources import (
+    is_aiosqlite_connection,
     is_connection,
     is_driver_connection,
     is_in_transaction,
@@ -25,6 +26,7 @@ from acemq.core.dependencies.busy_sqlite import may_be_busy
 from acemq.core.dependencies.overrides import OVERRIDES
 from acemq.jobs.stores import JobStore
 from acemq.jobs.task import Task
+from acemq.jobs.worker.driver_writes.listeners import listen_to
 from acemq.jobs.worker.driver_writes.on_psycopg2 import is_psycopg2, listen_to_cursors
 from acemq.jobs.worker.driver_writes.run_writes import DriverWrites
 from acemq.jobs.worker.driver_writes.transactions import is_seen_open
@@ -89,12 +91,12 @@ class StepDependencies:
         return step.has_used_session or any(_may_have_used(step, each) for each in drivers)
 
     def abandoned_connections(self, running: Sequence[Step]) -> list[object]:
-        """Return the sessions and connections that a failed step has left in a transaction."""
+        """Return the sessions and connections that a failed step may have left in a transaction."""
         return [
             each
             for each in self.yielded_connections()
             if any(_may_have_used(step, each) for step in self.failed_steps)
-            if not any(_may_have_used(step, each) for step in running) and is_seen_open(each)
+            if not any(_may_have_used(step, each) for step in running)
         ]
 
     @property
@@ -163,7 +165,7 @@ class StepDependencies:
         """If the step has rolled back, a later transaction on its connection is not its own."""
         if step in self._unfinished and not step.started.calls:
             used = [each for each in self.yielded_connections() if _may_have_used(step, each)]
-            if all(self._is_idle(each) and not is_seen_open(each) for each in used):
+            if all(self._is_idle(each) and not (may_be_busy(each) or is_seen_open(each)) for each in used):
                 self._unfinished.discard(step)
 
     def _warn_if_open(self, step: Step) -> None:
@@ -231,6 +233,9 @@ def call_with_listeners(
     if task.arguments.takes_context and "psycopg2" in sys.modules:  # The handler may make the cursors of its steps.
         for connection in filter(is_psycopg2, connections_in(values)):
             listen_to_cursors(connection)
+    if task.arguments.takes_context and "aiosqlite" in sys.modules:  # Nothing else shows the handler's transaction.
+        for connection in filter(is_aiosqlite_connection, connections_in(values)):
+            listen_to(connection)
     return call(*first, **dependencies)
 
 

@@ -54,5 +54,5 @@ class ConnectionWrites:
     @property
     def _is_still_open(self) -> bool:
         """The drivers of PostgreSQL still show a transaction after their close."""
-        is_closed = getattr(self._connection, "closed", False) or getattr(self._connection, "is_closed", bool)()
-        return not is_closed and is_seen_open(self._connection)
+        closed = getattr(self._connection, "closed", False) or getattr(self._connection, "is_closed", False)
+        return not (closed() if callable(closed) else closed) and is_seen_open(self._connection)

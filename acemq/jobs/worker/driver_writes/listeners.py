@@ -13,7 +13,7 @@ from typing import Any, cast
 from acemq._util.inspection import class_names_of, is_async
 from acemq._util.subclasses import Method, wrapping_subclass
 from acemq.core.dependencies.connection_guards import Exchange
-from acemq.jobs.worker.driver_writes.transactions import HEARD_AIOSQLITE, normalized, note_begin, noting
+from acemq.jobs.worker.driver_writes.transactions import normalized, note_begin, noting
 
 MARK = "is_followed_by_acemq"
 _ROW_READERS = ("_read_gen", "_read_row_gen", "_stream_fetchone_gen")
@@ -115,7 +115,6 @@ def _aiosqlite_execute(connection: Any, execute: Method, /, function: Method, *a
     name = getattr(function, "__name__", "")
     if "execute" not in name and name not in ("commit", "rollback"):
         return execute(function, *args, **options)
-    HEARD_AIOSQLITE.add(connection)
     return execute(copy_context().run, noted)
 
 

@@ -7,12 +7,12 @@ from collections import deque
 from collections.abc import Generator
 from contextlib import contextmanager
 from dataclasses import dataclass
-from weakref import WeakKeyDictionary, WeakSet
+from weakref import WeakKeyDictionary
 
 from acemq._drivers.sql.write_statements import is_write, writes_only_to
 from acemq._util.aio.started_work import STARTED_WORK, StartedWork
-from acemq._util.resources import shows_transaction
-from acemq.core.dependencies.busy_sqlite import wait_for_statement
+from acemq._util.resources import is_aiosqlite_connection, shows_transaction
+from acemq.core.dependencies.busy_sqlite import has_write_lock, may_be_busy
 
 _MAX_TEXT = 4000
 _MAX_TEMPORARY_TABLES = 100
@@ -48,8 +48,6 @@ class DriverTransaction:
 
 TRANSACTIONS: WeakKeyDictionary[object, DriverTransaction] = WeakKeyDictionary()
 """The open transaction of each connection that acemq listens to."""
-HEARD_AIOSQLITE: WeakSet[object] = WeakSet()
-"""Before its first noted statement, a connection may be in a transaction that `TRANSACTIONS` lacks."""
 _TEMPORARY_TABLES: WeakKeyDictionary[object, deque[str]] = WeakKeyDictionary()
 
 
@@ -95,9 +93,10 @@ def note_begin(connection: object, text: object) -> None:
 
 def is_seen_open(connection: object) -> bool:
     """Only its own thread may ask aiosqlite. During a statement, the question would stop all threads."""
-    if connection in HEARD_AIOSQLITE:
+    if is_aiosqlite_connection(connection):
         return connection in TRANSACTIONS
-    wait_for_statement(connection)
+    if may_be_busy(connection):  # With `autocommit=False`, it is always in a transaction.
+        return getattr(connection, "autocommit", None) is False or has_write_lock(connection)
     return shows_transaction(connection)
 
 
