@@ -99,6 +99,7 @@ class Books:
             await end_of(handle := await task.enqueue())
             job = await handle.get()
             requeued = await jobs.dead.requeue(job.id, by="test")
+        self.error = job.last_error
         is_lost = job.state == "dead" and "step 'book' is recorded, but" in str(job.last_error)
         assert not is_lost or requeued.skipped == {"needs_inspection": 1}
         with closing(self.connect()) as connection:
@@ -588,3 +589,37 @@ async def test_a_slow_answer_of_sqlite3_delays_the_cleanup_but_not_the_loop(book
     monkeypatch.setattr(late_steps, "_LOOK_SECONDS", 0.01)
     await books.run(handler)
     assert events[:2] == ["answer", "cleanup"]
+
+
+@pytest.mark.parametrize("driver", ["aiosqlite"])
+async def test_the_error_names_each_lost_step(books):
+    async def handler(job: JobContext, connection=Depends(books.database)):
+        for name, statement in {"book": DEBIT, "look up": READ, "credit": CREDIT, "fee": DEBIT}.items():
+            await job.step(name, execute, connection, statement)
+        books.fail_once()
+
+    assert await books.run(handler) == LOST
+    assert books.error.endswith("the same holds for 2 more: 'credit', 'fee'")
+
+
+@pytest.mark.parametrize("driver", ["aiosqlite"])
+async def test_many_lost_steps_leave_room_for_the_advice(books):
+    async def handler(job: JobContext, connection=Depends(books.database)):
+        for name in ("book", *(f"book the order {number}" for number in range(200))):
+            await job.step(name, execute, connection, DEBIT)
+        raise OSError("long " * 1000)
+
+    assert await books.run(handler) == LOST
+
+
+@pytest.mark.parametrize("driver", ["sqlite3"])
+async def test_a_recorded_step_waits_for_no_lock_of_another_connection(books, monkeypatch):
+    async def handler(job: JobContext, connection=Depends(books.database)):
+        with closing(books.connect()) as other:
+            other.execute("BEGIN EXCLUSIVE")
+            async with asyncio.timeout(4):
+                await job.step("look up", execute, connection)
+
+    monkeypatch.setattr("acemq.jobs.worker.step_dependencies._WARNED", set())
+    await books.run(handler)
+    assert not books.error

@@ -41,8 +41,9 @@ def Depends(dependency: Callable[..., Any] | None = None, *, use_cache: bool = T
 
     On a driver's own connection, acemq refuses only the work of a failed handler, not that of a step. It refuses no
     commit on sqlite3, on psycopg2 or in autocommit mode, and earlier commits stay. After the wait, it closes a
-    connection of psycopg2, or of psycopg in a `transaction()` block. It also cancels a task with a connection other
-    than asyncpg's, so roll back if you catch the error of a step.
+    connection of psycopg2, of psycopg in a `transaction()` block, or of PyMySQL in a statement. So use a pool that
+    replaces closed connections, or connect in each run. It also cancels a task with a connection other than asyncpg's,
+    so roll back if you catch the error of a step.
 
     In a step, after a success, on sqlite3 and in autocommit mode, a thread keeps a driver's connection. acemq awaits it
     to its end, like a plain handler, and the time limit counts again. So set timeouts on the thread's calls, and on

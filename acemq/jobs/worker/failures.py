@@ -165,12 +165,15 @@ def is_sure_retry(outcome: JobOutcome | None, attempt: int, limit: int | None, t
     return time_left is None or 2 * outcome.delay < time_left
 
 
-def after_lost_writes(outcome: JobOutcome, step: str, task: Task[..., object]) -> Bury:
-    """Return the outcome of a run that has not committed the writes of a recorded step. The next would skip it."""
+def after_lost_writes(outcome: JobOutcome, steps: list[str], task: Task[..., object]) -> Bury:
+    """Return the outcome of a run that has not committed the writes of recorded steps. The next would skip them."""
+    step, *others = dict.fromkeys(steps)
     text = (
         f"step {step!r} is recorded, but its writes were not committed when the run ended, and no run repeats it; "
         "restore any missing rows before you requeue the job with inspected=True, and commit inside the step"
     )
+    if others:
+        text += f"; the same holds for {len(others)} more: {cut(', '.join(map(repr, others)), ERROR_LIMIT // 4)}"
     if isinstance(outcome, Retry | Bury) and (own := outcome.failure) is not None:
         failure = replace(own, text=cut(f"{cut(own.text, ERROR_LIMIT // 2)}; {text}", ERROR_LIMIT))
     else:

@@ -295,11 +295,9 @@ class JobRun:
         return None if (steps := self._workflow) is None else steps.turns.fault
 
     @property
-    def lost_step(self) -> str | None:
-        """After the run, the first recorded step whose writes were not committed."""
-        return next(
-            (name for each in (self.open_writes, self.driver_writes) if each and (name := each.lost_step)), None
-        )
+    def lost_steps(self) -> list[str]:
+        """After the run, the recorded steps whose writes were not committed."""
+        return [name for each in (self.open_writes, self.driver_writes) if each for name in each.lost_steps]
 
     @property
     def attempt(self) -> int:

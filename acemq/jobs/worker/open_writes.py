@@ -49,12 +49,10 @@ class OpenWrites:
         """These steps only get the warning, as their writes may be the handler's."""
 
     @property
-    def lost_step(self) -> str | None:
-        """After the run, the first recorded step whose writes were not committed."""
-        for name, writes in self._open.copy().items():
-            if name in self._recorded and name not in self._in_doubt and any(map(self._is_lost, writes)):
-                return name
-        return None
+    def lost_steps(self) -> list[str]:
+        """After the run, the recorded steps whose writes were not committed."""
+        lost = (name for name, writes in self._open.copy().items() if any(map(self._is_lost, writes)))
+        return [name for name in lost if name in self._recorded and name not in self._in_doubt]
 
     def _is_lost(self, write: Write) -> bool:
         """A test keeps its outer transaction open for the retry. Elsewhere, nothing says that this will commit."""

@@ -226,8 +226,8 @@ class Runs:
             return _dead(run, DeadReason.FATAL, error)
         if isinstance(outcome, Succeed):
             return replace(outcome, completed=run.completed, result=run.result)
-        if outcome is not None and (step := run.lost_step):
-            return after_lost_writes(outcome, step, run.task)
+        if outcome is not None and (steps := run.lost_steps):
+            return after_lost_writes(outcome, steps, run.task)
         return outcome
 
     def _settle(self, run: JobRun, outcome: JobOutcome) -> None:

@@ -48,11 +48,11 @@ class DriverWrites:
             await each.note_cleanup(result)
 
     @property
-    def lost_step(self) -> str | None:
-        """After the run, the first recorded step whose writes were not committed."""
+    def lost_steps(self) -> list[str]:
+        """After the run, the recorded steps whose writes were not committed."""
         self.note_handler_end(will_commit=False)  # The handler may be abandoned.
         lost = (name for each in self._connections for name in each.lost_steps(is_test=self._is_test))
-        return next((name for name in lost if name in self._recorded), None)
+        return [name for name in lost if name in self._recorded]
 
 
 def _unwrapped(connection: object) -> object:
