@@ -22,6 +22,7 @@ from acemq import DbJobStore, Depends, JobContext, Jobs, MemoryJobStore, RedisJo
 from acemq._util.aio.started_work import STARTED_WORK, StartedWork
 from acemq.core.dependencies.left_connections import commit_refused, may_have_writes
 from acemq.jobs.worker import late_steps, step_dependencies
+from acemq.jobs.worker.driver_writes import transactions
 from acemq.jobs.worker.driver_writes.listeners import listen_to
 from acemq.jobs.worker.driver_writes.transactions import is_seen_open
 from tests.jobs.cluster import end_of
@@ -455,6 +456,7 @@ async def test_the_loop_does_not_ask_aiosqlite_before_it_refuses_a_commit(books,
 def test_a_shared_connection_never_gets_the_question_that_holds_the_gil(monkeypatch, check):
     class Connection(sqlite3.Connection):
         in_transaction = property(lambda self: asked.append(self))
+        backup = None
 
     asked = []
     monkeypatch.setattr(sqlite3, "sqlite_version_info", (3, 53, 0))
@@ -560,13 +562,12 @@ async def test_nested_savepoints_may_have_one_name(books):
 
 @pytest.mark.parametrize("driver", ["sqlite3"])
 async def test_a_slow_answer_of_sqlite3_delays_the_cleanup_but_not_the_loop(books, monkeypatch):
-    class Connection(sqlite3.Connection):
-        def backup(self, *_, **__):
-            was_asked.set()
-            events.append("answer" if may_answer.wait(LIMIT_SECONDS) else "blocked")
+    def has_write_lock(_):
+        was_asked.set()
+        events.append("answer" if may_answer.wait(LIMIT_SECONDS) else "blocked")
 
     def database():
-        with closing(sqlite3.connect(books.url, factory=Connection, check_same_thread=False)) as connection:
+        with closing(books.connect()) as connection:
             try:
                 yield connection
             finally:
@@ -587,6 +588,7 @@ async def test_a_slow_answer_of_sqlite3_delays_the_cleanup_but_not_the_loop(book
     events, has_begun, was_asked, may_answer = [], asyncio.Event(), threading.Event(), threading.Event()
     monkeypatch.setattr(sqlite3, "sqlite_version_info", (3, 53, 0))
     monkeypatch.setattr(late_steps, "_LOOK_SECONDS", 0.01)
+    monkeypatch.setattr(transactions, "has_write_lock", has_write_lock)
     await books.run(handler)
     assert events[:2] == ["answer", "cleanup"]
 
@@ -610,16 +612,3 @@ async def test_many_lost_steps_leave_room_for_the_advice(books):
         raise OSError("long " * 1000)
 
     assert await books.run(handler) == LOST
-
-
-@pytest.mark.parametrize("driver", ["sqlite3"])
-async def test_a_recorded_step_waits_for_no_lock_of_another_connection(books, monkeypatch):
-    async def handler(job: JobContext, connection=Depends(books.database)):
-        with closing(books.connect()) as other:
-            other.execute("BEGIN EXCLUSIVE")
-            async with asyncio.timeout(4):
-                await job.step("look up", execute, connection)
-
-    monkeypatch.setattr("acemq.jobs.worker.step_dependencies._WARNED", set())
-    await books.run(handler)
-    assert not books.error

@@ -34,5 +34,5 @@ def has_write_lock(connection: Any) -> bool:
     driver = sys.modules["sqlite3"]
     statuses: list[int] = []
     with suppress(InterruptedError, driver.Error), closing(driver.connect(":memory:")) as target:
-        connection.backup(target, pages=1, progress=stop)
+        driver.Connection.backup(connection, target, pages=1, progress=stop)  # A subclass may have its own `backup`.
     return driver.SQLITE_BUSY in statuses
