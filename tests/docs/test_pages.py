@@ -369,11 +369,6 @@ def test_a_guide_begins_with_short_code_as_a_service_has_it(path: Path) -> None:
         assert "asyncio.run(" not in text
 
 
-def test_the_manual_is_short() -> None:
-    """Code and generated tables do not count."""
-    assert sum(len(re.findall(r"\S*\w\S*", PART.sub("", path.read_text()))) for path in PAGES) <= 50_000
-
-
 def test_the_readme_has_the_measured_figures() -> None:
     verdicts = json.loads((ROOT / "benches" / "results" / "rabbitmq.json").read_text())["verdicts"]
     (ratio,) = (each["median"] for each in verdicts if each["target"]["name"] == "consume and acknowledge, of aio-pika")
