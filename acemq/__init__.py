@@ -127,19 +127,19 @@ from acemq.errors import (
     WrongDatabaseError,
 )
 from acemq.mq import AceMQ, connect
+from acemq.patterns.once import UnitOfWork
 from acemq.patterns.ordered.builder import Ordered
 from acemq.patterns.ordered.consumer import OrderedConsumer
 from acemq.patterns.ordered.partition import Halt, OrderedCounters, PartitionFailure
 from acemq.patterns.ordered.queue import OrderedQueue
 from acemq.patterns.outbox import BoundOutbox, BoundSyncOutbox, Outbox
+from acemq.patterns.outbox.publisher import RelayCounters, RelaySweep
+from acemq.patterns.outbox.relay import OutboxRelay, RelayState
 from acemq.patterns.pipeline import Pipeline, PipelineCounters, RunningPipeline, SlipForm, StepOptions
-from acemq.patterns.relay import OutboxRelay, RelayState
-from acemq.patterns.relay_publisher import RelayCounters, RelaySweep
 from acemq.patterns.replay import MessageFault, Replay, ReplayResult, ReplayStopReason
 from acemq.patterns.request_reply import RequestCounters, RequestHandler, RequestOptions, Responder
 from acemq.patterns.saga import Saga, SagaResult, SagaStep
 from acemq.patterns.scheduler import Scheduled, ScheduleOptions, Scheduler, SchedulerCounters
-from acemq.patterns.unit_of_work import UnitOfWork
 from acemq.stores import (
     Idempotency,
     IdempotencyClaim,

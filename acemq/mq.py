@@ -160,8 +160,8 @@ class AceMQ(Connection):
         the driver's own connection. A handler that waits for a locked row looks like a slow one: on PostgreSQL, only
         `handler_timeout` or the server's `lock_timeout` ends that wait.
         """
-        from acemq.patterns.unit_of_work.database import OnceDatabase  # SQLAlchemy is optional.
-        from acemq.patterns.unit_of_work.handler import once_handler
+        from acemq.patterns.once.database import OnceDatabase  # SQLAlchemy is optional.
+        from acemq.patterns.once.handler import once_handler
 
         check_plain_function("key", key, "returns the key of a message")
         if outbox is not None:

@@ -41,8 +41,8 @@ UNSEEN = {
     "acemq/core/dependencies/left_sessions.py",
     "acemq/jobs/worker/driver_writes/on_psycopg2.py",
     "acemq/jobs/worker/sessions.py",
-    "acemq/patterns/unit_of_work/other_sessions.py",
-    "acemq/patterns/unit_of_work/transaction.py",
+    "acemq/patterns/once/other_sessions.py",
+    "acemq/patterns/once/transaction.py",
     "acemq/transports/rabbitmq/connection.py",
     "acemq/transports/rabbitmq/methods.py",
 }

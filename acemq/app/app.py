@@ -33,8 +33,8 @@ from acemq.core.transport import ApplyMode
 from acemq.errors import ConfigurationError, LoopError
 from acemq.mq import AceMQ
 from acemq.patterns.bus.subscriptions import group_queue, group_topology
+from acemq.patterns.once import OnceDecorator, marked_as_once
 from acemq.patterns.request_reply import ResponderDecorator, check_responder
-from acemq.patterns.unit_of_work import OnceDecorator, marked_as_once
 from acemq.stores import RETENTION, OutboxStore, queue_and_id
 
 if TYPE_CHECKING:
@@ -183,7 +183,7 @@ class App:
         from acemq.app.once import work_source  # SQLAlchemy is optional.
         from acemq.jobs.registration import refusal_of_once
         from acemq.jobs.task import Task
-        from acemq.patterns.unit_of_work.handler import once_handler
+        from acemq.patterns.once.handler import once_handler
 
         database = work_source(program, inbox, session, outbox)
         once = functools.partial(once_handler, database=database, key=key, retention=retention)

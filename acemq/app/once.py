@@ -10,8 +10,8 @@ from acemq._drivers import django
 from acemq.app.outbox import AppOutbox, outbox_on
 from acemq.app.program import Program
 from acemq.errors import ConfigurationError
-from acemq.patterns.unit_of_work.database import BindOutbox, OnceDatabase
-from acemq.patterns.unit_of_work.work import WorkSource
+from acemq.patterns.once.database import BindOutbox, OnceDatabase
+from acemq.patterns.once.work import WorkSource
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
 
 
@@ -20,7 +20,7 @@ def work_source(
 ) -> WorkSource:
     """Return the database of a handler. Raises `ConfigurationError` if the arguments name several."""
     if (alias := _django_alias(program, inbox, session)) is not None:
-        from acemq.patterns.unit_of_work.django_work import DjangoWorkSource  # Django is optional.
+        from acemq.patterns.once.django_work import DjangoWorkSource  # Django is optional.
 
         return DjangoWorkSource(alias, inbox)
     named = outbox if outbox is None or isinstance(outbox, AppOutbox) else AppOutbox(program, outbox)

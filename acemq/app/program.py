@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from acemq.app.database import ProgramDatabase
     from acemq.app.outbox import AppOutbox
     from acemq.jobs import Jobs, Worker, WorkerOptions
-    from acemq.patterns.unit_of_work.handler import Once
+    from acemq.patterns.once.handler import Once
 
 Service: TypeAlias = Callable[[AceMQ], AsyncIterator[None]]
 Hook: TypeAlias = Callable[[AceMQ], Awaitable[None]]

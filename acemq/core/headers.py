@@ -68,7 +68,7 @@ KEY_IS_OWN = MANDATORY
 Earlier releases pass on each reserved header that they do not know. So this one needs a name that they know and drop.
 """
 TARGET = "x-acemq-target"
-"""The kind of an outbox record's destination. For relays only. See `acemq.patterns.relay_targets`."""
+"""The kind of an outbox record's destination. For relays only. See `acemq.patterns.outbox.targets`."""
 
 FAILED_QUEUE = "x-acemq-failed-queue"
 FAILED_AT = "x-acemq-failed-at"

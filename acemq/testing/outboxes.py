@@ -14,7 +14,7 @@ from acemq._util.inspection import implements
 from acemq.core.clock import Clock
 from acemq.core.connection import Runtime
 from acemq.errors import ConfigurationError
-from acemq.patterns.relay import OutboxRelay
+from acemq.patterns.outbox.relay import OutboxRelay
 from acemq.stores import OutboxBatch, OutboxDelaying, OutboxStore
 from acemq.stores.memory.outbox import MemoryOutboxStore
 

@@ -14,7 +14,7 @@ from acemq.core.headers import ID, TARGET
 from acemq.core.telemetry import KEY_MISPLACED, OWNER_CHANGED
 from acemq.core.transport import AccessDenied
 from acemq.patterns.ordered.members import EXCHANGE, Member, Members, shares_of
-from acemq.patterns.relay_targets import RelayTargets, ordered_target
+from acemq.patterns.outbox.targets import RelayTargets, ordered_target
 from acemq.stores import OutboxRecord
 from acemq.testing import MessageHarness
 from acemq.transports.memory import MemoryBroker

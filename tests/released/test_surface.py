@@ -150,7 +150,7 @@ def test_former_names_are_in_the_modules_that_had_them():
     from acemq.blocking import Pulled
     from acemq.claim_check import FileClaimStore
     from acemq.errors import ClaimStoreError
-    from acemq.patterns.relay import Sweep
+    from acemq.patterns.outbox.relay import Sweep
 
     assert DbOutboxStore is acemq.DbOutboxStore
     assert (Pulled, Sweep) == (acemq.PulledMessage, acemq.RelaySweep)

@@ -14,9 +14,9 @@ from acemq.core.consuming.outcomes import Case
 from acemq.core.consuming.poison import PoisonDetector
 from acemq.core.publishing.producer import Producer
 from acemq.core.transport import ROUTED
+from acemq.patterns.once import run as once_run
 from acemq.patterns.ordered import failures, processor, scheduler
 from acemq.patterns.streams.saver import OffsetSaver
-from acemq.patterns.unit_of_work import run as once_run
 from tests.simulation import checker
 from tests.simulation.choosing import Candidate, choose
 from tests.simulation.drawing import draw

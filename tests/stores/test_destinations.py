@@ -23,7 +23,7 @@ from acemq import (
 )
 from acemq.core.clock import MovableClock
 from acemq.core.connection import runtime_of
-from acemq.patterns.relay_publisher import OutboxPublisher
+from acemq.patterns.outbox.publisher import OutboxPublisher
 from tests.waiting import LIMIT
 
 SQLITE = pytest.mark.parametrize("place", ["sqlite"], indirect=True)

@@ -239,7 +239,7 @@ async def test_a_batch_that_another_handler_passes_on_is_refused_and_not_claimed
 async def test_a_locked_claim_does_not_hold_up_the_later_messages_of_its_batch(url, engine, monkeypatch):
     app = booking_app(engine)
     await deliver(app, [2])
-    monkeypatch.setattr("acemq.patterns.unit_of_work.session_work.MAX_STORE_CALL_SECONDS", 1)
+    monkeypatch.setattr("acemq.patterns.once.session_work.MAX_STORE_CALL_SECONDS", 1)
     async with MessageHarness(app) as h, engine.connect() as operator:
         await operator.exec_driver_sql("DELETE FROM acemq_idempotency")
         await h.mq.send_many("debits", [1, 2, 3])

@@ -31,7 +31,7 @@ from acemq import (
     UnitOfWork,
 )
 from acemq.core.consuming import adapt_handler
-from acemq.patterns.unit_of_work import other_sessions
+from acemq.patterns.once import other_sessions
 from acemq.testing import MessageHarness, message, override_dependencies
 from tests.core.telemetry.test_fast_metrics import points
 from tests.core.telemetry.test_fast_metrics import provide as provide

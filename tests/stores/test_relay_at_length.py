@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from acemq import AceMQ, DbOutboxStore
-from acemq.patterns.relay import OutboxRelay
+from acemq.patterns.outbox.relay import OutboxRelay
 from tests.stores.places import Sql
 from tests.stores.test_relay import EACH, LISTENING, Log, drained, listening, log, record
 from tests.waiting import LIMIT_SECONDS, NEVER, until, until_async

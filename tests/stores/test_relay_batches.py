@@ -34,8 +34,8 @@ async def fetched(store, most=100):
 @pytest.mark.full
 @pytest.mark.parametrize("keep", [0, 60])
 async def test_a_hot_key_leaves_in_batches_and_in_its_order(place, mq, log, keep, monkeypatch):
-    monkeypatch.setattr("acemq.patterns.relay_publisher.MAX_ROUNDS_SECONDS", 60)
-    monkeypatch.setattr("acemq.patterns.relay.PASS_WAIT_SECONDS", 60)
+    monkeypatch.setattr("acemq.patterns.outbox.publisher.MAX_ROUNDS_SECONDS", 60)
+    monkeypatch.setattr("acemq.patterns.outbox.relay.PASS_WAIT_SECONDS", 60)
     store = await place.outbox(keep=keep)
     await place.add(store, *of_key("k", 30))
     async with mq.outbox(store).relay(interval=NEVER, batch=10) as relay:
@@ -97,7 +97,7 @@ async def test_following_records_count_towards_the_bytes_of_a_batch(place, monke
 
 @pytest.mark.parametrize("place", ["sqlite"], indirect=True)
 async def test_a_large_first_record_leaves_less_room_for_those_behind_it(place, monkeypatch):
-    monkeypatch.setattr("acemq.stores.sql.outbox_leases.MAX_BATCH_BYTES", 10_000)
+    monkeypatch.setattr("acemq.stores.sql.outbox.leases.MAX_BATCH_BYTES", 10_000)
     store = await place.outbox()
     await place.add(store, *(record(f"k{n}", key="k", payload="x" * 6_000) for n in range(4)))
     assert await fetched(store) == ["k0", "k1"]

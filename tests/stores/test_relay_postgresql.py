@@ -10,7 +10,7 @@ import pytest
 from msgspec.structs import replace
 
 from acemq import DbOutboxStore
-from acemq.stores.sql import outbox_floors
+from acemq.stores.sql.outbox import floors as outbox_floors
 from tests.services.databases import LocalPostgreSQL
 from tests.stores.places import engine_for, place_at
 from tests.stores.test_outbox_backlog import fill

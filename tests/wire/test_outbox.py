@@ -172,7 +172,7 @@ async def drain(given: Values) -> Values:
         published = failed = 0
         with (
             patch.object(Telemetry, "relayed", tell),
-            patch("acemq.patterns.relay_publisher.sleep", _until_the_lease_is_over),
+            patch("acemq.patterns.outbox.publisher.sleep", _until_the_lease_is_over),
         ):
             for _ in range(given.get("passes", 1)):
                 sweep = await outbox.sweep()

@@ -25,7 +25,7 @@ class MessageAddress(msgspec.Struct, frozen=True):
     key: str | None = None
     """Messages with this key keep their order."""
     target: str | None = None
-    """The kind of destination that the sender expects. See `acemq.patterns.relay_targets`."""
+    """The kind of destination that the sender expects. See `acemq.patterns.outbox.targets`."""
     reserved_headers: Headers = {}
     """Headers that the pattern adds to those of the envelope."""
     declared: DeclaredClasses | None = None

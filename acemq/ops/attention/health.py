@@ -8,7 +8,7 @@ from acemq.core.connection.health import HealthPart
 from acemq.ops.attention.entries import Entry, NextStep
 from acemq.ops.wording import quoted
 from acemq.patterns.control.messages import ProcessStatus
-from acemq.patterns.relay_outages import BROKER_TEXT
+from acemq.patterns.outbox.outages import BROKER_TEXT
 
 
 def unhealthy_entries(answers: Sequence[ProcessStatus], others: Sequence[Entry]) -> Iterator[Entry]:

@@ -8,7 +8,7 @@ from acemq.ops.outbox import OutboxSummary, list_failing, summarize
 from acemq.ops.sources import NamedOutbox
 from acemq.ops.trend import Trend
 from acemq.ops.wording import counted, quoted, without_code
-from acemq.patterns.relay import OLD_RECORD_AGE
+from acemq.patterns.outbox.relay import OLD_RECORD_AGE
 
 
 async def outbox_findings(outbox: NamedOutbox) -> Findings:

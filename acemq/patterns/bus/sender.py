@@ -29,7 +29,7 @@ from acemq.errors import (
 )
 from acemq.patterns.bus.class_routes import CommandRoute, EventRoute, Routes
 from acemq.patterns.bus.subscriptions import Subscriptions
-from acemq.patterns.relay_targets import BUS, bus_topology
+from acemq.patterns.outbox.targets import BUS, bus_topology
 
 
 class Target:

@@ -52,7 +52,7 @@ from acemq.patterns.ordered.head_queue import MAX_PREFETCH
 from acemq.patterns.ordered.keys import hash_of, key_headers, partition_of, queues_of
 from acemq.patterns.ordered.partition import Halt, OrderedCounters, PartitionContext
 from acemq.patterns.ordered.scheduler import HandlerPermits
-from acemq.patterns.relay_targets import ordered_target
+from acemq.patterns.outbox.targets import ordered_target
 from acemq.stores import Idempotency, IdempotencyStore
 
 if TYPE_CHECKING:

@@ -22,7 +22,7 @@ from acemq.core.publishing import DeclaredClasses, Encoder, MessageAddress, Publ
 from acemq.core.retry import RetryPolicy, check_retry
 from acemq.core.topology import check_name
 from acemq.errors import CapabilityError, ConfigurationError, UnroutableError
-from acemq.patterns.relay_targets import STREAM
+from acemq.patterns.outbox.targets import STREAM
 from acemq.patterns.streams.processor import EntryProcessor
 from acemq.patterns.streams.reader import StreamConsumer, StreamReader
 from acemq.patterns.streams.saver import OffsetSaver

@@ -70,7 +70,7 @@ async def test_a_histogram_that_a_view_only_renames_stays_fast(provide, sdk_call
 @pytest.mark.filterwarnings("ignore:.*is no outbox")
 async def test_a_relay_that_cannot_read_its_outbox_reports_no_age(provide, name, monkeypatch):
     provide(reader := InMemoryMetricReader())
-    monkeypatch.setattr("acemq.patterns.relay.MAINTENANCE_INTERVAL", timedelta(milliseconds=10))
+    monkeypatch.setattr("acemq.patterns.outbox.relay.MAINTENANCE_INTERVAL", timedelta(milliseconds=10))
     store = MemoryOutboxStore(max_attempts=1)
     await store.add(acemq.OutboxRecord.of("", "q", 1, envelope=acemq.Envelope.of("int", id="r-1")))
     await store.failed("r-1", "too large", (await store.claim(1)).token)

@@ -29,7 +29,7 @@ _WRAPPING_MODULES = (
     "acemq.contrib.django.old_connections",
     "acemq.contrib.django.task_copies",
     "acemq.contrib.django.watch",
-    "acemq.patterns.unit_of_work.other_sessions",
+    "acemq.patterns.once.other_sessions",
 )
 """Their frames only pass on a call of the program, such as a query or the direct call of another task."""
 

@@ -42,11 +42,11 @@ from acemq.stores import (
     check_target,
 )
 from acemq.stores.outbox import UNCONFIRMED, check_max_attempts
-from acemq.stores.sql.outbox_headers import encode_headers
-from acemq.stores.sql.outbox_inserts import OutboxInserts
-from acemq.stores.sql.outbox_leases import Leased, Mark, RowLeases
-from acemq.stores.sql.outbox_rows import read_record
-from acemq.stores.sql.outbox_statements import (
+from acemq.stores.sql.outbox.headers import encode_headers
+from acemq.stores.sql.outbox.inserts import OutboxInserts
+from acemq.stores.sql.outbox.leases import Leased, Mark, RowLeases
+from acemq.stores.sql.outbox.rows import read_record
+from acemq.stores.sql.outbox.statements import (
     DELAYED,
     MAX_BACKOFF_MILLISECONDS,
     SLOT_RANGES,
@@ -54,7 +54,7 @@ from acemq.stores.sql.outbox_statements import (
     OutboxStatements,
     text_parameter,
 )
-from acemq.stores.sql.outbox_writer import RowWriter
+from acemq.stores.sql.outbox.writer import RowWriter
 from acemq.stores.sql.source import EngineSource
 from acemq.stores.sql.store_engine import (
     StoreEngine,

@@ -4,7 +4,7 @@ Several relays fetch from one table, and the records of one key must be publishe
 rules achieve that:
 
 - An insert locks its key until the commit, and gets its number `seq` only then. So the numbers of a key grow in the
-  order of the commits to each destination. These statements are in `outbox_inserts.py`.
+  order of the commits to each destination. These statements are in `inserts.py`.
 - A fetch takes only the first pending record of each key. A record is pending while `published_at` is null.
 - A fetch leases its records under a new, higher fencing token, `lease_token`. The relay's later writes name that token,
   so they change nothing once another relay has fetched the record.
@@ -38,8 +38,8 @@ from acemq._drivers.sql.dialects import DatabaseKind
 from acemq._drivers.sql.plans import TableSize
 from acemq.core.envelope import MAX_EPOCH_MS
 from acemq.stores.outbox import UNCONFIRMED
-from acemq.stores.sql.outbox_due import DELAYED as DELAYED
-from acemq.stores.sql.outbox_due import IS_PENDING_WITHOUT_INDEX, SERVER_START, DueRecords, hidden
+from acemq.stores.sql.outbox.due import DELAYED as DELAYED
+from acemq.stores.sql.outbox.due import IS_PENDING_WITHOUT_INDEX, SERVER_START, DueRecords, hidden
 from acemq.stores.sql.store_engine import NOW_MILLISECONDS, quoted_name
 from acemq.stores.sql.tables import LEGACY_SLOTS, SLOTS
 
@@ -53,7 +53,7 @@ By the tag, a relay finds the rows of a fetch whose reply was lost. The tag also
 the database has undone the first lease."""
 
 MAX_HELD_KEYS = 100
-"""A floor passes the failed records of so many keys. See `outbox_floors.py`."""
+"""A floor passes the failed records of so many keys. See `floors.py`."""
 
 
 def waiting_key(due_at: int) -> str:

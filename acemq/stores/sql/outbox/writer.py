@@ -1,4 +1,4 @@
-"""Writes records to an outbox table, through the connection of any library. `outbox_inserts.py` explains the locks."""
+"""Writes records to an outbox table, through the connection of any library. `inserts.py` explains the locks."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from acemq.core.envelope import to_millis
 from acemq.errors import TopologyError
 from acemq.stores import OutboxRecord
 from acemq.stores.outbox import id_taken_error
-from acemq.stores.sql.outbox_headers import encode_headers
-from acemq.stores.sql.outbox_inserts import KeyLocks, OutboxInserts
-from acemq.stores.sql.outbox_statements import DELAYED, text_parameter, waiting_key
+from acemq.stores.sql.outbox.headers import encode_headers
+from acemq.stores.sql.outbox.inserts import KeyLocks, OutboxInserts
+from acemq.stores.sql.outbox.statements import DELAYED, text_parameter, waiting_key
 
 Execute: TypeAlias = Callable[[TextClause, dict[str, Any]], int | None]
 """Runs a statement. Returns the number of rows that it has added or found, or `None` if MySQL has refused an id."""

@@ -1,4 +1,4 @@
-"""SQL that finds the due records of an outbox, by the rules in `outbox_statements.py`.
+"""SQL that finds the due records of an outbox, by the rules in `statements.py`.
 
 Much of it steers the query planners. An outbox is nearly empty most of the time, and huge after an outage. A plan
 that was chosen for the empty table would read the whole backlog at each fetch.
@@ -40,7 +40,7 @@ class DueRecords:
     def __init__(
         self, table: str, kind: DatabaseKind, by_key: str, *, marks: bool = False, has_floor: bool = False
     ) -> None:
-        """`marks`: the statement begins with the part `marked`. `has_floor`: see `outbox_floors.py`."""
+        """`marks`: the statement begins with the part `marked`. `has_floor`: see `floors.py`."""
         self._table = table
         self._kind = kind
         self._by_key = by_key

@@ -3,6 +3,6 @@
 Only `unit` can be imported without SQLAlchemy. `handler` is the entry to the other modules.
 """
 
-from acemq.patterns.unit_of_work.unit import OnceDecorator, UnitOfWork, marked_as_once
+from acemq.patterns.once.unit import OnceDecorator, UnitOfWork, marked_as_once
 
 __all__ = ["OnceDecorator", "UnitOfWork", "marked_as_once"]

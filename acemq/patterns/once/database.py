@@ -13,10 +13,10 @@ from sqlalchemy.orm import Session, scoped_session
 from acemq._drivers.sql.address import endpoint_of
 from acemq._drivers.sql.joining import database_identity, is_same_database, writing_engine
 from acemq.errors import ConfigurationError, HandlerTypeError
+from acemq.patterns.once.function import OnceFunction, Stages
+from acemq.patterns.once.session_work import SessionWork
+from acemq.patterns.once.work import check_inbox
 from acemq.patterns.outbox import BoundOutbox
-from acemq.patterns.unit_of_work.function import OnceFunction, Stages
-from acemq.patterns.unit_of_work.session_work import SessionWork
-from acemq.patterns.unit_of_work.work import check_inbox
 from acemq.stores.sql import DbIdempotencyStore
 
 BindOutbox: TypeAlias = Callable[[AsyncSession], BoundOutbox]

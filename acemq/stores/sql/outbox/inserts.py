@@ -28,7 +28,7 @@ from acemq._drivers.sql.dialects import DatabaseKind
 from acemq._drivers.sql.install_lock import stable_hash
 from acemq.core.topology.names import ordered_queue_of
 from acemq.stores import OutboxRecord
-from acemq.stores.sql.outbox_statements import DELAYED, TEXT_PARAMETERS, typed_statement
+from acemq.stores.sql.outbox.statements import DELAYED, TEXT_PARAMETERS, typed_statement
 from acemq.stores.sql.store_engine import quoted_name
 from acemq.stores.sql.tables import LEGACY_SLOTS, SLOTS
 

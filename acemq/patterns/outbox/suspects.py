@@ -15,7 +15,7 @@ from datetime import timedelta
 
 from acemq._util.dicts import drop_oldest
 from acemq.core.transport import Published, PublishResult
-from acemq.patterns.relay_outages import OUTAGE_PAUSE, is_outage
+from acemq.patterns.outbox.outages import OUTAGE_PAUSE, is_outage
 from acemq.stores import OutboxRecord
 
 TIMES_PASSED_UNTIL_SUSPECT = 2

@@ -15,7 +15,7 @@ from acemq.core.consuming import Batch, is_accepted, split_parameters, takes_bat
 from acemq.core.dependencies import DependencyPlan, Injection, dependencies_among
 from acemq.core.message import Message, callable_name
 from acemq.errors import FatalError, HandlerTypeError
-from acemq.patterns.unit_of_work.unit import UnitOfWork
+from acemq.patterns.once.unit import UnitOfWork
 
 _SUPPLIED = (Message, UnitOfWork)
 MESSAGE, UNIT = range(len(_SUPPLIED))

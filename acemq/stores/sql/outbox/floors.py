@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 
 from sqlalchemy import Connection, Row
 
-from acemq.stores.sql.outbox_statements import OutboxStatements
+from acemq.stores.sql.outbox.statements import OutboxStatements
 
 FLOOR_SECONDS = 1.0
 SLOW_LOOK_SECONDS = 0.002

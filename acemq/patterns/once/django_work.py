@@ -13,10 +13,10 @@ from django.db import DatabaseError, Error, connections, transaction
 from acemq._drivers.django import watches
 from acemq._drivers.sql.borrowed_connection import borrow
 from acemq.errors import AcemqError, HandlerTypeError
-from acemq.patterns.unit_of_work.function import OnceFunction, Stages
-from acemq.patterns.unit_of_work.other_sessions import OtherSessions
-from acemq.patterns.unit_of_work.outages import is_connection_lost
-from acemq.patterns.unit_of_work.work import check_inbox
+from acemq.patterns.once.function import OnceFunction, Stages
+from acemq.patterns.once.other_sessions import OtherSessions
+from acemq.patterns.once.outages import is_connection_lost
+from acemq.patterns.once.work import check_inbox
 from acemq.stores import IdempotencyClaim
 from acemq.stores.sql import DbIdempotencyStore
 

@@ -18,15 +18,15 @@ from acemq._drivers.sql.watch.engines import EngineWatch, watch_of
 from acemq._drivers.sql.watch.statements import CLAIM_MARK, NO_MARK
 from acemq.core.consuming import MAX_STORE_CALL_SECONDS
 from acemq.core.reasons import no_answer
-from acemq.patterns.unit_of_work.function import Stages
-from acemq.patterns.unit_of_work.other_sessions import OtherSessions
-from acemq.patterns.unit_of_work.transaction import ClaimTransaction
-from acemq.patterns.unit_of_work.unit import UnitOfWork
+from acemq.patterns.once.function import Stages
+from acemq.patterns.once.other_sessions import OtherSessions
+from acemq.patterns.once.transaction import ClaimTransaction
+from acemq.patterns.once.unit import UnitOfWork
 from acemq.stores import IdempotencyClaim
 from acemq.stores.sql import DbIdempotencyStore
 
 if TYPE_CHECKING:
-    from acemq.patterns.unit_of_work.database import OnceDatabase
+    from acemq.patterns.once.database import OnceDatabase
 
 T = TypeVar("T")
 

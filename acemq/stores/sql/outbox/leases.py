@@ -14,9 +14,9 @@ from sqlalchemy import Connection, Row, Table
 
 from acemq._drivers.sql.home_schema import HomeSchema
 from acemq._drivers.sql.plans import TableSize
-from acemq.stores.sql.outbox_due import MAX_BATCH_BYTES
-from acemq.stores.sql.outbox_floors import OutboxFloors
-from acemq.stores.sql.outbox_statements import TOKEN_TAGS, OutboxStatements
+from acemq.stores.sql.outbox.due import MAX_BATCH_BYTES
+from acemq.stores.sql.outbox.floors import OutboxFloors
+from acemq.stores.sql.outbox.statements import TOKEN_TAGS, OutboxStatements
 from acemq.stores.sql.store_engine import StoreEngine
 
 _FEW = 2_000

@@ -12,8 +12,8 @@ from acemq.core.envelope import from_millis, to_millis
 from acemq.stores import (
     OutboxRecord,
 )
-from acemq.stores.sql.outbox_headers import decode_headers
-from acemq.stores.sql.outbox_statements import (
+from acemq.stores.sql.outbox.headers import decode_headers
+from acemq.stores.sql.outbox.statements import (
     DELAYED,
 )
 

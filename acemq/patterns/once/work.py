@@ -8,9 +8,9 @@ from datetime import timedelta
 from typing import Protocol
 
 from acemq.errors import ConfigurationError
-from acemq.patterns.unit_of_work.function import OnceFunction, Stages
-from acemq.patterns.unit_of_work.other_sessions import OtherSessions
-from acemq.patterns.unit_of_work.unit import UnitOfWork
+from acemq.patterns.once.function import OnceFunction, Stages
+from acemq.patterns.once.other_sessions import OtherSessions
+from acemq.patterns.once.unit import UnitOfWork
 from acemq.stores import IdempotencyClaim
 from acemq.stores.sql import DbIdempotencyStore
 

@@ -20,13 +20,13 @@ from acemq.core.dependencies.loop_task import LoopTask
 from acemq.core.message import Message
 from acemq.core.telemetry import text_of
 from acemq.errors import ConfigurationError, FatalError, HandlerTypeError
-from acemq.patterns.unit_of_work.database import OnceDatabase
-from acemq.patterns.unit_of_work.function import OnceFunction
-from acemq.patterns.unit_of_work.other_sessions import DJANGO_QUERIES
-from acemq.patterns.unit_of_work.outages import is_connection_lost, is_undone
-from acemq.patterns.unit_of_work.place import InThread, OnLoop, Place
-from acemq.patterns.unit_of_work.run import OnceRun
-from acemq.patterns.unit_of_work.work import WorkSource
+from acemq.patterns.once.database import OnceDatabase
+from acemq.patterns.once.function import OnceFunction
+from acemq.patterns.once.other_sessions import DJANGO_QUERIES
+from acemq.patterns.once.outages import is_connection_lost, is_undone
+from acemq.patterns.once.place import InThread, OnLoop, Place
+from acemq.patterns.once.run import OnceRun
+from acemq.patterns.once.work import WorkSource
 from acemq.stores import Idempotency, check_claim_key
 from acemq.stores.sql import DbIdempotencyStore
 

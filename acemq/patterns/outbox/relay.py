@@ -1,6 +1,6 @@
 """The relay of an outbox: decides when to fetch records, purges published ones, and reports its health.
 
-`relay_publisher.py` publishes each batch, and says what becomes of a record that fails.
+`publisher.py` publishes each batch, and says what becomes of a record that fails.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from acemq.core.telemetry import OUTBOX_FAILED, Diagnostic
 from acemq.core.telemetry.gauges import OutboxReading
 from acemq.core.transport import Phase
 from acemq.errors import ConfigurationError, TopologyError
-from acemq.patterns.relay_publisher import Handover, OutboxPublisher, RelayCounters, RelaySweep, call_store
+from acemq.patterns.outbox.publisher import Handover, OutboxPublisher, RelayCounters, RelaySweep, call_store
 from acemq.stores import (
     OutboxBatch,
     OutboxDiagnosing,

@@ -23,10 +23,10 @@ from acemq.core.dependencies import DependencyPlan, Succeeded
 from acemq.core.dependencies.left_work import with_left_work
 from acemq.core.message import Message
 from acemq.errors import FatalError
-from acemq.patterns.unit_of_work.function import UNIT, OnceFunction
-from acemq.patterns.unit_of_work.outages import is_connection_lost, is_locked_out, is_undone, is_unreachable
-from acemq.patterns.unit_of_work.place import Place, Step
-from acemq.patterns.unit_of_work.work import WorkSource
+from acemq.patterns.once.function import UNIT, OnceFunction
+from acemq.patterns.once.outages import is_connection_lost, is_locked_out, is_undone, is_unreachable
+from acemq.patterns.once.place import Place, Step
+from acemq.patterns.once.work import WorkSource
 from acemq.stores import IdempotencyClaim
 from acemq.stores.sql import DbIdempotencyStore
 
