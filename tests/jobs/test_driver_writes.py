@@ -19,12 +19,12 @@ from psycopg2.extras import RealDictConnection
 from sqlalchemy import make_url
 
 from acemq import DbJobStore, Depends, JobContext, Jobs, MemoryJobStore, RedisJobStore, RetryPolicy
-from acemq._util.aio.started_work import STARTED_WORK, StartedWork
-from acemq.core.dependencies.left_connections import commit_refused, may_have_writes
+from acemq._guards.drivers import transactions
+from acemq._guards.drivers.left_connections import commit_refused, may_have_writes
+from acemq._guards.drivers.listeners import listen_to
+from acemq._guards.drivers.transactions import is_seen_open
+from acemq._guards.started_work import STARTED_WORK, StartedWork
 from acemq.jobs.worker import late_steps, step_dependencies
-from acemq.jobs.worker.driver_writes import transactions
-from acemq.jobs.worker.driver_writes.listeners import listen_to
-from acemq.jobs.worker.driver_writes.transactions import is_seen_open
 from tests.jobs.cluster import end_of
 from tests.waiting import LIMIT_SECONDS
 

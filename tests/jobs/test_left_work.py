@@ -32,7 +32,7 @@ from acemq import (
     Topology,
     connect,
 )
-from acemq._util.aio.started_work import follow_started_work
+from acemq._guards.started_work import follow_started_work
 from acemq.core.dependencies import is_success, left_work
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT
 from tests.jobs.cluster import end_of

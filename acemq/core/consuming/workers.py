@@ -12,9 +12,9 @@ from functools import partial
 from math import inf
 from typing import Any
 
+from acemq._guards.started_work import follow_started_work
 from acemq._util.aio import is_cancelled
 from acemq._util.aio.deadline import Deadline
-from acemq._util.aio.started_work import follow_started_work
 from acemq.core.consuming.due import has_expired
 from acemq.core.consuming.environment import Environment
 from acemq.core.consuming.handler_runner import HandlerRunner

@@ -46,7 +46,7 @@ class EndInTransaction:
         session: Any = within() if callable(within) else within  # A scoped session gives its current one.
         self._run.transaction = session.get_transaction()
         if has_sqlalchemy():
-            from acemq.jobs.worker.sessions import FinishInSession
+            from acemq._guards.steps.sessions import FinishInSession
 
             self._run.finish_in_session = FinishInSession(within)
 

@@ -14,9 +14,11 @@ from functools import partial
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, cast
 
+from acemq._guards.started_work import STARTED_WORK, StartedWork
+from acemq._guards.steps.late_steps import LateSteps
+from acemq._guards.steps.step_dependencies import call_with_listeners
 from acemq._util.aio import shield_from_anyio, shielded, start_eagerly
 from acemq._util.aio.run_scope import run_scope
-from acemq._util.aio.started_work import STARTED_WORK, StartedWork
 from acemq.core.ack import Ack
 from acemq.core.clock import Timer, sleep
 from acemq.core.dependencies import is_success
@@ -47,9 +49,7 @@ from acemq.jobs.worker.dependency_results import read_dependency_results
 from acemq.jobs.worker.end_in_transaction import EndInTransaction
 from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned, GivenUp, decide, is_sure_retry, with_failed_steps
 from acemq.jobs.worker.idempotency_claim import ClaimOfJob
-from acemq.jobs.worker.late_steps import LateSteps
 from acemq.jobs.worker.plain_context import PlainContext
-from acemq.jobs.worker.step_dependencies import call_with_listeners
 from acemq.jobs.worker.versions import take_over
 from acemq.jobs.worker.workflow.branches import HANDLER_CALL, Branches, Suspended, is_suspension, note_branch
 from acemq.jobs.worker.workflow.workflow import Workflow
@@ -60,10 +60,10 @@ if TYPE_CHECKING:
     from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
     from sqlalchemy.orm import Session
 
-    from acemq.jobs.worker.driver_writes.run_writes import DriverWrites
-    from acemq.jobs.worker.left_jobs import LeftJobs
-    from acemq.jobs.worker.open_writes import OpenWrites
-    from acemq.jobs.worker.sessions import FinishInSession
+    from acemq._guards.drivers.run_writes import DriverWrites
+    from acemq._guards.steps.open_writes import OpenWrites
+    from acemq._guards.steps.sessions import FinishInSession
+    from acemq.jobs.worker.other_builds import LeftJobs
 
 log = logging.getLogger("acemq")
 

@@ -39,7 +39,7 @@ from acemq.jobs.worker.breakers import BreakerReports, counts_as_failure
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.failures import Abandoned, after_lost_writes, describe, is_unreadable, timeout_error
 from acemq.jobs.worker.job_run import JobRun, OnEnd
-from acemq.jobs.worker.left_jobs import LeftJobs
+from acemq.jobs.worker.other_builds import LeftJobs
 from acemq.jobs.worker.reporter import JobReporter
 from acemq.jobs.worker.settler import Ended, JobSettler
 from acemq.jobs.worker.versions import refusal_of_version

@@ -9,6 +9,7 @@ from datetime import timedelta
 from functools import partial
 from typing import Any
 
+from acemq._guards.handlers.left_work import with_left_work
 from acemq._util.aio.waits import waiting_in_block
 from acemq.core.ack import DUPLICATE, UNCLAIMED, Ack
 from acemq.core.consuming import (
@@ -20,7 +21,6 @@ from acemq.core.consuming import (
     is_accepted,
 )
 from acemq.core.dependencies import DependencyPlan, Succeeded
-from acemq.core.dependencies.left_work import with_left_work
 from acemq.core.message import Message
 from acemq.errors import FatalError
 from acemq.patterns.once.function import UNIT, OnceFunction

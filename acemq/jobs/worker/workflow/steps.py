@@ -19,10 +19,11 @@ from weakref import WeakSet
 import msgspec
 from msgspec.structs import replace
 
+from acemq._guards.handlers.left_work import with_left_work
+from acemq._guards.started_work import STARTED_WORK, StartedWork
+from acemq._guards.steps.step_dependencies import StepDependencies
 from acemq._util.aio import shield_from_anyio, wait_until_done
-from acemq._util.aio.started_work import STARTED_WORK, StartedWork
 from acemq._util.inspection import has_sqlalchemy, is_async
-from acemq.core.dependencies.left_work import with_left_work
 from acemq.core.reasons import is_unanswered
 from acemq.core.retry import RetryPolicy
 from acemq.errors import AcemqError, FatalError, HandlerTypeError, JobError, JobStoppedError, UnreadableResultError
@@ -32,7 +33,6 @@ from acemq.jobs.stores.signals import StoredWait, as_entry
 from acemq.jobs.values import Retry
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.failures import GivenUp, decide
-from acemq.jobs.worker.step_dependencies import StepDependencies
 from acemq.jobs.worker.workflow.branches import Suspended
 from acemq.jobs.worker.workflow.child_ids import ChildIds
 from acemq.jobs.worker.workflow.journal import Journal
@@ -48,11 +48,11 @@ if TYPE_CHECKING:
     from sqlalchemy import Connection
     from sqlalchemy.orm import Session
 
-    from acemq.jobs.worker.deadlocks import DeadlockWatch
+    from acemq._guards.steps.deadlocks import DeadlockWatch
+    from acemq._guards.steps.open_writes import StepWrites
+    from acemq._guards.steps.snapshots import DependencySnapshot
+    from acemq._guards.steps.step_statements import RunningStatement
     from acemq.jobs.worker.job_run import JobRun
-    from acemq.jobs.worker.leftovers import DependencySnapshot
-    from acemq.jobs.worker.open_writes import StepWrites
-    from acemq.jobs.worker.step_statements import RunningStatement
 
 log = logging.getLogger("acemq")
 
@@ -270,7 +270,7 @@ class Steps:
             and has_sqlalchemy()
             and self.dependencies.connections
         ):
-            from acemq.jobs.worker.deadlocks import DeadlockWatch
+            from acemq._guards.steps.deadlocks import DeadlockWatch
 
             self.deadlock_watch = DeadlockWatch(self._journal.job.id, self)
 

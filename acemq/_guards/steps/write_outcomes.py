@@ -7,8 +7,8 @@ from weakref import WeakKeyDictionary, WeakSet, ref
 
 from sqlalchemy import Connection, RootTransaction, event
 
-from .caller_transaction import is_outside_transaction
-from .caught_errors import follow_commit, is_committed
+from acemq._drivers.sql.caller_transaction import is_outside_transaction
+from acemq._drivers.sql.caught_errors import follow_commit, is_committed
 
 
 @dataclass(eq=False)

@@ -16,10 +16,10 @@ from sqlalchemy import Connection, event, inspect
 from sqlalchemy.engine.interfaces import DBAPICursor
 from sqlalchemy.orm import InstanceState, Mapper, PassiveFlag, Session, SessionTransaction, SessionTransactionOrigin
 
-from acemq._drivers.sql.write_outcomes import Write, note_commit_of_joined_session
-from acemq._drivers.sql.write_statements import has_changed_rows, may_only_read, temporary_table_of, writes_only_to
+from acemq._guards.steps.step_inputs import inputs_of
+from acemq._guards.steps.write_outcomes import Write, note_commit_of_joined_session
+from acemq._guards.write_statements import has_changed_rows, may_only_read, temporary_table_of, writes_only_to
 from acemq.jobs.context import CURRENT_JOB
-from acemq.jobs.worker.workflow.step_inputs import inputs_of
 from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
 
 log = logging.getLogger("acemq")

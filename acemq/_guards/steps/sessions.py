@@ -14,9 +14,9 @@ from sqlalchemy.util import greenlet_spawn
 
 from acemq._drivers.sql.caller_transaction import is_outside_transaction
 from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
-from acemq._drivers.sql.write_statements import is_write, takes_locks
-from acemq.jobs.worker.open_writes import writes_of_running_step
-from acemq.jobs.worker.step_statements import note_statement_end, note_statement_start
+from acemq._guards.steps.open_writes import writes_of_running_step
+from acemq._guards.steps.step_statements import note_statement_end, note_statement_start
+from acemq._guards.write_statements import is_write, takes_locks
 from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
 
 _GUARDED: WeakSet[Session | Connection] = WeakSet()

@@ -10,10 +10,10 @@ from contextlib import suppress
 from contextvars import copy_context
 from typing import Any, cast
 
+from acemq._guards.object_parts import attributes_of, is_constant, parts_of
+from acemq._guards.resources import is_sqlite_connection
 from acemq._util.aio.threads import run_in_own_thread
 from acemq._util.inspection import class_names_of, is_async
-from acemq._util.object_parts import attributes_of, is_constant, parts_of
-from acemq._util.resources import is_sqlite_connection
 
 _MAX_ITEMS = 10
 _MAX_PARTS = 200

@@ -9,7 +9,7 @@ from typing import NamedTuple
 import sqlalchemy as sa
 from sqlalchemy import Connection, event
 
-from acemq._drivers.sql.write_statements import takes_locks
+from acemq._guards.write_statements import takes_locks
 from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
 
 STUCK_SECONDS = 3.0

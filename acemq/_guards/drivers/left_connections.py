@@ -10,13 +10,13 @@ from collections.abc import Collection, Generator, Sequence
 from contextlib import contextmanager, suppress
 from typing import Any, cast
 
-from acemq._util.aio.started_work import PoolCall, StartedWork
+from acemq._guards.drivers.busy_sqlite import has_write_lock, may_be_busy
+from acemq._guards.drivers.connection_guards import UNSHARED, WRITE_LOCKS, guard_of
+from acemq._guards.handlers.interrupts import CLOSED, is_busy, is_postgresql
+from acemq._guards.handlers.session_search import SessionSearch
+from acemq._guards.resources import is_in_transaction, shows_transaction
+from acemq._guards.started_work import PoolCall, StartedWork
 from acemq._util.inspection import class_names_of
-from acemq._util.resources import is_in_transaction, shows_transaction
-from acemq.core.dependencies.busy_sqlite import has_write_lock, may_be_busy
-from acemq.core.dependencies.connection_guards import UNSHARED, WRITE_LOCKS, guard_of
-from acemq.core.dependencies.interrupts import CLOSED, is_busy, is_postgresql
-from acemq.core.dependencies.session_search import SessionSearch
 
 
 @contextmanager

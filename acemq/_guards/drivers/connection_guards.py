@@ -12,11 +12,11 @@ from functools import cache, partial, wraps
 from typing import Any, TypeAlias, cast
 from weakref import WeakKeyDictionary
 
-from acemq._util.aio.started_work import STARTED_WORK, StartedWork
+from acemq._guards.drivers.subclasses import Method, wrapping_subclass
+from acemq._guards.handlers.interrupts import is_busy, is_postgresql
+from acemq._guards.resources import shows_transaction
+from acemq._guards.started_work import STARTED_WORK, StartedWork
 from acemq._util.inspection import class_names_of, is_async
-from acemq._util.resources import shows_transaction
-from acemq._util.subclasses import Method, wrapping_subclass
-from acemq.core.dependencies.interrupts import is_busy, is_postgresql
 from acemq.errors import AcemqError
 
 Exchange: TypeAlias = Generator[Any, Any, Any]

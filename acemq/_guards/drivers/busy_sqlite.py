@@ -10,8 +10,8 @@ import sys
 from contextlib import closing, suppress
 from typing import Any
 
-from acemq._util.resources import is_sqlite_connection
-from acemq.core.dependencies.session_search import serves_threads
+from acemq._guards.handlers.session_search import serves_threads
+from acemq._guards.resources import is_sqlite_connection
 
 _FIRST_VERSION_THAT_WAITS = (3, 52)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import suppress
 
-from acemq._util.object_parts import parts_of
+from acemq._guards.object_parts import parts_of
 from acemq.jobs.context import JobContext
 
 _SEARCH_DEPTH = 3

@@ -8,16 +8,16 @@ from contextlib import closing, suppress
 from functools import cache, partial
 from typing import TYPE_CHECKING, Any
 
+from acemq._guards.drivers.connection_guards import IDLE_IN_TRANSACTION
+from acemq._guards.drivers.connection_writes import ConnectionWrites
+from acemq._guards.drivers.listeners import MARK
+from acemq._guards.drivers.subclasses import Method, wrapping_subclass
+from acemq._guards.drivers.transactions import TRANSACTIONS, DriverTransaction, noting
+from acemq._guards.resources import is_in_transaction
 from acemq._util.aio.threads import run_in_own_thread
 from acemq._util.inspection import class_names_of
-from acemq._util.resources import is_in_transaction
-from acemq._util.subclasses import Method, wrapping_subclass
 from acemq.core.dependencies import is_success
-from acemq.core.dependencies.connection_guards import IDLE_IN_TRANSACTION
 from acemq.jobs.values import JobOutcome
-from acemq.jobs.worker.driver_writes.connection_writes import ConnectionWrites
-from acemq.jobs.worker.driver_writes.listeners import MARK
-from acemq.jobs.worker.driver_writes.transactions import TRANSACTIONS, DriverTransaction, noting
 
 if TYPE_CHECKING:
     from acemq.jobs.worker.workflow.steps import Step

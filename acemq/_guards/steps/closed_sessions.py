@@ -10,8 +10,8 @@ from collections.abc import Iterable, Sequence
 from sqlalchemy import event
 from sqlalchemy.orm import ORMExecuteState, Session
 
+from acemq._guards.steps.sessions import is_prepared, sessions_among
 from acemq.errors import JobError
-from acemq.jobs.worker.sessions import is_prepared, sessions_among
 from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
 
 

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any, cast
 from weakref import WeakSet
 
-from acemq._util.aio.started_work import PoolCall
+from acemq._guards.started_work import PoolCall
 from acemq._util.aio.threads import run_in_own_thread
 from acemq._util.inspection import class_names_of
 

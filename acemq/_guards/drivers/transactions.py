@@ -9,10 +9,10 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from weakref import WeakKeyDictionary
 
-from acemq._drivers.sql.write_statements import is_write, writes_only_to
-from acemq._util.aio.started_work import STARTED_WORK, StartedWork
-from acemq._util.resources import is_aiosqlite_connection, shows_transaction
-from acemq.core.dependencies.busy_sqlite import has_write_lock, may_be_busy
+from acemq._guards.drivers.busy_sqlite import has_write_lock, may_be_busy
+from acemq._guards.resources import is_aiosqlite_connection, shows_transaction
+from acemq._guards.started_work import STARTED_WORK, StartedWork
+from acemq._guards.write_statements import is_write, writes_only_to
 
 _MAX_TEXT = 4000
 _MAX_TEMPORARY_TABLES = 100

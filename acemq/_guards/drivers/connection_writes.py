@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
-from acemq.jobs.worker.driver_writes.listeners import listen_to
-from acemq.jobs.worker.driver_writes.transactions import TRANSACTIONS, DriverTransaction, is_seen_open
+from acemq._guards.drivers.listeners import listen_to
+from acemq._guards.drivers.transactions import TRANSACTIONS, DriverTransaction, is_seen_open
 
 if TYPE_CHECKING:
     from acemq.jobs.worker.workflow.steps import Step

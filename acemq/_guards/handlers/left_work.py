@@ -14,15 +14,8 @@ from functools import cache, partial
 from itertools import product
 from typing import Any, TypeAlias, TypeVar
 
-from acemq._util.aio import shield_from_anyio
-from acemq._util.aio.started_work import STARTED_WORK, PoolCall, StartedWork
-from acemq._util.aio.threads import run_in_own_thread
-from acemq._util.aio.waits import waiting_in_block
-from acemq._util.inspection import has_sqlalchemy
-from acemq._util.resources import is_sqlite_connection, shows_mysql_transaction
-from acemq.core.dependencies.connection_guards import UNSHARED
-from acemq.core.dependencies.interrupts import Interrupts, is_postgresql
-from acemq.core.dependencies.left_connections import (
+from acemq._guards.drivers.connection_guards import UNSHARED
+from acemq._guards.drivers.left_connections import (
     close_under_thread,
     commit_refused,
     has_autocommit,
@@ -32,7 +25,14 @@ from acemq.core.dependencies.left_connections import (
     refuse_thread,
     roll_back,
 )
-from acemq.core.dependencies.session_search import SessionSearch, is_connection_of_driver, serves_threads
+from acemq._guards.handlers.interrupts import Interrupts, is_postgresql
+from acemq._guards.handlers.session_search import SessionSearch, is_connection_of_driver, serves_threads
+from acemq._guards.resources import is_sqlite_connection, shows_mysql_transaction
+from acemq._guards.started_work import STARTED_WORK, PoolCall, StartedWork
+from acemq._util.aio import shield_from_anyio
+from acemq._util.aio.threads import run_in_own_thread
+from acemq._util.aio.waits import waiting_in_block
+from acemq._util.inspection import has_sqlalchemy
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT, HandlerTimeLimit
 from acemq.errors import AcemqError
 
@@ -59,7 +59,7 @@ def prepare_for_left_work() -> None:
 
 @cache
 def _follow_writes() -> None:
-    from acemq.core.dependencies.left_sessions import follow_writes
+    from acemq._guards.handlers.left_sessions import follow_writes
 
     follow_writes()
 
@@ -290,7 +290,7 @@ class _LeftWork:
     def _refuse_sessions(self, *, is_late: bool) -> None:
         """The work of a step may finish its statements, as the handler could catch the error and commit them."""
         if self._work.has_failed and has_sqlalchemy():
-            from acemq.core.dependencies.left_sessions import refuse_session
+            from acemq._guards.handlers.left_sessions import refuse_session
 
             only_commit = not (is_late or self._will_roll_back)
             for session, work in product(self._search.sessions, self._ended_works):
@@ -319,7 +319,7 @@ class _LeftWork:
             return not answer.done() or answer.result()
         if not has_sqlalchemy():
             return False
-        from acemq.core.dependencies.left_sessions import may_commit_writes
+        from acemq._guards.handlers.left_sessions import may_commit_writes
 
         return may_commit_writes(session)
 
@@ -328,7 +328,7 @@ def _connections_under(sessions: Sequence[object]) -> list[object]:
     """Return the drivers' connections that SQLAlchemy uses for these sessions."""
     if not has_sqlalchemy():
         return []
-    from acemq.core.dependencies.left_sessions import driver_connections_of
+    from acemq._guards.handlers.left_sessions import driver_connections_of
 
     return [each for session in sessions for each in driver_connections_of(session)]
 

@@ -7,9 +7,9 @@ from collections.abc import Container, Generator, Iterable
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
+from acemq._guards.drivers.connection_writes import ConnectionWrites
+from acemq._guards.drivers.on_psycopg2 import Psycopg2Writes, is_psycopg2
 from acemq._util.inspection import class_names_of
-from acemq.jobs.worker.driver_writes.connection_writes import ConnectionWrites
-from acemq.jobs.worker.driver_writes.on_psycopg2 import Psycopg2Writes, is_psycopg2
 
 if TYPE_CHECKING:
     from acemq.jobs.worker.workflow.steps import Step

@@ -10,10 +10,10 @@ from contextvars import copy_context
 from functools import cache, partial
 from typing import Any, cast
 
+from acemq._guards.drivers.connection_guards import Exchange
+from acemq._guards.drivers.subclasses import Method, wrapping_subclass
+from acemq._guards.drivers.transactions import normalized, note_begin, noting
 from acemq._util.inspection import class_names_of, is_async
-from acemq._util.subclasses import Method, wrapping_subclass
-from acemq.core.dependencies.connection_guards import Exchange
-from acemq.jobs.worker.driver_writes.transactions import normalized, note_begin, noting
 
 MARK = "is_followed_by_acemq"
 _ROW_READERS = ("_read_gen", "_read_row_gen", "_stream_fetchone_gen")

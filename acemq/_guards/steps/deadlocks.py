@@ -20,10 +20,10 @@ from concurrent.futures import Future
 
 from sqlalchemy import Connection
 
-from acemq._drivers.sql.lock_waits import blocked_by
-from acemq.jobs.worker.sessions import connections_of, drop, has_locks, is_only_connection
-from acemq.jobs.worker.step_dependencies import connections_given_to
-from acemq.jobs.worker.step_statements import follow_own_connections, stuck_connections
+from acemq._guards.steps.lock_waits import blocked_by
+from acemq._guards.steps.sessions import connections_of, drop, has_locks, is_only_connection
+from acemq._guards.steps.step_dependencies import connections_given_to
+from acemq._guards.steps.step_statements import follow_own_connections, stuck_connections
 from acemq.jobs.worker.workflow.steps import Step, Steps
 
 log = logging.getLogger("acemq")

@@ -10,9 +10,13 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, cast
 
-from acemq._util.inspection import has_sqlalchemy
-from acemq._util.object_parts import attributes_of
-from acemq._util.resources import (
+from acemq._guards.drivers.busy_sqlite import may_be_busy
+from acemq._guards.drivers.listeners import listen_to
+from acemq._guards.drivers.on_psycopg2 import is_psycopg2, listen_to_cursors
+from acemq._guards.drivers.run_writes import DriverWrites
+from acemq._guards.drivers.transactions import is_seen_open
+from acemq._guards.object_parts import attributes_of
+from acemq._guards.resources import (
     is_aiosqlite_connection,
     is_connection,
     is_driver_connection,
@@ -22,20 +26,16 @@ from acemq._util.resources import (
     is_stateless_client,
     shows_mysql_transaction,
 )
-from acemq.core.dependencies.busy_sqlite import may_be_busy
+from acemq._guards.steps.snapshots import MAX_PARTS, DependencySnapshot, keeps_no_work
+from acemq._guards.steps.step_inputs import inputs_of
+from acemq._util.inspection import has_sqlalchemy
 from acemq.core.dependencies.overrides import OVERRIDES
 from acemq.jobs.stores import JobStore
 from acemq.jobs.task import Task
-from acemq.jobs.worker.driver_writes.listeners import listen_to
-from acemq.jobs.worker.driver_writes.on_psycopg2 import is_psycopg2, listen_to_cursors
-from acemq.jobs.worker.driver_writes.run_writes import DriverWrites
-from acemq.jobs.worker.driver_writes.transactions import is_seen_open
-from acemq.jobs.worker.leftovers import MAX_PARTS, DependencySnapshot, keeps_no_work
-from acemq.jobs.worker.workflow.step_inputs import inputs_of
 
 if TYPE_CHECKING:
+    from acemq._guards.steps.open_writes import OpenWrites
     from acemq.jobs.worker.job_run import JobRun
-    from acemq.jobs.worker.open_writes import OpenWrites
     from acemq.jobs.worker.workflow.steps import Step
 
 log = logging.getLogger("acemq")
@@ -106,7 +106,7 @@ class StepDependencies:
         in_transaction = [each for each in yielded if is_sqlite_connection(each) or is_in_transaction(each)]
         if not in_transaction or any(map(is_driver_connection, in_transaction)):
             return bool(in_transaction)
-        from acemq.jobs.worker.sessions import connections_of, has_locks
+        from acemq._guards.steps.sessions import connections_of, has_locks
 
         return any(map(has_locks, connections_of(in_transaction)))
 
@@ -128,14 +128,14 @@ class StepDependencies:
     def _pass_sessions_to(self, step: Step) -> None:
         """A step that goes on in the transaction of a failed one, as after a savepoint, must keep its connection."""
         if failed := [each for each in self.failed_steps if each.locking_connections]:
-            from acemq.jobs.worker.sessions import droppable_among, sessions_among
+            from acemq._guards.steps.sessions import droppable_among, sessions_among
 
             given = sessions_among(connections_given_to(step))
             self._unfinished -= {each for each in failed if droppable_among(each.locking_connections, given)}
 
     def _open_writes(self) -> OpenWrites:
-        from acemq.jobs.worker.open_writes import OpenWrites
-        from acemq.jobs.worker.sessions import guard_writes, sessions_among
+        from acemq._guards.steps.open_writes import OpenWrites
+        from acemq._guards.steps.sessions import guard_writes, sessions_among
 
         with self._lock:  # Two threads of a handler may begin steps at once.
             if self._run.open_writes is None:
@@ -204,7 +204,7 @@ class StepDependencies:
         A session without a cleanup would stay unusable, and a bare connection may be in the transaction of another job.
         """
         if failed.locking_connections:
-            from acemq.jobs.worker.sessions import drop, droppable_among, sessions_among
+            from acemq._guards.steps.sessions import drop, droppable_among, sessions_among
 
             yielded = sessions_among(self.yielded_connections())
             unused = [each for each in yielded if each not in self.sessions_in_use(running)]
@@ -226,7 +226,7 @@ def call_with_listeners(
 ) -> object:
     """Call a handler. By now, `values` has all of its dependencies, and theirs."""
     if has_sqlalchemy():
-        from acemq.jobs.worker.sessions import guard_writes
+        from acemq._guards.steps.sessions import guard_writes
 
         # Only steps need the sessions of repositories.
         guard_writes(connections_in(values) if task.arguments.takes_context else values)
@@ -262,7 +262,7 @@ def _with_attributes(level: Sequence[object]) -> Iterator[object]:
 def _may_have_used(step: Step, connection: object) -> bool:
     if is_driver_connection(connection):
         return connection in connections_given_to(step)
-    from acemq.jobs.worker.sessions import has_used
+    from acemq._guards.steps.sessions import has_used
 
     return has_used(step, connection)
 

@@ -12,15 +12,15 @@ from functools import partial
 from math import inf
 from typing import TYPE_CHECKING, Any
 
+from acemq._guards.drivers.busy_sqlite import may_be_busy
+from acemq._guards.drivers.transactions import is_seen_open
+from acemq._guards.resources import is_driver_connection, is_sqlite_connection
+from acemq._guards.steps.step_dependencies import connections_given_to
 from acemq._util.aio.threads import run_in_own_thread
 from acemq._util.inspection import has_sqlalchemy
-from acemq._util.resources import is_driver_connection, is_sqlite_connection
 from acemq.core.clock import Clock
-from acemq.core.dependencies.busy_sqlite import may_be_busy
 from acemq.errors import JobStoppedError
 from acemq.jobs.context import CancelReason
-from acemq.jobs.worker.driver_writes.transactions import is_seen_open
-from acemq.jobs.worker.step_dependencies import connections_given_to
 from acemq.jobs.worker.workflow.steps import Step, Steps
 
 if TYPE_CHECKING:
@@ -130,7 +130,7 @@ class LateSteps:
         """A step that was given a session may change the objects in it, and the session has no event for that."""
         if not has_sqlalchemy():
             return
-        from acemq.jobs.worker.sessions import sessions_among
+        from acemq._guards.steps.sessions import sessions_among
 
         if loaded := {session for session in sessions_among(self._dependencies.connections) if session.identity_map}:
             for step in self._late:
@@ -143,7 +143,7 @@ class LateSteps:
 
     def _refuse_sessions(self) -> None:
         if (running := self._steps.running) and has_sqlalchemy():
-            from acemq.jobs.worker.closed_sessions import refuse_sessions
+            from acemq._guards.steps.closed_sessions import refuse_sessions
 
             refuse_sessions(running, self._dependencies.connections)
 
@@ -151,6 +151,6 @@ class LateSteps:
 def _is_stuck(step: Step) -> bool:
     if not step.outermost.statements:
         return False
-    from acemq.jobs.worker.step_statements import stuck_connections
+    from acemq._guards.steps.step_statements import stuck_connections
 
     return bool(stuck_connections(step.outermost, only_locking=True))

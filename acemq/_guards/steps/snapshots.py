@@ -12,8 +12,8 @@ import logging
 from collections.abc import Sequence
 from operator import is_
 
-from acemq._util.object_parts import is_constant, is_transparent, parts_of
-from acemq._util.resources import is_closed_client, is_connection, is_empty_session, is_stateless_client
+from acemq._guards.object_parts import is_constant, is_transparent, parts_of
+from acemq._guards.resources import is_closed_client, is_connection, is_empty_session, is_stateless_client
 from acemq.jobs.context import JobContext
 
 MAX_PARTS = 2000

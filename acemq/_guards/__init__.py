@@ -1,0 +1,1 @@
+"""Guards for programs that leave threads, tasks or uncommitted writes behind."""
