@@ -27,7 +27,7 @@ PRIVATE_MEMBER = re.compile(r'(?:\.(?<!self\.)(?<!cls\.)(?<!super\(\)\.)|attr\(.
 DEFINITION = re.compile(r"(?:self\.|def |\n    )(_\w+)")
 DOCUMENTED = {"_asdict", "_exit", "_fields", "_mapping", "_meta", "_replace"}
 """These names of named tuples, `os`, SQLAlchemy and Django are public in spite of their underscore."""
-OURS = {"_drivers", "_util", "_aio", "_enqueuer", "_runtime"}
+OURS = {"_drivers", "_guards", "_util", "_aio", "_enqueuer", "_runtime"}
 """acemq's own private packages, and its members that other files read through `getattr`."""
 UNSEEN = {
     "acemq/_drivers/sql/watch/engines.py",

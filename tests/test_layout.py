@@ -31,7 +31,39 @@ def test_an_outbox_loads_no_code_of_jobs(first):
     assert [name for name in loaded if name.startswith("acemq.jobs")] == []
 
 
+FAILING_STEP = """
+import asyncio, sys, acemq
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+
+jobs, engine = acemq.Jobs(acemq.MemoryJobStore()), create_async_engine("sqlite+aiosqlite://")
+
+async def get_session():
+    async with AsyncSession(engine) as session:
+        yield session
+
+@jobs.task("count", retry=acemq.RetryPolicy.none())
+async def count(job: acemq.JobContext, session=acemq.Depends(get_session)):
+    await job.step("read", session.scalar, text("SELECT * FROM missing"))
+
+async def main():
+    async with jobs, jobs.work("default"):
+        await (await count.enqueue()).wait(30)
+    await engine.dispose()
+
+asyncio.run(main())
+print(*sys.modules)
+"""
+
+
+def test_a_program_with_sessions_loads_no_guards_of_drivers():
+    loaded = subprocess.check_output([sys.executable, "-c", FAILING_STEP], text=True).split()
+
+    assert "acemq._guards.steps.open_writes" in loaded
+    assert "acemq._guards.drivers" not in loaded
+
+
 def test_the_top_of_the_package_stays_short():
     entries = [path for path in Path(acemq.__file__).parent.iterdir() if path.name not in ("__pycache__", "py.typed")]
 
-    assert len(entries) <= 22
+    assert len(entries) <= 23

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable
-from typing import Any
+from typing import Any, cast
 
-from acemq._util.inspection import class_names_of
+from acemq._util.aio.threads import run_in_own_thread
+from acemq._util.inspection import class_names_of, is_async
 
 _IS_IN_TRANSACTION: dict[str, Callable[[Any], bool]] = {
     "aiosqlite.Connection": lambda each: each.in_transaction,
@@ -22,6 +24,9 @@ _IS_IN_TRANSACTION: dict[str, Callable[[Any], bool]] = {
 """MySQL's drivers are missing, as their status is out of date after an error or a result."""
 _MYSQL_CONNECTIONS = {"aiomysql.Connection", "asyncmy.Connection", "pymysql.Connection"}
 _MYSQL_IN_TRANSACTION = 1
+_IN_STATEMENT = 1
+"""This is `PQTRANS_ACTIVE` of libpq."""
+_FIRST_SQLITE_THAT_WAITS = (3, 52)
 _STATELESS_CLIENTS = {
     "aiohttp.ClientSession",
     "asyncpg.Pool",
@@ -71,6 +76,43 @@ def shows_mysql_transaction(value: object) -> bool:
 def shows_transaction(connection: object) -> bool:
     """A read begins no transaction on SQLite, and leaves the status of PyMySQL as it was."""
     return is_in_transaction(connection) or shows_mysql_transaction(connection)
+
+
+def is_connection_of_driver(session: object) -> bool:
+    return is_dbapi_connection(session) or "asyncpg.Connection" in class_names_of(session)
+
+
+def is_dbapi_connection(session: object) -> bool:
+    """Such a connection stays usable after its return to a pool. asyncpg's does not, and has no `rollback`."""
+    return hasattr(type(session), "cursor") and hasattr(type(session), "rollback")
+
+
+def serves_threads(connection: Any) -> bool:
+    """Whether it is a driver's connection that a thread can use. By default, sqlite3 and Django refuse threads."""
+    names = class_names_of(cast("object", connection))
+    if "sqlite3.Connection" in names:
+        return run_in_own_thread(connection.cursor, "acemq checks a connection").exception() is None
+    if "django.BaseDatabaseWrapper" in names:
+        return bool(connection.allow_thread_sharing)
+    return is_dbapi_connection(connection) and not is_async(connection.rollback)
+
+
+def is_postgresql(connection: object) -> bool:
+    return bool(class_names_of(connection) & {"psycopg.Connection", "psycopg2.connection"})
+
+
+def is_busy(connection: Any) -> bool:
+    return bool(not connection.closed and connection.info.transaction_status == _IN_STATEMENT)
+
+
+def may_be_busy(connection: object) -> bool:
+    """Whether it is a connection of sqlite3 that must not be asked for `in_transaction`.
+
+    In newer SQLite, that question waits for the statement of another thread while it holds the GIL. If the statement
+    calls a function in Python, the process stands still for ever.
+    """
+    waits = is_sqlite_connection(connection) and sys.modules["sqlite3"].sqlite_version_info >= _FIRST_SQLITE_THAT_WAITS
+    return waits and serves_threads(connection)
 
 
 def is_empty_session(value: Any) -> bool:

@@ -23,6 +23,10 @@ from acemq._util.aio.loop_methods import wrap_method
 OnTask: TypeAlias = Callable[[asyncio.Task[Any]], None]
 
 STARTED_WORK: ContextVar[StartedWork | None] = ContextVar("acemq_started_work", default=None)
+REFUSED = (
+    "this work is refused, as the handler or step that has started it has ended; "
+    "let it wait for its threads and tasks, or give them sessions of their own"
+)
 
 
 class StartedWork:

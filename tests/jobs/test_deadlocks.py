@@ -12,9 +12,9 @@ from sqlalchemy.orm import Session
 
 from acemq import Depends, JobContext, Jobs, MemoryJobStore, RetryPolicy
 from acemq._drivers.sql import lock_waits
+from acemq._guards.steps import deadlocks, step_statements
 from acemq._guards.steps.lock_waits import blocked_by
 from acemq.core.dependencies import left_work
-from acemq.jobs.worker import deadlocks, step_statements
 from tests.jobs.test_steps_left_running import Entry
 from tests.waiting import LIMIT_SECONDS, until_async
 

@@ -24,7 +24,7 @@ from acemq._guards.drivers.left_connections import commit_refused, may_have_writ
 from acemq._guards.drivers.listeners import listen_to
 from acemq._guards.drivers.transactions import is_seen_open
 from acemq._guards.started_work import STARTED_WORK, StartedWork
-from acemq.jobs.worker import late_steps, step_dependencies
+from acemq._guards.steps import late_steps, run_writes
 from tests.jobs.cluster import end_of
 from tests.waiting import LIMIT_SECONDS
 
@@ -383,7 +383,7 @@ async def test_sqlite3_is_asked_only_if_no_other_thread_can_block_that(books, mo
 
     asked = []
     monkeypatch.setattr(sqlite3, "sqlite_version_info", version)
-    monkeypatch.setattr(step_dependencies, "_WARNED", set())
+    monkeypatch.setattr(run_writes, "_WARNED", set())
     assert await books.fail_after(step=[DEBIT, "commit"], database=database) == BOOKED
     assert bool(asked) == is_asked
 

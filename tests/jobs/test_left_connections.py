@@ -18,8 +18,9 @@ from sqlalchemy import make_url, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
 from acemq import App, Depends, FatalError, JobContext, Jobs, MemoryJobStore, RetryPolicy, Topology, UnitOfWork
-from acemq.core.dependencies import left_connections, left_work
-from acemq.jobs.worker import step_dependencies
+from acemq._guards.drivers import left_connections
+from acemq._guards.handlers import cleanup_wait, left_work
+from acemq._guards.steps import run_writes
 from tests.jobs.cluster import end_of
 from tests.waiting import LIMIT_SECONDS, until
 
@@ -108,7 +109,7 @@ def bank(driver, request, tmp_path, caplog, monkeypatch):
         kind = psycopg2 if driver == "psycopg2" else psycopg
         return kind.connect(request.getfixturevalue("postgres_url"))
 
-    monkeypatch.setattr(left_work, "_LOOK_SECONDS", 0.01)
+    monkeypatch.setattr(cleanup_wait, "_LOOK_SECONDS", 0.01)
     bank = Bank(connect, caplog)
     with closing(bank.connection):
         bank.connection.cursor().execute("CREATE TABLE entries (side text)")
@@ -277,7 +278,7 @@ async def test_a_refused_thread_ends_its_copy_before_the_rollback(bank, monkeypa
         await leave_thread(bank, load, connection)
         raise FatalError("the payment is in doubt")
 
-    monkeypatch.setattr(left_work, "_STATEMENT_WAIT_SECONDS", 0)
+    monkeypatch.setattr(cleanup_wait, "_STATEMENT_WAIT_SECONDS", 0)
     assert "in doubt" in str((await bank.run(handler)).last_error)
     assert bank.connection.execute(READ).fetchall() == []
 
@@ -382,7 +383,7 @@ async def test_a_step_that_leaves_its_write_open_causes_a_warning(bank, commits,
     async def handler(job: JobContext, connection=Depends(bank.database)):
         await job.step("book", book, connection)
 
-    monkeypatch.setattr(step_dependencies, "_WARNED", set())
+    monkeypatch.setattr(run_writes, "_WARNED", set())
     monkeypatch.setattr(sqlite3, "sqlite_version_info", (3, 51, 0))  # Newer ones are not asked if threads may use them.
     await run_job(handler)
     assert ("Commit inside the step" in caplog.text) != commits
@@ -432,7 +433,7 @@ async def test_a_wait_for_the_lock_of_another_dependency_ends_deep_in_a_service(
         raise FatalError("the payment is in doubt")
 
     bank.connection.cursor().execute(f"SET lock_timeout = '{2 * LIMIT_SECONDS}s'")
-    monkeypatch.setattr(left_work, "_STATEMENT_WAIT_SECONDS", 0)
+    monkeypatch.setattr(cleanup_wait, "_STATEMENT_WAIT_SECONDS", 0)
     assert "in doubt" in str((await run_job(handler)).last_error)
 
 

@@ -32,8 +32,9 @@ from acemq import (
     Topology,
     connect,
 )
+from acemq._guards.handlers import cleanup_wait, left_work
 from acemq._guards.started_work import follow_started_work
-from acemq.core.dependencies import is_success, left_work
+from acemq.core.dependencies import is_success
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT
 from tests.jobs.cluster import end_of
 from tests.jobs.test_steps_left_running import Entry
@@ -93,7 +94,7 @@ class Ledger:
 
 @pytest.fixture
 def ledger(tmp_path, caplog, monkeypatch):
-    monkeypatch.setattr(left_work, "_LOOK_SECONDS", 0.01)
+    monkeypatch.setattr(cleanup_wait, "_LOOK_SECONDS", 0.01)
     engine = create_engine(f"sqlite:///{tmp_path}/books.db", connect_args={"timeout": LIMIT_SECONDS})
     with engine.begin() as connection:
         connection.execute(text("CREATE TABLE entries (side text, cents int)"))
@@ -391,7 +392,7 @@ async def test_a_task_that_never_ends_does_not_get_its_job_abandoned(jobs, ledge
 async def test_a_statement_that_cannot_be_interrupted_gets_more_time(jobs, ledger, monkeypatch, case):
     monkeypatch.setattr(left_work, "_WAIT_SECONDS", 0)
     if case == "too long":
-        monkeypatch.setattr(left_work, "_STATEMENT_WAIT_SECONDS", 0)
+        monkeypatch.setattr(cleanup_wait, "_STATEMENT_WAIT_SECONDS", 0)
 
     @event.listens_for(ledger.engine, "before_cursor_execute")
     def slow_statement(*_):
@@ -488,7 +489,7 @@ async def test_a_statement_that_outlasts_the_wait_is_interrupted(jobs, ledger, r
 @pytest.mark.parametrize("is_caught", [False, True])
 async def test_a_failed_step_interrupts_nothing_that_its_handler_may_commit(jobs, ledger, monkeypatch, is_caught):
     monkeypatch.setattr(left_work, "_WAIT_SECONDS", 0)
-    monkeypatch.setattr(left_work, "_STATEMENT_WAIT_SECONDS", 1)
+    monkeypatch.setattr(cleanup_wait, "_STATEMENT_WAIT_SECONDS", 1)
     interrupts = []
 
     class Connection(sqlite3.Connection):

@@ -1,7 +1,6 @@
 """Asks a connection of sqlite3 on which another thread may run a statement.
 
-In newer SQLite, `in_transaction` waits for that statement while it holds the GIL. If the statement calls a function
-in Python, the process stands still for ever. So such a connection never gets that question.
+`may_be_busy` in `resources.py` says why such a connection is never asked for `in_transaction`.
 """
 
 from __future__ import annotations
@@ -9,16 +8,6 @@ from __future__ import annotations
 import sys
 from contextlib import closing, suppress
 from typing import Any
-
-from acemq._guards.handlers.session_search import serves_threads
-from acemq._guards.resources import is_sqlite_connection
-
-_FIRST_VERSION_THAT_WAITS = (3, 52)
-
-
-def may_be_busy(connection: object) -> bool:
-    waits = is_sqlite_connection(connection) and sys.modules["sqlite3"].sqlite_version_info >= _FIRST_VERSION_THAT_WAITS
-    return waits and serves_threads(connection)
 
 
 def has_write_lock(connection: Any) -> bool:

@@ -13,19 +13,14 @@ from typing import Any, TypeAlias, cast
 from weakref import WeakKeyDictionary
 
 from acemq._guards.drivers.subclasses import Method, wrapping_subclass
-from acemq._guards.handlers.interrupts import is_busy, is_postgresql
-from acemq._guards.resources import shows_transaction
-from acemq._guards.started_work import STARTED_WORK, StartedWork
+from acemq._guards.resources import is_busy, is_postgresql, shows_transaction
+from acemq._guards.started_work import REFUSED, STARTED_WORK, StartedWork
 from acemq._util.inspection import class_names_of, is_async
 from acemq.errors import AcemqError
 
 Exchange: TypeAlias = Generator[Any, Any, Any]
 """psycopg makes each exchange with the server in such a generator."""
 
-REFUSED = (
-    "this work is refused, as the handler or step that has started it has ended; "
-    "let it wait for its threads and tasks, or give them sessions of their own"
-)
 WRITE_LOCKS = (
     "SELECT 1 FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'relation' "
     "AND mode NOT IN ('AccessShareLock', 'RowShareLock')"

@@ -6,17 +6,91 @@ A guard does both. Drivers that are written in C can have none, so acemq can onl
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Collection, Generator, Sequence
 from contextlib import contextmanager, suppress
+from functools import partial
 from typing import Any, cast
 
-from acemq._guards.drivers.busy_sqlite import has_write_lock, may_be_busy
+from acemq._guards.drivers.busy_sqlite import has_write_lock
 from acemq._guards.drivers.connection_guards import UNSHARED, WRITE_LOCKS, guard_of
-from acemq._guards.handlers.interrupts import CLOSED, is_busy, is_postgresql
-from acemq._guards.handlers.session_search import SessionSearch
-from acemq._guards.resources import is_in_transaction, shows_transaction
+from acemq._guards.handlers.cleanup_wait import CleanupWait
+from acemq._guards.handlers.interrupts import CLOSED, Interrupts
+from acemq._guards.handlers.session_search import SessionSearch, connections_under
+from acemq._guards.resources import (
+    is_busy,
+    is_connection_of_driver,
+    is_in_transaction,
+    is_postgresql,
+    is_sqlite_connection,
+    may_be_busy,
+    shows_transaction,
+)
 from acemq._guards.started_work import PoolCall, StartedWork
+from acemq._util.aio.threads import run_in_own_thread
 from acemq._util.inspection import class_names_of
+
+
+class LeftConnections:
+    """The connections of the threads that have outlasted the wait for them."""
+
+    def __init__(
+        self,
+        uses: Sequence[tuple[object, PoolCall]],
+        work: StartedWork,
+        search: SessionSearch,
+        wait: CleanupWait,
+        interrupts: Interrupts,
+    ) -> None:
+        self._uses, self._work, self._search, self._wait, self._interrupts = uses, work, search, wait, interrupts
+        # The refusal of one connection would end a thread halfway through its work on another.
+        self._takes_all = all(self._can_take(connection) for connection, _ in uses)
+
+    def refuse_threads(self) -> None:
+        for connection, call in self._uses if self._takes_all else ():
+            self._wait.warn("takes its connection from a thread that still runs")
+            refuse_thread(connection, call)
+
+    async def free(self) -> None:
+        """Return when no thread can use them any longer."""
+        for connection, call in self._uses:
+            if self._takes_all:
+                await self._take(connection, call)
+            elif not call.done():
+                self._wait.warn("waits for the end of its thread, from which acemq cannot take the connection")
+                await self._wait.for_driver(call, partial(self._end_deadlocks, call))
+
+    async def _take(self, connection: object, call: PoolCall) -> None:
+        await self._wait.for_driver(call, partial(self._end_statement, connection, call))
+        if is_guarded(connection, call):
+            rollback = run_in_own_thread(partial(roll_back, connection), "acemq rolls back")
+            await self._wait.briefly([asyncio.wrap_future(rollback)])
+        else:
+            close_under_thread(connection)
+
+    def _can_take(self, connection: object) -> bool:
+        """A rollback must undo the first half of the work. A lasting connection to SQLite would stay closed."""
+        if not self._wait.will_roll_back or has_autocommit(connection) or is_sqlite_connection(connection):
+            return False
+        has_running_step = any(not each.work.has_ended for each in self._work.calls.copy())
+        return not has_running_step and self._search.is_lent(connection) and id(connection) in UNSHARED
+
+    def _end_statement(self, connection: object, call: PoolCall) -> bool:
+        """Return whether to wait longer."""
+        is_running = is_in_statement(connection, call)
+        if is_running:
+            self._interrupts.end_statement(connection, call)
+        return is_running and self._end_deadlocks(call)
+
+    def _end_deadlocks(self, call: PoolCall) -> bool:
+        """PostgreSQL would wait for ever for a lock of another dependency. Return whether to wait longer."""
+        sessions = self._search.sessions
+        has_others = len([*filter(is_connection_of_driver, sessions), *connections_under(sessions)]) > 1
+        is_overdue = self._wait.will_roll_back and self._wait.is_overdue
+        if has_others and (self._wait.is_cancelled or is_overdue):
+            for connection in filter(is_postgresql, self._search.sessions_of(call.function)):
+                self._interrupts.end_statement(connection, call)
+        return True
 
 
 @contextmanager
@@ -58,15 +132,6 @@ def close_under_thread(connection: Any) -> None:
     with suppress(Exception):  # Each driver has its own error for a closed connection.
         connection.close()
         CLOSED.add(connection)
-
-
-def _was_closed(connection: object) -> bool:
-    return id(connection) in map(id, CLOSED)
-
-
-def has_closed_connection(dependencies: Sequence[object]) -> bool:
-    """Whether acemq has closed one of them, which can make their cleanup fail."""
-    return bool(CLOSED) and any(map(_was_closed, SessionSearch(dependencies, only_direct=False).sessions))
 
 
 def is_in_statement(connection: object, call: PoolCall) -> bool:

@@ -8,7 +8,9 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from acemq._guards.drivers.connection_writes import ConnectionWrites
-from acemq._guards.drivers.on_psycopg2 import Psycopg2Writes, is_psycopg2
+from acemq._guards.drivers.listeners import listen_to
+from acemq._guards.drivers.on_psycopg2 import Psycopg2Writes, is_psycopg2, listen_to_cursors
+from acemq._guards.resources import is_aiosqlite_connection
 from acemq._util.inspection import class_names_of
 
 if TYPE_CHECKING:
@@ -53,6 +55,13 @@ class DriverWrites:
         self.note_handler_end(will_commit=False)  # The handler may be abandoned.
         lost = (name for each in self._connections for name in each.lost_steps(is_test=self._is_test))
         return [name for name in lost if name in self._recorded]
+
+
+def listen_before_handler(connection: object) -> None:
+    if is_psycopg2(connection):  # The handler may make the cursors of its steps.
+        listen_to_cursors(connection)
+    elif is_aiosqlite_connection(connection):  # Nothing else shows the handler's transaction.
+        listen_to(connection)
 
 
 def _unwrapped(connection: object) -> object:

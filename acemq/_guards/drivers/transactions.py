@@ -9,8 +9,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from weakref import WeakKeyDictionary
 
-from acemq._guards.drivers.busy_sqlite import has_write_lock, may_be_busy
-from acemq._guards.resources import is_aiosqlite_connection, shows_transaction
+from acemq._guards.drivers.busy_sqlite import has_write_lock
+from acemq._guards.resources import is_aiosqlite_connection, may_be_busy, shows_transaction
 from acemq._guards.started_work import STARTED_WORK, StartedWork
 from acemq._guards.write_statements import is_write, writes_only_to
 

@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 import socket
+from collections.abc import Sequence
 from concurrent.futures import Future
 from contextlib import suppress
 from functools import partial
 from typing import Any, cast
 from weakref import WeakSet
 
+from acemq._guards.handlers.session_search import SessionSearch
+from acemq._guards.resources import is_busy, is_postgresql
 from acemq._guards.started_work import PoolCall
 from acemq._util.aio.threads import run_in_own_thread
 from acemq._util.inspection import class_names_of
 
-_IN_STATEMENT = 1
-"""This is `PQTRANS_ACTIVE` of libpq."""
 CLOSED: WeakSet[object] = WeakSet()
 """The connections that acemq has closed."""
 
@@ -41,12 +42,13 @@ class Interrupts:
                 self.requests[id(connection)] = request
 
 
-def is_postgresql(connection: object) -> bool:
-    return bool(class_names_of(connection) & {"psycopg.Connection", "psycopg2.connection"})
+def _was_closed(connection: object) -> bool:
+    return id(connection) in map(id, CLOSED)
 
 
-def is_busy(connection: Any) -> bool:
-    return bool(not connection.closed and connection.info.transaction_status == _IN_STATEMENT)
+def has_closed_connection(dependencies: Sequence[object]) -> bool:
+    """Whether acemq has closed one of them, which can make their cleanup fail."""
+    return bool(CLOSED) and any(map(_was_closed, SessionSearch(dependencies, only_direct=False).sessions))
 
 
 def _cancel(connection: Any) -> None:

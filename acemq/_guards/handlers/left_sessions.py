@@ -15,8 +15,7 @@ from weakref import WeakKeyDictionary, WeakSet, ref
 from sqlalchemy import Connection, event
 from sqlalchemy.orm import ORMExecuteState, Session, SessionTransaction, SessionTransactionOrigin
 
-from acemq._guards.drivers.connection_guards import REFUSED
-from acemq._guards.started_work import STARTED_WORK, StartedWork
+from acemq._guards.started_work import REFUSED, STARTED_WORK, StartedWork
 from acemq.errors import AcemqError
 
 _READ = re.compile(r"\s*(select|set|show)\b", re.IGNORECASE)

@@ -7,48 +7,30 @@ in a call that has nothing to do with the session, so the wait ends wherever ace
 from __future__ import annotations
 
 import asyncio
-import logging
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import ExitStack
 from functools import cache, partial
 from itertools import product
-from typing import Any, TypeAlias, TypeVar
+from typing import Any, TypeVar
 
-from acemq._guards.drivers.connection_guards import UNSHARED
-from acemq._guards.drivers.left_connections import (
-    close_under_thread,
-    commit_refused,
-    has_autocommit,
-    is_guarded,
-    is_in_statement,
-    may_have_writes,
-    refuse_thread,
-    roll_back,
+from acemq._guards.handlers.cleanup_wait import CleanupWait, Left, end_of
+from acemq._guards.handlers.interrupts import Interrupts
+from acemq._guards.handlers.session_search import SessionSearch, connections_under
+from acemq._guards.resources import (
+    is_connection_of_driver,
+    serves_threads,
+    shows_mysql_transaction,
 )
-from acemq._guards.handlers.interrupts import Interrupts, is_postgresql
-from acemq._guards.handlers.session_search import SessionSearch, is_connection_of_driver, serves_threads
-from acemq._guards.resources import is_sqlite_connection, shows_mysql_transaction
 from acemq._guards.started_work import STARTED_WORK, PoolCall, StartedWork
-from acemq._util.aio import shield_from_anyio
 from acemq._util.aio.threads import run_in_own_thread
-from acemq._util.aio.waits import waiting_in_block
 from acemq._util.inspection import has_sqlalchemy
-from acemq.core.time_limit import OUTSIDE_TIME_LIMIT, HandlerTimeLimit
 from acemq.errors import AcemqError
 
 T = TypeVar("T")
-Left: TypeAlias = PoolCall | asyncio.Task[Any]
-
-log = logging.getLogger("acemq")
 
 _WAIT_SECONDS = 30.0
 _CANCELLED_WAIT_SECONDS = 3.0
 """A job is abandoned 5 s after its cancellation. It waits for its threads anyway, so this limit is for tasks."""
-_STATEMENT_WAIT_SECONDS = 60.0
-"""A statement that acemq cannot interrupt may wait for a lock that only the cleanup frees."""
-_CANCEL_SECONDS = 5.0
-"""A cancelled task gets this long to end, and so does a request to the database."""
-_LOOK_SECONDS = 0.5
 
 
 def prepare_for_left_work() -> None:
@@ -102,14 +84,11 @@ class _LeftWork:
         self, work: StartedWork, dependencies: Sequence[object], step: str | None, *, failure: type | None
     ) -> None:
         """`failure`: the class of the error or result with which the handler or step has failed."""
-        self._work, self._step, self._failure = work, step, failure
+        self._work, self._step = work, step
         work.has_ended, work.has_failed = True, failure is not None
         self._interrupts = Interrupts()
         self._search = SessionSearch(dependencies, only_direct=failure is None)
-        self._loop = asyncio.get_running_loop()
-        self._began_at = self._loop.time()
-        self._has_warned = self._has_awaited_driver = False
-        self._cancellation: asyncio.CancelledError | None = None
+        self._wait = CleanupWait(work, step, failure)
 
     async def finish(self, may_stand: Callable[[], bool] = lambda: True) -> None:
         written = [] if self._work.has_failed else list(filter(shows_mysql_transaction, self._search.sessions))
@@ -121,11 +100,11 @@ class _LeftWork:
             await self._cancel_tasks_with_driver([each for each in late if isinstance(each, asyncio.Task)])
             await self._wait_for_late_threads([each for each in late if isinstance(each, PoolCall)])
         is_unsafe = not self._work.has_failed and await self._may_commit_half(users, written)
-        if self._cancellation is not None and not (self._outcome_stands and may_stand()):
-            raise self._cancellation
+        if self._wait.cancellation is not None and not (self._outcome_stands and may_stand()):
+            raise self._wait.cancellation
         if is_unsafe:
             raise AcemqError(
-                f"{self._name} has returned, but a thread with its session has failed or still runs, so a "
+                f"{self._wait.name} has returned, but a thread with its session has failed or still runs, so a "
                 "commit could store half of that work; await it, or give it a session of its own"
             )
 
@@ -136,10 +115,10 @@ class _LeftWork:
             checked |= unchecked
             for each in unchecked:
                 if not each.done() and self._search.is_given_to(_code_of(each)):
-                    if self._will_roll_back and not users:
+                    if self._wait.will_roll_back and not users:
                         self._refuse_commits(refusals)
                     users.append(each)
-                    await self._wait(_end_of(each), partial(self._has_time_for, each))
+                    await self._wait.until(end_of(each), partial(self._has_time_for, each))
                     if isinstance(each, PoolCall):
                         each.is_given_up = True
         return users
@@ -150,138 +129,53 @@ class _LeftWork:
 
     def _has_time_for(self, left: Left) -> bool:
         if isinstance(left, PoolCall):
-            return self._waited < _WAIT_SECONDS and not left.is_given_up
-        limit = _CANCELLED_WAIT_SECONDS if self._is_hurried else _WAIT_SECONDS
-        return self._waited < limit and not self._work.has_steps
-
-    @property
-    def _waited(self) -> float:
-        return self._loop.time() - self._began_at
-
-    @property
-    def _is_hurried(self) -> bool:
-        return any(each.is_hurried for each in self._work.with_outer())
-
-    @property
-    def _is_cancelled(self) -> bool:
-        return self._is_hurried or (self._step is None and self._cancellation is not None)
-
-    @property
-    def _will_roll_back(self) -> bool:
-        """An interrupt or a refusal spoils the transaction, which the handler of a failed step may still commit."""
-        return self._step is None and self._work.has_failed
+            return self._wait.waited < _WAIT_SECONDS and not left.is_given_up
+        limit = _CANCELLED_WAIT_SECONDS if self._wait.is_hurried else _WAIT_SECONDS
+        return self._wait.waited < limit and not self._work.has_steps
 
     @property
     def _outcome_stands(self) -> bool:
         """Whether it counts in spite of a cancellation, which could replace a final outcome with a retry."""
         # Only a job records a success after its cancellation. A message comes again.
-        may_commit = self._is_hurried and not self._interrupts.requests
+        may_commit = self._wait.is_hurried and not self._interrupts.requests
         if self._step is None:
             return self._work.has_failed or may_commit
         # The handler may catch the error and go on. Only the wait for a driver's thread can run into the time limit.
-        return self._work.has_failed and may_commit and self._has_awaited_driver
-
-    @property
-    def _name(self) -> str:
-        task = asyncio.current_task()
-        return f"the handler {task and task.get_name()!r}" if self._step is None else f"step {self._step!r}"
-
-    def _warn(self, action: str) -> None:
-        """The text of an error may hold what `error_text` keeps out of logs."""
-        end = "returned" if self._failure is None else f"failed with {self._failure.__name__}"
-        log.warning("%s has %s, and %s", self._name, end, action)
+        return self._work.has_failed and may_commit and self._wait.has_awaited_driver
 
     async def _cancel_tasks_with_driver(self, late: Sequence[asyncio.Task[Any]]) -> None:
         tasks = [each for each in late if self._search.has_lent_driver(each.get_coro())]
         if tasks and not self._work.has_steps:
             for task in tasks:
-                self._warn(f"cancels the task {task.get_name()!r}, which has its connection")
+                self._wait.warn(f"cancels the task {task.get_name()!r}, which has its connection")
                 task.cancel()
-            await self._wait_briefly(tasks)
+            await self._wait.briefly(tasks)
 
     async def _wait_for_late_threads(self, late: Sequence[PoolCall]) -> None:
         """A close under a statement would block the event loop, or crash the driver."""
         sessions = {call: self._search.sessions_of(call.function) for call in late}
         uses = [(each, call) for call in late for each in sessions[call] if serves_threads(each)]
-        # The refusal of one connection would end a thread halfway through its work on another.
-        taken = uses if all(self._can_take(connection) for connection, _ in uses) else []
-        for connection, call in taken:
-            self._warn("takes its connection from a thread that still runs")
-            refuse_thread(connection, call)
+        drivers = None
+        if uses:
+            from acemq._guards.drivers.left_connections import LeftConnections
+
+            drivers = LeftConnections(uses, self._work, self._search, self._wait, self._interrupts)
+            drivers.refuse_threads()
         for call in late:
-            await self._wait(_end_of(call), partial(self._end_sqlalchemy_statements, call, sessions))
-        for connection, call in taken:
-            await self._wait_for_driver(call, partial(self._end_statement, connection, call))
-            if not is_guarded(connection, call):
-                close_under_thread(connection)
-            else:
-                rollback = run_in_own_thread(partial(roll_back, connection), "acemq rolls back")
-                await self._wait_briefly([asyncio.wrap_future(rollback)])
-        for _, call in uses:
-            if not taken and not call.done():
-                self._warn("waits for the end of its thread, from which acemq cannot take the connection")
-                await self._wait_for_driver(call, partial(self._end_deadlocks, call))
-        await self._wait_briefly(list(map(asyncio.wrap_future, self._interrupts.requests.values())))
-
-    def _can_take(self, connection: object) -> bool:
-        """A rollback must undo the first half of the work. A lasting connection to SQLite would stay closed."""
-        if not self._will_roll_back or has_autocommit(connection) or is_sqlite_connection(connection):
-            return False
-        has_running_step = any(not each.work.has_ended for each in self._work.calls.copy())
-        return not has_running_step and self._search.is_lent(connection) and id(connection) in UNSHARED
-
-    def _end_statement(self, connection: object, call: PoolCall) -> bool:
-        """Return whether to wait longer."""
-        is_running = is_in_statement(connection, call)
-        if is_running:
-            self._interrupts.end_statement(connection, call)
-        return is_running and self._end_deadlocks(call)
-
-    def _end_deadlocks(self, call: PoolCall) -> bool:
-        """PostgreSQL would wait for ever for a lock of another dependency. Return whether to wait longer."""
-        sessions = self._search.sessions
-        has_others = len([*filter(is_connection_of_driver, sessions), *_connections_under(sessions)]) > 1
-        is_overdue = self._will_roll_back and self._waited >= _STATEMENT_WAIT_SECONDS
-        if has_others and (self._is_cancelled or is_overdue):
-            for connection in filter(is_postgresql, self._search.sessions_of(call.function)):
-                self._interrupts.end_statement(connection, call)
-        return True
+            await self._wait.until(end_of(call), partial(self._end_sqlalchemy_statements, call, sessions))
+        if drivers is not None:
+            await drivers.free()
+        await self._wait.briefly(list(map(asyncio.wrap_future, self._interrupts.requests.values())))
 
     def _end_sqlalchemy_statements(self, awaited: PoolCall, sessions: dict[PoolCall, list[object]]) -> bool:
         """Return whether to wait longer."""
-        if self._waited >= _STATEMENT_WAIT_SECONDS or awaited.done() or not awaited.is_in_package("sqlalchemy"):
+        if self._wait.is_overdue or awaited.done() or not awaited.is_in_package("sqlalchemy"):
             return False
-        if self._will_roll_back:
+        if self._wait.will_roll_back:
             for call, own in sessions.items():
-                for connection in _connections_under(own):
+                for connection in connections_under(own):
                     self._interrupts.end_statement(connection, call)
         return True
-
-    async def _wait_for_driver(self, call: PoolCall, may_wait: Callable[[], bool]) -> None:
-        self._has_awaited_driver = True
-        with waiting_in_block("a thread that was left behind with a driver's connection"):
-            await self._wait_within_time_limit(_end_of(call), may_wait)
-
-    async def _wait_briefly(self, ends: Sequence[asyncio.Future[Any]]) -> None:
-        limit = self._waited + _CANCEL_SECONDS
-        for end in ends:
-            await self._wait(end, lambda: self._waited < limit)
-
-    async def _wait(self, end: asyncio.Future[Any], may_wait: Callable[[], bool]) -> None:
-        """The time limit pauses, as a timeout would replace an outcome such as `Ack.reject()` with a retry."""
-        with HandlerTimeLimit.paused(), OUTSIDE_TIME_LIMIT.get()():
-            await self._wait_within_time_limit(end, may_wait)
-
-    async def _wait_within_time_limit(self, end: asyncio.Future[Any], may_wait: Callable[[], bool]) -> None:
-        with self._work.awaited(), shield_from_anyio():
-            while not end.done() and may_wait():
-                try:
-                    await asyncio.wait([end], timeout=_LOOK_SECONDS)
-                except asyncio.CancelledError as cancellation:
-                    self._cancellation = cancellation
-                if not (end.done() or self._has_warned):
-                    self._has_warned = True
-                    self._warn("waits for a thread or task that has its session")
 
     @property
     def _ended_works(self) -> set[StartedWork]:
@@ -292,12 +186,14 @@ class _LeftWork:
         if self._work.has_failed and has_sqlalchemy():
             from acemq._guards.handlers.left_sessions import refuse_session
 
-            only_commit = not (is_late or self._will_roll_back)
+            only_commit = not (is_late or self._wait.will_roll_back)
             for session, work in product(self._search.sessions, self._ended_works):
                 refuse_session(session, work, only_if_written=not is_late, only_commit=only_commit)
 
     def _refuse_commits(self, refusals: ExitStack) -> None:
         for connection in filter(is_connection_of_driver, self._search.sessions):
+            from acemq._guards.drivers.left_connections import commit_refused
+
             refusals.enter_context(commit_refused(connection, self._ended_works))
 
     async def _may_commit_half(self, users: Sequence[Left], written: Sequence[object]) -> bool:
@@ -314,8 +210,10 @@ class _LeftWork:
 
     async def _may_commit_writes(self, session: object) -> bool:
         if serves_threads(session):
+            from acemq._guards.drivers.left_connections import may_have_writes
+
             answer = run_in_own_thread(partial(may_have_writes, session), "acemq checks a connection")
-            await self._wait_briefly([asyncio.wrap_future(answer)])
+            await self._wait.briefly([asyncio.wrap_future(answer)])
             return not answer.done() or answer.result()
         if not has_sqlalchemy():
             return False
@@ -324,18 +222,5 @@ class _LeftWork:
         return may_commit_writes(session)
 
 
-def _connections_under(sessions: Sequence[object]) -> list[object]:
-    """Return the drivers' connections that SQLAlchemy uses for these sessions."""
-    if not has_sqlalchemy():
-        return []
-    from acemq._guards.handlers.left_sessions import driver_connections_of
-
-    return [each for session in sessions for each in driver_connections_of(session)]
-
-
 def _code_of(left: Left) -> object:
     return left.function if isinstance(left, PoolCall) else left.get_coro()
-
-
-def _end_of(left: Left) -> asyncio.Future[Any]:
-    return asyncio.wrap_future(left.end) if isinstance(left, PoolCall) else left

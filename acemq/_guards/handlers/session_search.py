@@ -8,12 +8,10 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Iterable, Sequence
 from contextlib import suppress
 from contextvars import copy_context
-from typing import Any, cast
 
 from acemq._guards.object_parts import attributes_of, is_constant, parts_of
-from acemq._guards.resources import is_sqlite_connection
-from acemq._util.aio.threads import run_in_own_thread
-from acemq._util.inspection import class_names_of, is_async
+from acemq._guards.resources import is_dbapi_connection, is_sqlite_connection
+from acemq._util.inspection import class_names_of, has_sqlalchemy
 
 _MAX_ITEMS = 10
 _MAX_PARTS = 200
@@ -47,7 +45,7 @@ class SessionSearch:
 
     def has_lent_driver(self, coroutine: object) -> bool:
         """SQLite has no pools, so its connection within a service is closed by the cleanup, or is meant to last."""
-        drivers = filter(_is_of_driver, self.sessions_of(coroutine))
+        drivers = filter(is_dbapi_connection, self.sessions_of(coroutine))
         return any(id(each) in map(id, self._dependencies) or not is_sqlite_connection(each) for each in drivers)
 
     def is_given_to(self, code: object) -> bool:
@@ -65,23 +63,13 @@ def _have(dependencies: Sequence[object], connection: object) -> bool:
     return any(each is connection for value in dependencies for each in (value, *attributes_of(value)))
 
 
-def is_connection_of_driver(session: object) -> bool:
-    return _is_of_driver(session) or "asyncpg.Connection" in class_names_of(session)
+def connections_under(sessions: Sequence[object]) -> list[object]:
+    """Return the drivers' connections that SQLAlchemy uses for these sessions."""
+    if not has_sqlalchemy():
+        return []
+    from acemq._guards.handlers.left_sessions import driver_connections_of
 
-
-def _is_of_driver(session: object) -> bool:
-    """Such a connection stays usable after its return to a pool. asyncpg's does not, and has no `rollback`."""
-    return hasattr(type(session), "cursor") and hasattr(type(session), "rollback")
-
-
-def serves_threads(connection: Any) -> bool:
-    """Whether it is a driver's connection that a thread can use. By default, sqlite3 and Django refuse threads."""
-    names = class_names_of(cast("object", connection))
-    if "sqlite3.Connection" in names:
-        return run_in_own_thread(connection.cursor, "acemq checks a connection").exception() is None
-    if "django.BaseDatabaseWrapper" in names:
-        return bool(connection.allow_thread_sharing)
-    return _is_of_driver(connection) and not is_async(connection.rollback)
+    return [each for session in sessions for each in driver_connections_of(session)]
 
 
 def _nearest(

@@ -1,1 +1,1 @@
-"""Guards for the steps that use the dependencies of their task. `run_guards.py` is the entry."""
+"""Guards for the steps that use the dependencies of their task. `step_guards.py` is the entry."""

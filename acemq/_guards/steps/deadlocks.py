@@ -22,7 +22,7 @@ from sqlalchemy import Connection
 
 from acemq._guards.steps.lock_waits import blocked_by
 from acemq._guards.steps.sessions import connections_of, drop, has_locks, is_only_connection
-from acemq._guards.steps.step_dependencies import connections_given_to
+from acemq._guards.steps.step_dependencies import StepDependencies, connections_given_to
 from acemq._guards.steps.step_statements import follow_own_connections, stuck_connections
 from acemq.jobs.worker.workflow.steps import Step, Steps
 
@@ -34,9 +34,10 @@ _LOOK_SECONDS = 1.0
 class DeadlockWatch:
     """Watches a run from its first parallel step until the cleanup of its dependencies."""
 
-    def __init__(self, job_id: str, steps: Steps) -> None:
+    def __init__(self, job_id: str, steps: Steps, dependencies: StepDependencies) -> None:
         self._job_id = job_id
         self._steps = steps
+        self._dependencies = dependencies
         self.has_handler_failed = False
         self._lock = threading.Lock()
         self._is_stopped = False
@@ -70,8 +71,8 @@ class DeadlockWatch:
         """Return the connections that only wait for their rollback."""
         if self._is_stopped or not (self.has_handler_failed or self._steps.is_rollback_waiting):
             return []
-        in_use = connections_of(self._steps.dependencies.sessions_in_use(self._steps.running))
-        idle = connections_of(self._steps.dependencies.yielded_connections()) - in_use
+        in_use = connections_of(self._dependencies.sessions_in_use(self._steps.running))
+        idle = connections_of(self._dependencies.yielded_connections()) - in_use
         return [each for each in idle if each.in_transaction() and not (each.invalidated or is_only_connection(each))]
 
     async def _steps_blocked_by(self, holder: Connection) -> list[Step]:
@@ -84,7 +85,7 @@ class DeadlockWatch:
         return [stuck[each] for each in await blocked_by(holder, stuck)] if stuck else []
 
     def _has_failed_locks(self, holder: Connection) -> bool:
-        failed = self._steps.dependencies.failed_steps
+        failed = self._dependencies.failed_steps
         return has_locks(holder) and any(holder in step.locking_connections for step in failed)
 
     def _stuck_beside(self, holder: Connection, *, only_locking: bool) -> dict[Connection, Step]:

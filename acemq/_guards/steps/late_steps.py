@@ -12,10 +12,9 @@ from functools import partial
 from math import inf
 from typing import TYPE_CHECKING, Any
 
-from acemq._guards.drivers.busy_sqlite import may_be_busy
-from acemq._guards.drivers.transactions import is_seen_open
-from acemq._guards.resources import is_driver_connection, is_sqlite_connection
-from acemq._guards.steps.step_dependencies import connections_given_to
+from acemq._guards.resources import is_driver_connection, is_sqlite_connection, may_be_busy
+from acemq._guards.steps.guarded_step import mark_as_session_user
+from acemq._guards.steps.step_dependencies import StepDependencies, connections_given_to, is_open
 from acemq._util.aio.threads import run_in_own_thread
 from acemq._util.inspection import has_sqlalchemy
 from acemq.core.clock import Clock
@@ -24,6 +23,7 @@ from acemq.jobs.context import CancelReason
 from acemq.jobs.worker.workflow.steps import Step, Steps
 
 if TYPE_CHECKING:
+    from acemq._guards.steps.deadlocks import DeadlockWatch
     from acemq.jobs.worker.job_run import JobRun
 
 _SHORT_WAIT_SECONDS = 30.0
@@ -38,10 +38,20 @@ _ANSWER_SECONDS = 0.05
 class LateSteps:
     """The steps that still run when their handler has ended."""
 
-    def __init__(self, run: JobRun, steps: Steps, clock: Clock, *, will_commit: bool) -> None:
+    def __init__(
+        self,
+        run: JobRun,
+        steps: Steps,
+        dependencies: StepDependencies,
+        watch: DeadlockWatch | None,
+        clock: Clock,
+        *,
+        will_commit: bool,
+    ) -> None:
         self._run = run
         self._steps = steps
-        self._dependencies = steps.dependencies
+        self._dependencies = dependencies
+        self._watch = watch
         self._clock = clock
         self._will_commit = will_commit
         self._late = steps.running
@@ -50,8 +60,8 @@ class LateSteps:
         self._short_wait = min(_SHORT_WAIT_SECONDS, run.time_left / 2)
         self._answers: dict[tuple[int, int], futures.Future[bool]] = {}
         """Whether a connection to SQLite is in a transaction, by its id and the number of running steps."""
-        if steps.deadlock_watch is not None:
-            steps.deadlock_watch.has_handler_failed = not will_commit
+        if watch is not None:
+            watch.has_handler_failed = not will_commit
 
     async def finish(self) -> None:
         """Return when the dependencies may be cleaned up."""
@@ -63,7 +73,9 @@ class LateSteps:
                 await self._steps.until_next_return(_LOOK_SECONDS)
             if self._run.cancelled not in (None, CancelReason.SHUTDOWN):
                 await self._run.wait_for_threads()
-        await self._steps.stop_deadlock_watch()
+        dropping = self._watch.stop() if self._watch else None
+        while dropping is not None and not (dropping.done() or self._run.is_over):
+            await self._steps.wait_for(asyncio.wrap_future(dropping))
         if not self._will_commit:
             self._refuse_sessions()
         elif self._has_half_step:
@@ -75,7 +87,7 @@ class LateSteps:
         while self._must_wait():
             pending: list[futures.Future[Any]] = [each for each in self._answers.values() if not each.done()]
             futures.wait([*self._steps.returns, *pending], _LOOK_SECONDS, futures.FIRST_COMPLETED)
-        if (watch := self._steps.deadlock_watch) and (dropping := watch.stop()):
+        if self._watch and (dropping := self._watch.stop()):
             futures.wait([dropping])
         if not self._will_commit:
             self._refuse_sessions()
@@ -103,9 +115,9 @@ class LateSteps:
     def _is_open(self, connection: object, running: list[Step]) -> bool:
         """A busy connection to SQLite gives its answer for a later look."""
         if not may_be_busy(connection):
-            return is_seen_open(connection)
+            return is_open(connection)
         if (answer := self._answers.get(key := (id(connection), len(running)))) is None:
-            answer = run_in_own_thread(partial(is_seen_open, connection), "acemq checks a connection")
+            answer = run_in_own_thread(partial(is_open, connection), "acemq checks a connection")
             self._answers[key] = answer
             futures.wait([answer], _ANSWER_SECONDS)
         return answer.done() and answer.result()
@@ -135,7 +147,7 @@ class LateSteps:
         if loaded := {session for session in sessions_among(self._dependencies.connections) if session.identity_map}:
             for step in self._late:
                 if loaded.intersection(sessions_among(connections_given_to(step))):
-                    step.mark_as_session_user()
+                    mark_as_session_user(step)
 
     @property
     def _has_half_step(self) -> bool:

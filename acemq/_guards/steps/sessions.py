@@ -14,6 +14,7 @@ from sqlalchemy.util import greenlet_spawn
 
 from acemq._drivers.sql.caller_transaction import is_outside_transaction
 from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
+from acemq._guards.steps.guarded_step import mark_as_session_user
 from acemq._guards.steps.open_writes import writes_of_running_step
 from acemq._guards.steps.step_statements import note_statement_end, note_statement_start
 from acemq._guards.write_statements import is_write, takes_locks
@@ -88,7 +89,7 @@ def _owner_of(connection: Connection) -> Session | None:
 
 def _note_use(session: Session, *_: object) -> None:
     if (step := RUNNING_STEP.get()) is not None:
-        step.mark_as_session_user(session)
+        mark_as_session_user(step, session)
 
 
 def _before_statement(connection: Connection, cursor: DBAPICursor, statement: str, *_: object) -> None:
@@ -96,7 +97,7 @@ def _before_statement(connection: Connection, cursor: DBAPICursor, statement: st
     if is_locking and (transaction := connection.get_transaction()) is not None:
         _LOCKING.add(transaction)
     if (step := RUNNING_STEP.get()) is not None:
-        step.mark_as_session_user(_owner_of(connection) or connection)
+        mark_as_session_user(step, _owner_of(connection) or connection)
         note_statement_start(connection, cursor, statement)
         if step.has_siblings and is_locking:
             step.outermost.locking_connections.add(connection)

@@ -12,7 +12,7 @@ from functools import partial
 from math import inf
 from typing import Any
 
-from acemq._guards.started_work import follow_started_work
+from acemq._guards import follow_started_work
 from acemq._util.aio import is_cancelled
 from acemq._util.aio.deadline import Deadline
 from acemq.core.consuming.due import has_expired

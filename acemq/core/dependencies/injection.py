@@ -11,9 +11,7 @@ from contextlib import closing
 from types import CoroutineType
 from typing import Any, TypeAlias
 
-from acemq._guards.drivers.left_connections import has_closed_connection
-from acemq._guards.handlers.left_work import prepare_for_left_work, with_left_work
-from acemq._guards.handlers.session_search import YIELDED
+from acemq._guards import YIELDED, has_closed_connection, prepare_for_left_work, with_left_work
 from acemq._util.aio.no_loop import run_at_once
 from acemq.core.ack import Ack, Verdict
 from acemq.core.dependencies.loop_task import LoopTask

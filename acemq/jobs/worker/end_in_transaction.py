@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, cast
 
 from msgspec import UNSET
 
+from acemq import _guards
 from acemq._util.inspection import has_sqlalchemy
 from acemq.errors import CapabilityError, FatalError
 from acemq.jobs.stores import TransactionalJobWriter
@@ -46,9 +47,7 @@ class EndInTransaction:
         session: Any = within() if callable(within) else within  # A scoped session gives its current one.
         self._run.transaction = session.get_transaction()
         if has_sqlalchemy():
-            from acemq._guards.steps.sessions import FinishInSession
-
-            self._run.finish_in_session = FinishInSession(within)
+            self._run.finish_in_session = _guards.FinishInSession(within)
 
     def _success(self, result: object) -> Succeed:
         name = self._run.task.name

@@ -14,9 +14,8 @@ from functools import partial
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, cast
 
-from acemq._guards.started_work import STARTED_WORK, StartedWork
-from acemq._guards.steps.late_steps import LateSteps
-from acemq._guards.steps.step_dependencies import call_with_listeners
+from acemq import _guards
+from acemq._guards import STARTED_WORK, StartedWork
 from acemq._util.aio import shield_from_anyio, shielded, start_eagerly
 from acemq._util.aio.run_scope import run_scope
 from acemq.core.ack import Ack
@@ -60,9 +59,6 @@ if TYPE_CHECKING:
     from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
     from sqlalchemy.orm import Session
 
-    from acemq._guards.drivers.run_writes import DriverWrites
-    from acemq._guards.steps.open_writes import OpenWrites
-    from acemq._guards.steps.sessions import FinishInSession
     from acemq.jobs.worker.other_builds import LeftJobs
 
 log = logging.getLogger("acemq")
@@ -125,11 +121,10 @@ class JobRun:
     branches: Branches | None = None
     _workflow: Workflow | None = None
     dependencies: Sequence[object] = ()
-    open_writes: OpenWrites | None = None
-    driver_writes: DriverWrites | None = None
+    writes: _guards.RunWrites | None = None
     transaction: _Transaction | None = None
     """The handler's own transaction, in which it has recorded the end of the job."""
-    finish_in_session: FinishInSession | None = None
+    finish_in_session: _guards.FinishInSession | None = None
     span: Span | None = None
     is_writing_end = False
     _has_entered = _waits_for_child = _is_rolling_back = False
@@ -270,8 +265,8 @@ class JobRun:
                 self.is_repeatable = result is not of_handler or self.task.defaults.is_saga
             else:
                 self.is_repeatable = not self.is_in_new_saga_step
-        if self.driver_writes is not None:
-            await self.driver_writes.note_cleanup(result)
+        if self.writes and self.writes.on_drivers:
+            await self.writes.on_drivers.note_cleanup(result)
         # After a stop, the end of the process ends the threads.
         if self.cancelled not in (None, CancelReason.SHUTDOWN):
             await self.wait_for_threads()
@@ -293,11 +288,6 @@ class JobRun:
     def fault(self) -> Exception | None:
         """The error of acemq's own that ends this run, such as a record that does not fit the code."""
         return None if (steps := self._workflow) is None else steps.turns.fault
-
-    @property
-    def lost_steps(self) -> list[str]:
-        """After the run, the recorded steps whose writes were not committed."""
-        return [name for each in (self.open_writes, self.driver_writes) if each for name in each.lost_steps]
 
     @property
     def attempt(self) -> int:
@@ -370,7 +360,7 @@ class JobRun:
             self.dependencies = values
             try:
                 value = await dependencies.run(
-                    partial(call_with_listeners, task, values, self._call_async), first, values, self._succeeded
+                    partial(_guards.call_task, task, values, self._call_async), first, values, self._succeeded
                 )
             finally:
                 self._is_rolling_back = False  # A middleware may go on.
@@ -384,7 +374,7 @@ class JobRun:
             value = await self._call_in_thread(partial(self._call_plain, context, *first))
         else:
             self.dependencies = values = [context]
-            call = partial(call_with_listeners, task, values, self._call_plain, context)
+            call = partial(_guards.call_task, task, values, self._call_plain, context)
             loop = self._worker.loop
             run = partial(dependencies.run_in_thread, call, first, values, self._succeeded, loop)
             value = await self._call_in_thread(run)
@@ -413,19 +403,19 @@ class JobRun:
         return result
 
     async def _prepare_cleanup(self, *, will_commit: bool) -> None:
-        if late_steps := self._late_steps(will_commit=will_commit):
+        if (guards := self._step_guards) and (late_steps := guards.late_steps(will_commit=will_commit)):
             await late_steps.finish()
             self._raise_fault()
         self._note_handler_end(will_commit=will_commit)
 
     def _note_handler_end(self, *, will_commit: bool) -> None:
-        if self.driver_writes and (workflow := self._workflow):
-            self.driver_writes.note_handler_end(will_commit=will_commit and not (workflow.needs_rollback or self.fault))
+        if self.writes and self.writes.on_drivers and (workflow := self._workflow):
+            will_commit = will_commit and not (workflow.needs_rollback or self.fault)
+            self.writes.on_drivers.note_handler_end(will_commit=will_commit)
 
-    def _late_steps(self, *, will_commit: bool) -> LateSteps | None:
-        if (workflow := self._workflow) is None or not (workflow.steps.running or workflow.steps.deadlock_watch):
-            return None
-        return LateSteps(self, workflow.steps, self._worker.clock, will_commit=will_commit)
+    @property
+    def _step_guards(self) -> _guards.StepGuards | None:
+        return None if (workflow := self._workflow) is None else workflow.steps.guards
 
     async def until_suspended(
         self, function: Callable[..., Awaitable[object]], /, *args: object, **kwargs: object
@@ -476,7 +466,7 @@ class JobRun:
             context.close()
             if self.dependencies:
                 will_commit = not has_failed and is_success(result)
-                if late_steps := self._late_steps(will_commit=will_commit):
+                if (guards := self._step_guards) and (late_steps := guards.late_steps(will_commit=will_commit)):
                     late_steps.finish_sync()
                 self._note_handler_end(will_commit=will_commit)
             self._raise_fault()

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Callable
 from contextlib import ExitStack
 
-from acemq._guards.started_work import follow_started_work
+from acemq._guards import follow_started_work
 from acemq.jobs.worker.workflow.timers import follow_timers
 
 

@@ -175,8 +175,8 @@ class Runs:
     def _ended(self, run: JobRun, result: object) -> None:
         """Record how a run has ended. `result` is what its handler returned or raised."""
         job = run.job
-        if run.open_writes is not None:
-            run.open_writes.warn_if_failure_is_committed(job.job.id)
+        if run.writes and run.writes.in_sessions:
+            run.writes.in_sessions.warn_if_failure_is_committed(job.job.id)
         if result is None and run.cancelled is None:
             outcome: JobOutcome | None = Succeed(job=job.job, completed=run.completed, result=run.result)
         else:
@@ -226,7 +226,7 @@ class Runs:
             return _dead(run, DeadReason.FATAL, error)
         if isinstance(outcome, Succeed):
             return replace(outcome, completed=run.completed, result=run.result)
-        if outcome is not None and (steps := run.lost_steps):
+        if outcome is not None and run.writes and (steps := run.writes.lost_steps):
             return after_lost_writes(outcome, steps, run.task)
         return outcome
 

@@ -10,7 +10,7 @@ from contextvars import copy_context
 from functools import partial
 from typing import TypeAlias
 
-from acemq._guards.started_work import PoolCall
+from acemq._guards import PoolCall
 from acemq._util.aio import SingleThreadExecutor
 from acemq._util.aio.threads import call_handler
 

@@ -9,7 +9,7 @@ from datetime import timedelta
 from functools import partial
 from typing import Any
 
-from acemq._guards.handlers.left_work import with_left_work
+from acemq._guards import with_left_work
 from acemq._util.aio.waits import waiting_in_block
 from acemq.core.ack import DUPLICATE, UNCLAIMED, Ack
 from acemq.core.consuming import (

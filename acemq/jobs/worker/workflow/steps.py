@@ -6,28 +6,26 @@ import asyncio
 import copy
 import inspect
 import logging
-from collections.abc import Callable, Generator, Sequence
+from collections.abc import Callable, Generator
 from concurrent.futures import Future
-from contextlib import AbstractContextManager, contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Any, NoReturn
-from weakref import WeakSet
 
 import msgspec
 from msgspec.structs import replace
 
-from acemq._guards.handlers.left_work import with_left_work
-from acemq._guards.started_work import STARTED_WORK, StartedWork
-from acemq._guards.steps.step_dependencies import StepDependencies
+from acemq import _guards
+from acemq._guards import STARTED_WORK, GuardedStep, StartedWork
 from acemq._util.aio import shield_from_anyio, wait_until_done
-from acemq._util.inspection import has_sqlalchemy, is_async
+from acemq._util.inspection import is_async
 from acemq.core.reasons import is_unanswered
 from acemq.core.retry import RetryPolicy
 from acemq.errors import AcemqError, FatalError, HandlerTypeError, JobError, JobStoppedError, UnreadableResultError
-from acemq.jobs.context import CancelReason, WaitRequest
+from acemq.jobs.context import WaitRequest
 from acemq.jobs.notes import Note, StepRetry
 from acemq.jobs.stores.signals import StoredWait, as_entry
 from acemq.jobs.values import Retry
@@ -45,13 +43,6 @@ from acemq.jobs.worker.workflow.turns import MOMENT_SECONDS, PATIENCE_SECONDS, B
 from acemq.jobs.worker.workflow.waits import Wait
 
 if TYPE_CHECKING:
-    from sqlalchemy import Connection
-    from sqlalchemy.orm import Session
-
-    from acemq._guards.steps.deadlocks import DeadlockWatch
-    from acemq._guards.steps.open_writes import StepWrites
-    from acemq._guards.steps.snapshots import DependencySnapshot
-    from acemq._guards.steps.step_statements import RunningStatement
     from acemq.jobs.worker.job_run import JobRun
 
 log = logging.getLogger("acemq")
@@ -78,7 +69,7 @@ class CallOutcome:
 
 
 @dataclass(eq=False, kw_only=True)
-class Step(WorkflowCall):
+class Step(WorkflowCall, GuardedStep):
     """One call of `job.step`."""
 
     call: Callable[[], Any]
@@ -93,34 +84,15 @@ class Step(WorkflowCall):
     is_running: bool = False
     was_cut_short: bool = False
     """The cancellation of the run has ended it without a result."""
-    has_used_session: bool = False
-    """Whether it has used a session or connection of the handler, or may have changed the objects in one."""
-    used_sessions: set[Session | Connection] = field(default_factory=set["Session | Connection"])
-    """The step has certainly used these sessions and connections."""
-    locking_connections: WeakSet[Connection] = field(default_factory=WeakSet["Connection"])
-    """It has written or locked rows through these, while other branches ran."""
-    statements: dict[Connection, RunningStatement] = field(default_factory=dict["Connection", "RunningStatement"])
     started: StartedWork = field(default_factory=lambda: StartedWork(STARTED_WORK.get()))
     """It has the step's calls in thread pools, which may outlast a failure."""
-    snapshot: DependencySnapshot | None = None
-    """The dependencies before its current attempt, if it may be retried beside other steps."""
     has_siblings: bool = False
     """Whether other code of the handler may run beside it."""
-    writes: StepWrites | None = None
-    """What the current attempt has written through the handler's dependencies."""
-    closed_sessions: Sequence[object] = ()
-    """The handler's sessions that were cleaned up while it ran, and may have held a part of its work."""
     codec: StepCodec = field(init=False)
 
     @property
     def outermost(self) -> Step:
         return self if self.outer is None else self.outer.outermost
-
-    def mark_as_session_user(self, *used: Session | Connection) -> None:
-        self.has_used_session = True
-        self.used_sessions.update(used)
-        if self.outer is not None:
-            self.outer.mark_as_session_user(*used)
 
 
 class Steps:
@@ -128,8 +100,9 @@ class Steps:
 
     def __init__(self, run: JobRun, worker: WorkerContext, journal: Journal, names: Names, turns: BranchTurns) -> None:
         self._run, self._worker, self._journal, self._names, self._turns = run, worker, journal, names, turns
-        self.dependencies = StepDependencies(run, journal.entries, worker.store)
-        self.deadlock_watch: DeadlockWatch | None = None
+        self.guards: _guards.StepGuards | None = None
+        if run.task.arguments.dependencies is not None:
+            self.guards = _guards.StepGuards(run, self, journal.entries, worker)
         self._next_return: asyncio.Future[None] | None = None
         self._threads: set[asyncio.Future[object]] = set()
         self._waits: set[asyncio.Future[None]] = set()
@@ -251,28 +224,16 @@ class Steps:
         if retries := await self._retries_of(step):
             pause = StoredWait(retries[-1].failed_at, await self._next_attempt(step, retries[-1]))
             wait = Wait(WaitRequest(step.name), "", pause)
-            if step.failed_at is not None and self._run.dependencies:
+            if step.failed_at is not None and self.guards and self._run.dependencies:
                 wait.needs_rollback = True
-                wait.needs_new_run = step.snapshot is None or not step.snapshot.is_unchanged()
-            if wait.needs_new_run and step.has_siblings:
-                with self._turns.working():
-                    await self.dependencies.release_locks(step, self.running)
-                self.dependencies.warn_of_late_retry(step, self.running)
+                wait.needs_new_run = self.guards.may_have_left_work(step)
+                if wait.needs_new_run and step.has_siblings:
+                    with self._turns.working():
+                        await self.guards.prepare_late_retry(step)
             await self._turns.for_end_of(step, wait)
         await self._turns.for_start(step)
-        if step.has_siblings or self._turns.running:
-            self._watch_for_deadlocks()
-
-    def _watch_for_deadlocks(self) -> None:
-        if (
-            self.deadlock_watch is None
-            and self._run.dependencies
-            and has_sqlalchemy()
-            and self.dependencies.connections
-        ):
-            from acemq._guards.steps.deadlocks import DeadlockWatch
-
-            self.deadlock_watch = DeadlockWatch(self._journal.job.id, self)
+        if self.guards and (step.has_siblings or self._turns.running):
+            self.guards.watch_for_deadlocks()
 
     @contextmanager
     def within(self, step: Step) -> Generator[None]:
@@ -281,7 +242,7 @@ class Steps:
         step.is_running = True
         self._returns[step] = Future()
         try:
-            with self.enqueueing_once(step.name), self.dependencies.watching(step):
+            with self.enqueueing_once(step.name), self.guards.watching(step) if self.guards else nullcontext():
                 yield
         except BaseException:
             step.was_cut_short = self._run.cancelled is not None and step.name not in self._journal.entries
@@ -308,18 +269,12 @@ class Steps:
                 returned = step.call() if is_async(step.call) else await self._call_in_thread(step)
                 # A lambda or a plain decorator around an `async def` has not done the work yet.
                 if inspect.isawaitable(returned):
-                    if yielded := self.dependencies.yielded():
-                        may_stand = partial(self._outlasts_cancellation, step)
-                        returned = with_left_work(returned, yielded, step=step.name, may_stand=may_stand)
+                    if self.guards:
+                        returned = self.guards.around(step, returned)
                     returned = await returned
                 return CallOutcome(returned)
         except Exception as error:
             return CallOutcome(error=error)
-
-    def _outlasts_cancellation(self, step: Step, error: BaseException) -> bool:
-        """The handler takes the error as final. After a stop, another run may already repeat the step."""
-        is_final = step.retry is None or isinstance(error, (FatalError, *step.retry.never_for))
-        return is_final and self._run.cancelled is CancelReason.TIMEOUT
 
     async def _call_in_thread(self, step: Step) -> Any:
         """Nothing can cancel a thread, so a cancellation waits for it and records its result."""
@@ -341,9 +296,9 @@ class Steps:
     async def conclude(self, step: Step, outcome: CallOutcome) -> CallOutcome | None:
         """Record how an attempt has ended. Returns `None` if the step is to run again."""
         if outcome.error is None:
-            self.dependencies.note_success(step)
+            if self.guards:
+                self.guards.note_success(step)
             return CallOutcome(await self.record(step.name, outcome.value, step.codec))
-        self.dependencies.note_failure(step)
         for name in step.inner:
             self._names.free(name)
         step.inner.clear()
@@ -353,8 +308,8 @@ class Steps:
             log.warning(
                 text, step.name, self._journal.job.id, exc_info=self._worker.runtime.report.shown(outcome.error)
             )
-        if self.dependencies.awaits_rollback and any(each.has_used_session for each in self.running):
-            await self.dependencies.release_locks(step, self.running)
+        if self.guards:
+            await self.guards.note_failure(step)
         if step.retry is None or not isinstance(outcome.error, Exception) or self._run.cancelled is not None:
             return outcome
         return None if await self._plan_retry(step, step.retry, outcome.error) else outcome
@@ -502,7 +457,7 @@ class Steps:
     async def finish_running(self) -> None:
         """Wait until no step runs, and pass a cancellation on to the steps."""
         while self._turns.running and not self._run.is_over:
-            await self._finish(next(iter(self._turns.running)))
+            await self.wait_for(next(iter(self._turns.running)))
 
     @property
     def running(self) -> list[Step]:
@@ -522,15 +477,11 @@ class Steps:
         """Wait only for a function, as its record may need the locks of a dependency."""
         self._next_return = wait = self._worker.loop.create_future()
         timer = self._worker.clock.call_later(seconds, partial(_end, wait))
-        await self._finish(wait)
+        await self.wait_for(wait)
         timer.cancel()
 
-    async def stop_deadlock_watch(self) -> None:
-        dropping = self.deadlock_watch.stop() if self.deadlock_watch else None
-        while dropping is not None and not (dropping.done() or self._run.is_over):
-            await self._finish(asyncio.wrap_future(dropping))
-
-    async def _finish(self, work: asyncio.Future[None]) -> None:
+    async def wait_for(self, work: asyncio.Future[None]) -> None:
+        """Wait until the work or the run ends. A cancellation ends the wait, and is passed on to the steps."""
         try:
             with shield_from_anyio():
                 await self._end_of(work)
@@ -544,8 +495,8 @@ class Steps:
 
     def abandon(self) -> None:
         """Stop waiting for steps, as the run is over."""
-        if self.deadlock_watch is not None:
-            self.deadlock_watch.close()
+        if self.guards:
+            self.guards.close()
         for thread in self._threads:
             self._worker.threads.abandon(thread, self._run.job.task)
         for wait in self._waits:

@@ -10,7 +10,7 @@ from concurrent import futures
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
-from acemq._guards.started_work import STARTED_WORK
+from acemq._guards import STARTED_WORK
 from acemq.core.dependencies import is_success
 from acemq.core.retry import RetryPolicy
 from acemq.errors import FatalError, JobError, JobStoppedError, LeaseLostError
