@@ -11,8 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
 
 from acemq import Depends, JobContext, Jobs, MemoryJobStore, RetryPolicy
-from acemq._drivers.sql import lock_waits
-from acemq._guards.steps import deadlocks, step_statements
+from acemq._guards.steps import deadlocks, lock_waits, step_statements
 from acemq._guards.steps.lock_waits import blocked_by
 from acemq.core.dependencies import left_work
 from tests.jobs.test_steps_left_running import Entry

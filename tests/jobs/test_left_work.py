@@ -28,6 +28,7 @@ from acemq import (
     JobContext,
     Jobs,
     MemoryJobStore,
+    Message,
     RetryPolicy,
     Topology,
     connect,
@@ -308,6 +309,37 @@ async def test_a_stop_gives_the_job_back_and_commits_nothing(jobs, ledger, shape
         assert stop.abandoned == ((handle.id,) if shape == "beside a plain step" else ())
         assert await ledger.entries_after(runs=1) == []
         assert (await handle.get()).state == ("running" if stop.abandoned else "pending")
+
+
+@pytest.mark.parametrize("has_once", [False, True])
+async def test_a_thread_with_a_row_of_an_async_session_does_not_delay_the_rollback(ledger, has_once):
+    engine = create_async_engine(ledger.engine.url.set(drivername="sqlite+aiosqlite"))
+    app, has_rolled_back = App("memory://", database=engine), asyncio.Event()
+
+    async def get_session(message: Message[str]):
+        try:
+            async with AsyncSession(engine) as session:
+                yield session
+        finally:
+            has_rolled_back.set()
+
+    def print_label(entry):
+        ledger.has_debited.set()
+        ledger.go_on.wait(LIMIT_SECONDS)
+
+    async def handler(order: str, session: AsyncSession = Depends(get_session)):
+        session.add(entry := Entry(side="debit"))
+        await ledger.time_out_once(asyncio.to_thread(print_label, entry))
+
+    app.consume("orders", str, retry=RetryPolicy.none())(app.once()(handler) if has_once else handler)
+    app.declare(Topology().queue("orders", dead_letter=True))
+    await app.create_tables()
+    async with app.lifespan(None):
+        await app.mq.send("orders", "o-1")
+        await until(lambda: has_rolled_back.is_set() or ledger.is_awaited)
+        ledger.go_on.set()
+    assert ledger.has_debited.is_set()
+    assert not ledger.is_awaited
 
 
 async def test_no_other_thread_delays_the_cleanup(jobs, ledger, caplog):

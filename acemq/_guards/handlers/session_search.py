@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Iterable, Sequence
 from contextlib import suppress
 from contextvars import copy_context
+from functools import cached_property
 
 from acemq._guards.object_parts import attributes_of, is_constant, parts_of
 from acemq._guards.resources import is_dbapi_connection, is_sqlite_connection
@@ -48,7 +49,14 @@ class SessionSearch:
         drivers = filter(is_dbapi_connection, self.sessions_of(coroutine))
         return any(id(each) in map(id, self._dependencies) or not is_sqlite_connection(each) for each in drivers)
 
+    @cached_property
+    def _are_all_async(self) -> bool:
+        on_loop = [each for each in self.sessions if "sqlalchemy.AsyncSession" in class_names_of(each)]
+        return set(map(id, self.sessions)) <= _nearest(on_loop, _parts_of).keys()
+
     def is_given_to(self, code: object) -> bool:
+        if callable(code) and self._are_all_async:
+            return False  # A thread can neither use an `AsyncSession`, nor load through its rows.
         inputs = _nearest([code], _arguments_of if self._only_direct else _parts_of, self._without_session)
         if any(id(each) in inputs for each in self.sessions):
             return True

@@ -170,7 +170,8 @@ def after_lost_writes(outcome: JobOutcome, steps: list[str], task: Task[..., obj
     step, *others = dict.fromkeys(steps)
     text = (
         f"step {step!r} is recorded, but its writes were not committed when the run ended, and no run repeats it; "
-        "restore any missing rows before you requeue the job with inspected=True, and commit inside the step"
+        "restore any missing rows before you requeue the job with inspected=True. Give the step @app.once() "
+        "and a session of its own, so that its writes commit together with its record"
     )
     if others:
         text += f"; the same holds for {len(others)} more: {cut(', '.join(map(repr, others)), ERROR_LIMIT // 4)}"
