@@ -11,9 +11,9 @@ from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
 
 from acemq import Depends, JobContext, Jobs, MemoryJobStore, RetryPolicy
+from acemq._guards.handlers import left_work
 from acemq._guards.steps import deadlocks, lock_waits, step_statements
 from acemq._guards.steps.lock_waits import blocked_by
-from acemq.core.dependencies import left_work
 from tests.jobs.test_steps_left_running import Entry
 from tests.waiting import LIMIT_SECONDS, until_async
 
