@@ -328,7 +328,7 @@ async def test_a_thread_with_a_row_of_an_async_session_does_not_delay_the_rollba
         ledger.go_on.wait(LIMIT_SECONDS)
 
     async def handler(order: str, session: AsyncSession = Depends(get_session)):
-        session.add(entry := Entry(side="debit"))
+        session.add(entry := Entry())
         await ledger.time_out_once(asyncio.to_thread(print_label, entry))
 
     app.consume("orders", str, retry=RetryPolicy.none())(app.once()(handler) if has_once else handler)
