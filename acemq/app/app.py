@@ -9,11 +9,11 @@ from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from typing import TYPE_CHECKING, Any, TypeVar, Unpack, cast
 
-from acemq._drivers import django
 from acemq._util.aio import Opening
 from acemq._util.checks import check_option_names, check_switch, needs_parentheses
 from acemq._util.inspection import check_plain_function, signature_of
 from acemq._util.urls import read_variable
+from acemq.app.database_registry import program_for
 from acemq.app.outbox import AppOutbox
 from acemq.app.parts import HandlerPart, Input, RelayOptions, RelayPart
 from acemq.app.patterns import AppOrdered, AppPipeline
@@ -81,16 +81,7 @@ class App:
         `ACEMQ_URL` and `ACEMQ_OPTIONS` then name the broker.
         """
         check_connect(options)
-        if (of_django := django.database_of(database)) is not None:
-            from acemq.contrib.django.app_database import program_on  # Django is optional.
-
-            self._program = program_on(of_django.alias, url, options)
-            return
-        self._program = Program(url, options)
-        if database is not None:
-            from acemq.app.database import AppDatabase  # SQLAlchemy is optional.
-
-            self._program.database = AppDatabase(cast("AsyncEngine | Engine", database))
+        self._program = program_for(database, url, options)
 
     def declare(self, topology: Topology, *, mode: ApplyMode = ApplyMode.CREATE) -> None:
         """Declare a topology at each start, before anything else. `mode` is that of `Connection.declare`."""
