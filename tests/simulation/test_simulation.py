@@ -14,7 +14,7 @@ from acemq.core.consuming.outcomes import Case
 from acemq.core.consuming.poison import PoisonDetector
 from acemq.core.publishing.producer import Producer
 from acemq.core.transport import ROUTED
-from acemq.patterns.once import run as once_run
+from acemq.patterns.once import message_claim
 from acemq.patterns.ordered import failures, processor, scheduler
 from acemq.patterns.streams.saver import OffsetSaver
 from tests.simulation import checker
@@ -267,7 +267,7 @@ def take_each_redelivery_for_a_suspect(patch):
 
 
 def commit_whatever_the_answer(patch):
-    patch.setattr(once_run, "is_accepted", lambda answer: True)
+    patch.setattr(message_claim, "is_accepted", lambda answer: True)
 
 
 def acknowledge_refused_copies(patch):

@@ -98,7 +98,6 @@ async def refused(mq: AceMQ, blocking: BlockingMQ, session: AsyncSession) -> Non
     app.consume("o", Order)(screen)  # type: ignore[call-overload]  # pyright: ignore[reportArgumentType, reportCallIssue]
     app.ordered("o", Priced).consume()(book)  # type: ignore[call-overload]  # pyright: ignore[reportArgumentType, reportCallIssue]
     app.consume_batches("o", Priced)(load)  # type: ignore[call-overload]  # pyright: ignore[reportArgumentType, reportCallIssue]
-    app.once()(screen)  # type: ignore[type-var]  # pyright: ignore[reportArgumentType]
     mq.consume("o", Priced, remind)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     blocking.consume("o", Order, remind)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     mq.pipeline("p", Order).step("count", count)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType, reportCallIssue]

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from contextlib import AsyncExitStack
 from typing import TypeAlias, cast
 
 from sqlalchemy import Engine
@@ -70,8 +69,8 @@ class OnceDatabase:
                 "once() cannot commit the writes of another kind of session or connection"
             )
 
-    def new_work(self, function: OnceFunction, stages: Stages, end: AsyncExitStack) -> SessionWork:
-        return SessionWork(self, function.name, stages, end)
+    def new_work(self, function: OnceFunction, stages: Stages) -> SessionWork:
+        return SessionWork(self, function.name, stages)
 
     def choose_session(self, handler: str, stages: Stages, values: Sequence[object]) -> AsyncSession | Session:
         """Return the session for the claim: one of the values of `stages.before`, or else a new one."""

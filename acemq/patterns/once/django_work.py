@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Sequence
-from contextlib import AsyncExitStack, ExitStack, nullcontext, suppress
+from contextlib import ExitStack, nullcontext, suppress
 from datetime import timedelta
-from typing import Any
+from typing import Any, Self
 
 from django.db import DatabaseError, Error, connections, transaction
 
@@ -44,22 +44,32 @@ class DjangoWorkSource:
                 "that parameter, write with the ORM, and send with outbox.bind_sync(connection)"
             )
 
-    def new_work(self, function: OnceFunction, stages: Stages, end: AsyncExitStack) -> DjangoWork:
-        return DjangoWork(self._alias, self.inbox, function.name, end)
+    def new_work(self, function: OnceFunction, stages: Stages) -> DjangoWork:
+        return DjangoWork(self._alias, self.inbox, function.name)
 
 
 class DjangoWork:
     """A `Work` whose calls block the thread."""
 
-    def __init__(self, alias: str, inbox: DbIdempotencyStore, handler: str, end: AsyncExitStack) -> None:
+    def __init__(self, alias: str, inbox: DbIdempotencyStore, handler: str) -> None:
         self._alias, self.inbox, self._handler = alias, inbox, handler
         self._database: Any = connections[alias]
-        self.others = end.enter_context(OtherSessions(handler, is_lenient=False))
+        self.others = OtherSessions(handler, is_lenient=False)
+        self.is_prepared = False
         self._block = ExitStack()
         self._is_open = False
         self._is_committed = False
         self._savepoint: str
-        end.push_async_callback(self.roll_back)
+
+    async def __aenter__(self) -> Self:
+        self.others.__enter__()
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        try:
+            await self.roll_back()
+        finally:
+            self.others.__exit__()
 
     async def choose(self, values: Sequence[object]) -> DbIdempotencyStore:
         return self.inbox
@@ -93,7 +103,7 @@ class DjangoWork:
         with suppress(Error):
             self._database.close()
 
-    async def begin(self, token: int) -> None:
+    async def hand_over(self, token: int) -> None:
         transaction.on_commit(self._note_commit, self._alias)
         self._savepoint = self._database.savepoint()
         self.others.owner = self._database
@@ -123,6 +133,7 @@ class DjangoWork:
             if is_connection_lost(error):
                 raise
             raise self._rolled_back_error() from error
+        self.is_prepared = True
 
     async def commit(self) -> None:
         self.others.end()

@@ -40,20 +40,48 @@ class Stages(NamedTuple):
 
 
 class OnceFunction:
-    """A function as its user has written it."""
+    """A function as its user has written it, with its dependencies."""
 
-    def __init__(self, function: Callable[..., Any]) -> None:
+    def __init__(self, function: Callable[..., Any], injection: Injection, *, is_unit_second: bool = False) -> None:
         self.name = callable_name(function)
         self.is_async = is_async(function)
         self.written = function
-        self._session_class = AsyncSession if self.is_async else Session
-        self._annotations = Annotations(function)
-        self._is_unit_second = self._has_place_for_unit()
-        count = 2 if self._is_unit_second else 1
-        (first, *_), further = split_parameters(function, count, "the payload or Message", _SUPPLIED)
-        self.injection = Injection(function, further, _SUPPLIED)
-        self._plan = self.injection.declared_plan
+        self.injection = injection
+        self._is_unit_second = is_unit_second
+        self._plan = injection.declared_plan
         self._stages = self._divide(self._plan)
+
+    def stages(self) -> Stages:
+        """Return the stages of the next run. A test may have replaced dependencies."""
+        plan = self.injection.current_plan()
+        return self._stages if plan is self._plan else self._divide(plan)
+
+    async def result_of(self, returned: object) -> object:
+        """Return the result of a call of the function."""
+        if self.is_async:
+            return await cast("Awaitable[object]", returned)
+        if iscoroutine(returned):
+            returned.close()
+            raise FatalError(f"{self.name!r} is a plain function, but has returned a coroutine; once() cannot cover it")
+        return returned
+
+    def _divide(self, plan: DependencyPlan) -> Stages:
+        session_class = _session_class_of(self.written)
+        of_unit = plan.depending_on(UNIT)
+        before, after = plan.split(plan.giving(session_class) - of_unit)
+        takes_unit = self._is_unit_second or any(position in of_unit for _, position in plan.arguments)
+        return Stages(before, after, before.depending_on(MESSAGE), takes_unit, session_class)
+
+
+class MessageFunction(OnceFunction):
+    """A function that takes a payload, a message or a batch."""
+
+    def __init__(self, function: Callable[..., Any]) -> None:
+        self._annotations = Annotations(function)
+        is_unit_second = _has_place_for_unit(function, self._annotations)
+        count = 2 if is_unit_second else 1
+        (first, *_), further = split_parameters(function, count, "the payload or Message", _SUPPLIED)
+        super().__init__(function, Injection(function, further, _SUPPLIED), is_unit_second=is_unit_second)
         self._annotation = first.annotation
         kinds = self._annotations.members(first.annotation)
         self.takes_batch = False
@@ -67,12 +95,7 @@ class OnceFunction:
         self.signature = Signature([Parameter("message", Parameter.POSITIONAL_OR_KEYWORD, annotation=annotated)])
         """Signature of the handler around it. `consume` compares the annotation with the payload class."""
 
-    def stages(self) -> Stages:
-        """Return the stages of the next run. A test may have replaced dependencies."""
-        plan = self.injection.current_plan()
-        return self._stages if plan is self._plan else self._divide(plan)
-
-    def for_batches(self, payload: Any) -> OnceFunction:
+    def for_batches(self, payload: Any) -> MessageFunction:
         """Return the same function as one that takes a `Batch` or a list of payloads."""
         of_message = self._plan.depending_on(MESSAGE)
         if asking := [name for name, position in self._plan.arguments if position in of_message]:
@@ -80,7 +103,7 @@ class OnceFunction:
                 f"parameter {asking[0]!r} of {self.name!r} needs one Message, but a batch has many in one transaction; "
                 "use consume(), or take a Batch and read its messages"
             )
-        function = OnceFunction(self.written)
+        function = MessageFunction(self.written)
         function.takes_batch = True
         function._takes_payload = takes_batch_payloads(self.name, self._annotation, self._annotations, payload)
         return function
@@ -101,30 +124,23 @@ class OnceFunction:
             self._takes_payload = takes_payload(self.name, self._annotation, self._annotations, kind)
         return message.payload if self._takes_payload else message
 
-    async def _call_with(self, first: object, unit: UnitOfWork, dependencies: dict[str, object]) -> object:
+    def _call_with(self, first: object, unit: UnitOfWork, dependencies: dict[str, object]) -> Awaitable[object]:
         leading = (first, unit) if self._is_unit_second else (first,)
-        result: object = self.written(*leading, **dependencies)
-        if self.is_async:
-            return await cast("Awaitable[object]", result)
-        if iscoroutine(result):
-            result.close()
-            raise FatalError(f"{self.name!r} is a plain function, but has returned a coroutine; once() cannot cover it")
-        return result
+        return self.result_of(self.written(*leading, **dependencies))
 
-    def _has_place_for_unit(self) -> bool:
-        """Whether the second parameter gets the unit. It needs no annotation for that."""
-        signature = signature_of(self.written)
-        try:
-            *_, second = signature.bind_partial(None, None).arguments
-        except TypeError:
-            return False
-        if second in dependencies_among(self.written, signature):
-            return False
-        kinds = self._annotations.members(signature.parameters[second].annotation)
-        return not any(names_class(kind, other) for kind in kinds for other in (Message, self._session_class))
 
-    def _divide(self, plan: DependencyPlan) -> Stages:
-        of_unit = plan.depending_on(UNIT)
-        before, after = plan.split(plan.giving(self._session_class) - of_unit)
-        takes_unit = self._is_unit_second or any(position in of_unit for _, position in plan.arguments)
-        return Stages(before, after, before.depending_on(MESSAGE), takes_unit, self._session_class)
+def _session_class_of(function: Callable[..., Any]) -> type[AsyncSession | Session]:
+    return AsyncSession if is_async(function) else Session
+
+
+def _has_place_for_unit(function: Callable[..., Any], annotations: Annotations) -> bool:
+    """Whether the second parameter gets the unit. It needs no annotation for that."""
+    signature = signature_of(function)
+    try:
+        *_, second = signature.bind_partial(None, None).arguments
+    except TypeError:
+        return False
+    if second in dependencies_among(function, signature):
+        return False
+    kinds = annotations.members(signature.parameters[second].annotation)
+    return not any(names_class(kind, other) for kind in kinds for other in (Message, _session_class_of(function)))

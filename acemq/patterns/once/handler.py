@@ -21,11 +21,11 @@ from acemq.core.message import Message
 from acemq.core.telemetry import text_of
 from acemq.errors import ConfigurationError, FatalError, HandlerTypeError
 from acemq.patterns.once.database import OnceDatabase
-from acemq.patterns.once.function import OnceFunction
+from acemq.patterns.once.function import MessageFunction
+from acemq.patterns.once.message_claim import MessageClaim
 from acemq.patterns.once.other_sessions import DJANGO_QUERIES
 from acemq.patterns.once.outages import is_connection_lost, is_undone
 from acemq.patterns.once.place import InThread, OnLoop, Place
-from acemq.patterns.once.run import OnceRun
 from acemq.patterns.once.work import WorkSource
 from acemq.stores import Idempotency, check_claim_key
 from acemq.stores.sql import DbIdempotencyStore
@@ -41,7 +41,7 @@ class Once(AtomicHandler, Generic[T]):
 
     def __init__(
         self,
-        function: OnceFunction,
+        function: MessageFunction,
         database: WorkSource,
         *,
         key: Callable[[Message[Any]], str],
@@ -94,10 +94,10 @@ class Once(AtomicHandler, Generic[T]):
         by_key: dict[str, Message[T]] = {}
         for message in batch:
             by_key.setdefault(self._key_of(message), message)
-        run = OnceRun(self._function, self._database, place, batch, by_key, self._retention)
-        answer = await run.run()
+        claim = MessageClaim(self._function, self._database, place, batch, by_key, self._retention)
+        answer = await claim.handle()
         if is_accepted(answer):
-            for message in set(batch).difference(run.claimed):
+            for message in set(batch).difference(claim.claimed):
                 batch.settle(message, DUPLICATE)
         return answer
 
@@ -107,7 +107,9 @@ class Once(AtomicHandler, Generic[T]):
         has_lost_database = False
         for _ in range(_MAX_RUNS):
             try:
-                return await OnceRun(self._function, self._database, place, message, by_key, self._retention).run()
+                return await MessageClaim(
+                    self._function, self._database, place, message, by_key, self._retention
+                ).handle()
             except Exception as error:
                 if untouched is not None and not has_lost_database and is_connection_lost(error):
                     # The next claim tells whether the commit was made, and whether the database is still away. Only
@@ -177,7 +179,7 @@ def once_handler(
     handler: Callable[..., object], database: WorkSource, *, key: Callable[[Message[Any]], str], retention: Duration
 ) -> AsyncOnce[Any] | PlainOnce[Any]:
     """Wrap a function. Raises `HandlerTypeError` if it cannot write in the transactions of the database."""
-    function = OnceFunction(handler)
+    function = MessageFunction(handler)
     kind = AsyncOnce[Any] if function.is_async else PlainOnce[Any]
     return kind(function, database, key=key, retention=retention)
 

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
-from contextlib import AsyncExitStack, suppress
+from contextlib import suppress
 from datetime import timedelta
-from functools import partial
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Self, TypeVar
 
 from sqlalchemy.exc import UnboundExecutionError
 from sqlalchemy.ext.asyncio import AsyncSession
@@ -34,26 +33,40 @@ T = TypeVar("T")
 class SessionWork:
     """A `Work` in the session of a dependency, or else in a new one."""
 
-    def __init__(self, database: OnceDatabase, handler: str, stages: Stages, end: AsyncExitStack) -> None:
-        self._database, self._handler, self._stages, self._end = database, handler, stages, end
+    def __init__(self, database: OnceDatabase, handler: str, stages: Stages) -> None:
+        self._database, self._handler, self._stages = database, handler, stages
         self.inbox = database.inbox
-        self.others = end.enter_context(OtherSessions(handler, is_lenient=database.is_session_given))
+        self.others = OtherSessions(handler, is_lenient=database.is_session_given)
+        self.is_prepared = False
         self._session: AsyncSession | Session | None = None
         self._transaction: ClaimTransaction | None = None
         self._engine_watch: EngineWatch | None = None
 
+    async def __aenter__(self) -> Self:
+        self.others.__enter__()
+        return self
+
+    async def __aexit__(self, error_class: type[BaseException] | None, /, *_: object) -> None:
+        try:
+            if self.is_prepared and error_class is not None and issubclass(error_class, Exception):
+                # After a failed commit, SQLite keeps the transaction open. The next attempt would find its claim.
+                await self.roll_back()
+        finally:
+            self.others.__exit__()
+            if self._transaction is not None:
+                self._transaction.close()
+            if isinstance(self._session, AsyncSession):
+                await self._close(self._session, error_class)
+            elif self._session is not None:
+                self._session.close()
+
     async def choose(self, values: Sequence[object]) -> DbIdempotencyStore:
         session = self._session = self._database.choose_session(self._handler, self._stages, values)
-        if isinstance(session, Session):
-            self.others.owner = session
-            self._end.enter_context(session)
-        else:
-            self.others.owner = session.sync_session
-            self._end.push_async_exit(partial(self._close, session))
+        self.others.owner = session if isinstance(session, Session) else session.sync_session
         self.inbox = self._database.inbox_of(session)
         return self.inbox
 
-    async def _close(self, session: AsyncSession, error_class: type[BaseException] | None, *_: object) -> None:
+    async def _close(self, session: AsyncSession, error_class: type[BaseException] | None) -> None:
         # In older versions of SQLAlchemy, a cancelled `sessions.begin()` block commits and closes in a task of its own.
         if error_class is asyncio.CancelledError and self._transaction and self._transaction.is_block_committing:
             return
@@ -114,7 +127,7 @@ class SessionWork:
     async def drop_connection(self) -> None:
         await self._in_session(lambda session: session.invalidate())
 
-    async def begin(self, token: int) -> UnitOfWork | None:
+    async def hand_over(self, token: int) -> UnitOfWork | None:
         await self._in_session(self._watch)
         if isinstance(self._session, AsyncSession):
             return UnitOfWork(self._session, token, self._database.outbox_of(self._session))
@@ -122,7 +135,6 @@ class SessionWork:
 
     def _watch(self, session: Session) -> None:
         self._transaction = ClaimTransaction(session, self._handler)
-        self._end.callback(self._transaction.close)
         if self._engine_watch is not None:
             self._engine_watch.ensure_marked(self._transaction.connection.connection)
         self.others.begin(self._transaction.connection)
@@ -139,6 +151,7 @@ class SessionWork:
         self._transaction.allow_commit()
         if not self._transaction.outlives_dependency:
             await self.commit()
+        self.is_prepared = True
 
     async def commit(self) -> None:
         assert self._transaction is not None

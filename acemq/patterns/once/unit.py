@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any, ParamSpec, Protocol, TypeVar, Unpack
 
 from acemq._util.inspection import is_async
-from acemq.core.ack import Ack
 from acemq.core.consuming import WRAPPER_ATTRIBUTE
 from acemq.core.publishing import PublishOptions
 from acemq.errors import ConfigurationError
@@ -19,7 +18,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 P = ParamSpec("P")
-A = TypeVar("A", bound=Awaitable[Ack | None] | Ack | None)
+A = TypeVar("A")
 
 
 class UnitOfWork:

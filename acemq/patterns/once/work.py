@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from contextlib import AsyncExitStack
 from datetime import timedelta
-from typing import Protocol
+from typing import Protocol, Self
 
 from acemq.errors import ConfigurationError
 from acemq.patterns.once.function import OnceFunction, Stages
@@ -19,6 +18,10 @@ class Work(Protocol):
     """The transaction of one run. The methods are in the order of their calls."""
 
     others: OtherSessions
+    is_prepared: bool
+    """Whether `prepare_commit` has succeeded."""
+
+    async def __aenter__(self) -> Self: ...
 
     async def choose(self, values: Sequence[object]) -> DbIdempotencyStore:
         """Choose among the sessions that dependencies have given, and return the inbox of that database."""
@@ -35,8 +38,8 @@ class Work(Protocol):
     async def drop_connection(self) -> None:
         """Keep later runs from using the connection of a failed claim."""
 
-    async def begin(self, token: int) -> UnitOfWork | None:
-        """From now on, refuse writes in other transactions."""
+    async def hand_over(self, token: int) -> UnitOfWork | None:
+        """Give the transaction to the function. From now on, refuse writes in other transactions."""
 
     def check_open(self) -> None:
         """Raise if the handler has ended the transaction."""
@@ -49,6 +52,9 @@ class Work(Protocol):
 
     async def roll_back(self) -> None: ...
 
+    async def __aexit__(self, error_class: type[BaseException] | None, /, *_: object) -> None:
+        """Roll back what is not committed, and give the connection back."""
+
 
 class WorkSource(Protocol):
     """The database of a handler."""
@@ -59,8 +65,8 @@ class WorkSource(Protocol):
     def check_function(self, function: OnceFunction) -> None:
         """Refuse a function that cannot write in the transactions of this database."""
 
-    def new_work(self, function: OnceFunction, stages: Stages, end: AsyncExitStack) -> Work:
-        """Return the transaction of a run, not yet begun. `end` closes it."""
+    def new_work(self, function: OnceFunction, stages: Stages) -> Work:
+        """Return the transaction of a run, not yet begun."""
         ...
 
 

@@ -1,0 +1,182 @@
+"""The claim of a message or a batch: its keys in the inbox, the purge of old ones, and the consumer's counters."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import ExitStack, suppress
+from datetime import timedelta
+from functools import partial
+from typing import Any
+
+from acemq._util.aio.waits import waiting_in_block
+from acemq.core.ack import DUPLICATE, UNCLAIMED, Ack
+from acemq.core.consuming import (
+    CURRENT_CLAIM_FAILURES,
+    MAX_STORE_CALL_SECONDS,
+    Batch,
+    ClaimFailures,
+    in_time,
+    is_accepted,
+)
+from acemq.core.message import Message
+from acemq.errors import FatalError
+from acemq.patterns.once.function import MessageFunction
+from acemq.patterns.once.outages import is_connection_lost, is_locked_out, is_undone, is_unreachable
+from acemq.patterns.once.place import Place
+from acemq.patterns.once.run import OnceRun
+from acemq.patterns.once.unit import UnitOfWork
+from acemq.patterns.once.work import WorkSource
+from acemq.stores import IdempotencyClaim
+from acemq.stores.sql import DbIdempotencyStore
+
+
+class MessageClaim:
+    """A `Claim` whose rows in the inbox are the first writes of the transaction. It serves one run."""
+
+    def __init__(
+        self,
+        function: MessageFunction,
+        database: WorkSource,
+        place: Place,
+        subject: Message[Any] | Batch[Any],
+        by_key: Mapping[str, Message[Any]],
+        retention: timedelta,
+    ) -> None:
+        self._function, self._database, self._place = function, database, place
+        self.subject, self._by_key, self._retention = subject, by_key, retention
+        self._key, self._message = next(iter(by_key.items()))
+        self.claimed: list[Message[Any]] = []
+        """The messages that are no duplicates, in their order."""
+        self.may_commit = in_time(self.is_success)
+        self._stages = function.stages()
+        self._work = database.new_work(function, self._stages)
+        self._failures = CURRENT_CLAIM_FAILURES.get()
+        self._wait = ExitStack()
+        """Ends the current wait for the database, which is that for the claim or that for the commit."""
+
+    async def handle(self) -> Ack | None:
+        """Run the function under this claim, and return the outcome of the message."""
+        with self._wait:
+            self._wait_for_claim()
+            try:
+                await self._purge_before_session()
+            except Exception as error:
+                return await self._put_off(error)
+            try:
+                answer = await OnceRun(self._function, self._stages, self._place, self._work, self).run()
+            except Exception as error:
+                if not self.claimed and is_unreachable(error):
+                    return await self._put_off(error)
+                raise
+            finally:
+                if self._failures is not None:
+                    self._failures.in_transaction.pop(self, None)
+        if answer is None or isinstance(answer, Ack):
+            return answer
+        # A responder would send it as the reply, for work that is undone.
+        raise FatalError(f"{self._function.name!r} returned {type(answer).__name__}, expected Ack or None")
+
+    async def take(self, values: list[Any]) -> int | Ack:
+        with self._wait:
+            try:
+                await self._purge_of_tenant(await self._work.choose(values))
+                claims = await self._claim_all()
+            except Exception as error:
+                return await self._put_off(error)
+            self._note(partial(self._count_answers, claims))
+        answers = {claim.answer for claim in claims.values()}
+        if "in_progress" in answers or "claimed" not in answers:
+            await self._work.roll_back()
+            return UNCLAIMED if "in_progress" in answers else DUPLICATE
+        keys = [key for key in self._by_key if claims[key].answer == "claimed"]
+        self.claimed = [self._by_key[key] for key in keys]
+        if self._failures is not None:
+            self._failures.in_transaction[self] = self._message
+        return claims[keys[0]].token
+
+    def call(self, unit: UnitOfWork, dependencies: dict[str, object]) -> Awaitable[object]:
+        return self._function.call(self.claimed, unit, **dependencies)
+
+    def is_success(self, result: object) -> bool:
+        return is_accepted(result)
+
+    async def record(self, result: object) -> None:
+        """The rows of the claim are the record, so only the commit is left."""
+        self._wait.enter_context(waiting_in_block("the database to commit"))
+
+    def _wait_for_claim(self) -> None:
+        """The dependency of the session may already wait for the pool, which must cost the message no attempt."""
+        self._note(self._add_unanswered)
+        self._wait.callback(self._note, self._remove_unanswered)
+        self._wait.enter_context(self._place.outside_time_limit())
+        self._wait.enter_context(waiting_in_block("a connection to the database, or its claim there"))
+
+    def _note(self, change: Callable[[ClaimFailures], None]) -> None:
+        if self._failures is not None:
+            self._place.call_on_loop(partial(change, self._failures))
+
+    def _add_unanswered(self, failures: ClaimFailures) -> None:
+        failures.unanswered += 1
+        failures.store = self._database.inbox  # The outage of one tenant is no fault of this process.
+
+    def _remove_unanswered(self, failures: ClaimFailures) -> None:
+        failures.unanswered -= 1
+
+    async def _claim_all(self) -> dict[str, IdempotencyClaim]:
+        """Claim the keys, until one is found in another transaction."""
+        first, *further = self._by_key
+        latest = await self._work.claim(first, self._retention)
+        claims = {first: latest}
+        if further and latest.answer != "in_progress":
+            claims |= await self._work.claim_new(further, self._retention)
+        for key in further:
+            if key not in claims and latest.answer != "in_progress":
+                latest = claims[key] = await self._work.claim(key, self._retention)
+        return claims
+
+    def _count_answers(self, claims: Mapping[str, IdempotencyClaim], failures: ClaimFailures) -> None:
+        for key, claim in claims.items():
+            failures.add_answer(self._by_key[key], key, claim.answer)
+
+    async def _put_off(self, error: Exception) -> Ack:
+        """Let a message wait whose claim has failed. It is not at fault, so it uses up no attempt."""
+        if is_locked_out(error):
+            self._note(lambda failures: failures.add_wait(self._message, self._key))
+            return UNCLAIMED
+        if self._failures is None or is_undone(error):
+            raise error
+        self._note(lambda failures: failures.add(self._message, "claim", error))
+        if is_connection_lost(error):
+            await self._work.drop_connection()  # after a failover, the connection may lead to a read-only server
+        return UNCLAIMED
+
+    async def _purge_before_session(self) -> None:
+        """On SQLite, a purge would wait for the run's own session. So a tenant's file is left to the next run."""
+        if self._stages.has_fixed_session:
+            await self._purge(self._database.inbox)
+        elif self._database.files_to_purge:
+            with suppress(Exception):  # this message may be that of another tenant
+                await self._purge(self._database.files_to_purge.pop())
+
+    async def _purge_of_tenant(self, inbox: DbIdempotencyStore) -> None:
+        if self._stages.has_fixed_session:
+            return
+        if inbox.engine.dialect.name == "sqlite":
+            self._database.files_to_purge.append(inbox)
+        else:
+            await self._purge(inbox)
+
+    async def _purge(self, inbox: DbIdempotencyStore) -> None:
+        """Delete expired claims from time to time."""
+        claims = len(self._by_key)
+        if hasattr(inbox, "count_unless_purge_is_due") and inbox.count_unless_purge_is_due(claims):
+            return  # This spares a timer, and a thread its wait for the event loop.
+        if hasattr(inbox, "purge_periodically"):  # a program may have an inbox of its own
+            await self._place.await_on_loop(_purge_in_time(inbox, claims))
+
+
+async def _purge_in_time(inbox: DbIdempotencyStore, claims: int) -> None:
+    async with asyncio.timeout(MAX_STORE_CALL_SECONDS):
+        for _ in range(claims):
+            await inbox.purge_periodically()
