@@ -16,7 +16,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers.sql.errors import error_code
 from acemq.errors import JobRefusedError, NotWaitingError
-from acemq.jobs.stores.signals import PREFIX, accept, prefixes_to_read
+from acemq.jobs.stores.signals import PREFIX, accept, is_progress, prefixes_to_read
 from acemq.jobs.stores.sql.bookmarks import Bookmarks, Floors
 from acemq.jobs.stores.sql.database import JobDatabase
 from acemq.jobs.stores.sql.ending import STRIPES
@@ -29,6 +29,7 @@ from acemq.jobs.stores.sql.postgresql_statements import (
     FETCH_IN_TURNS,
     FOR_GROUPED_JOBS,
     INSERT,
+    RECORD_STEPS,
     START,
     STEPS,
     SUCCEED,
@@ -38,7 +39,7 @@ from acemq.jobs.stores.sql.postgresql_statements import (
     WITH_GROUPS,
     WITHOUT_GROUPS,
 )
-from acemq.jobs.stores.sql.results import to_encoded
+from acemq.jobs.stores.sql.results import NewStep, to_encoded
 from acemq.jobs.stores.sql.rows import (
     Row,
     Values,
@@ -115,6 +116,7 @@ class FastSteps:
         self._insert_grouped = fill(INSERT, FOR_GROUPED_JOBS)
         self._fetch_in_turns, self._start, self._succeed = map(fill, (FETCH_IN_TURNS, START, SUCCEED))
         self._succeed_and_pass_on = fill(SUCCEED_AND_PASS_ON)
+        self._record_steps = fill(RECORD_STEPS)
         self._steps, self._wait, self._wake = map(fill, (STEPS, WAIT, WAKE))
 
     async def close(self) -> None:
@@ -242,6 +244,15 @@ class FastSteps:
         for number in numbers:
             written[places[number - 1]] = True
         return written
+
+    async def record_steps(self, steps: Sequence[NewStep]) -> list[bool]:
+        """Return for each step whether it is recorded. It is not if its job is locked, or belongs to another run."""
+        rows = [
+            (job.id, job.fence, name, result.payload, result.content_type, is_progress(name))
+            for job, name, result in steps
+        ]
+        recorded = {number for (number,) in await self._inserting.fetch(self._record_steps, *_columns(rows, 6))}
+        return [place + 1 in recorded for place in range(len(steps))]
 
     async def steps(self, ids: Sequence[str]) -> Sequence[Row]:
         return await self._inserting.fetch(self._steps, ids)

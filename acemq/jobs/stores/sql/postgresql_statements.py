@@ -282,6 +282,23 @@ does if the next job is being changed or waits for a dependency.
 
 `seen` reads `freed` and `counted` so that they run first: to wait for their rows with that of a lock could deadlock."""
 
+RECORD_STEPS = """
+WITH held AS MATERIALIZED (
+  SELECT s.*, j.has_failed
+  FROM unnest($1::text[], $2::bigint[], $3::text[], $4::text[], $5::text[], $6::bool[])
+    WITH ORDINALITY AS s (id, fence, name, payload, content_type, is_progress, number),
+  LATERAL (
+    SELECT attempt > 1 OR interruptions > 0 AS has_failed FROM {jobs}
+    WHERE id = s.id AND fence = s.fence AND state + 0 = 2 FOR UPDATE SKIP LOCKED) j),
+stored AS (
+  INSERT INTO {steps} (job_id, name, payload, content_type) SELECT id, name, payload, content_type FROM held
+  ON CONFLICT DO NOTHING),
+renewed AS (
+  UPDATE {jobs} SET attempt = 1, interruptions = 0
+  WHERE id = ANY (ARRAY(SELECT id FROM held WHERE has_failed AND is_progress)))
+SELECT number FROM held"""
+"""Returns the numbers of the recorded steps, from 1. Enqueues share its connection, so it leaves out a locked job."""
+
 STEPS = "SELECT * FROM {steps} WHERE job_id = ANY ($1::text[])"
 
 WAIT = f"""

@@ -291,6 +291,8 @@ class DbJobStore(SqlOperatorCalls[Runner]):
         return all(await self._record_steps(step)) or all(await self._record_steps_now(step, skip_locked=False))
 
     async def _record_steps_now(self, steps: Sequence[NewStep], *, skip_locked: bool) -> list[bool]:
+        if skip_locked and (fast := self._runner.fast) is not None:
+            return await self._runner.run_fast(lambda _: fast.record_steps(steps))
         return await self._runner.run(partial(record_steps, steps=steps, skip_locked=skip_locked))
 
     async def steps(self, job_id: str) -> dict[str, EncodedResult]:

@@ -11,6 +11,7 @@ from acemq.jobs.values import (
     CompletedKey,
     DeadReason,
     Dedupe,
+    EncodedResult,
     FailureText,
     Place,
     Progress,
@@ -144,3 +145,23 @@ async def test_runs_of_sagas_share_the_read_of_their_attempts(counted, opened):
     found = await asyncio.gather(*(bench.store.attempts(run.id) for run in runs))
     assert len(trips) - before < MANY / 2
     assert [[each.fence for each in attempts] for attempts in found] == [[failed.fence], *([] for _ in others)]
+
+
+@pytest.mark.parametrize("cluster_url", ["postgresql"], indirect=True)
+async def test_a_step_is_recorded_in_one_round_trip_also_after_a_failure(counted, opened):
+    url, trips = counted
+    bench, result = await opened(url), EncodedResult("null", "application/json")
+    await bench.add()
+    failed = await bench.run_one()
+    assert await bench.store.record_step(failed, "first", result)
+    await bench.fail(failed)
+    await bench.forward(HOUR)
+    run = await bench.run_one()
+    assert (await bench.get(run)).attempt == 2
+    before = len(trips)
+    assert await bench.store.record_step(run, "second", result)
+    assert len(trips) - before == 1
+    assert (await bench.get(run)).attempt == 1
+    both = bench.store.record_step(failed, "stale", result), bench.store.record_step(run, "third", result)
+    assert await asyncio.gather(*both) == [False, True]
+    assert set(await bench.store.steps(run.id)) == {"first", "second", "third"}
