@@ -5,6 +5,7 @@ from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
 from unittest.mock import AsyncMock, Mock
 
+import httpx
 import pytest
 from sqlalchemy import select
 from sqlalchemy.exc import IntegrityError
@@ -143,6 +144,19 @@ async def test_a_refused_transfer_is_refunded(snippet, clients):
     async with JobsHarness(module.jobs) as h:
         await h.run(await module.transfer.enqueue("amy", "closed", 5))
     assert clients.calls == [("withdraw", "amy", 5), ("deposit", "amy", 5)]
+
+
+async def test_a_refusal_that_a_step_returns_outlasts_a_wait(snippet, clients):
+    module = snippet("jobs/dunning.py")
+    answers = [httpx.Response(402, json={"code": "expired"}), httpx.Response(200)]
+    transport = httpx.MockTransport(lambda request: answers.pop(0))
+    module.provider = httpx.AsyncClient(base_url=module.provider.base_url, transport=transport)
+    async with JobsHarness(module.jobs) as h:
+        handle = await module.collect.enqueue("amy", "i-1")
+        await h.advance(DAY)
+        await module.jobs.signal(handle.id, "new card")
+        assert (await h.run(handle)).state == "succeeded"
+    assert (answers, len(clients.calls)) == ([], 1)
 
 
 async def test_a_subscription_is_cancelled_by_its_customer(snippet, clients):

@@ -2,6 +2,7 @@
 
 import asyncio
 import errno
+import logging
 from concurrent import futures
 from contextlib import suppress
 from dataclasses import dataclass
@@ -83,21 +84,52 @@ async def test_an_error_of_a_final_class_or_with_a_huge_text_is_recorded(world, 
     assert world.calls == world.calls[:1] * 2
 
 
-@pytest.mark.parametrize("read", [lambda response: response.json(), lambda response: response == 402])
-async def test_a_replay_that_needs_more_of_an_error_than_is_recorded_takes_no_other_path(world, start, read):
+def validate():
+    pydantic.TypeAdapter(int).validate_python("a")
+
+
+@pytest.mark.parametrize(
+    ("call", "detail", "read"),
+    [
+        (decline, "response", lambda response: response.json()),
+        (decline, "response", lambda response: response == 402),
+        (validate, "errors", lambda errors: errors(include_url=False)),
+        (validate, "error_count", lambda count: count()),
+        (partial(throw, DeclinedError(range(3))), "amount", len),
+    ],
+)
+async def test_a_replay_that_needs_more_of_an_error_than_is_recorded_takes_no_other_path(
+    world, start, call, detail, read
+):
     async def handler(job: JobContext):
         try:
             try:
-                await job.step("a", decline)
-            except httpx.HTTPStatusError as error:
-                read(error.response)
+                await job.step("a", call, retry=RetryPolicy.none())
+            except Exception as error:
+                read(getattr(error, detail))
+                await job.step("ask", world.do, "ask")
                 await job.sleep("nap", HOUR)
         except BaseException:
             await job.step("other", world.do, "other")
 
     job = await world.run(await start(handler))
-    assert (job.reason, world.calls) == ("unreadable", [])
-    assert "reads 'response' of the error of step 'a'" in job.last_error
+    assert (job.reason, world.calls) == ("unreadable", ["ask"])
+    assert f"reads {detail!r} of the error of step 'a'" in job.last_error
+    assert "return the refusal as a value" in job.last_error
+
+
+async def test_a_replayed_error_of_a_compiled_class_can_be_logged_and_raised(world, start):
+    async def handler(job: JobContext):
+        try:
+            await job.step("a", validate, retry=RetryPolicy.none())
+        except pydantic.ValidationError:
+            logging.getLogger("shop").exception("the invoice is illegible")
+            await job.sleep("nap", HOUR)
+            raise
+
+    job = await world.run(await start(handler, retry=RetryPolicy.none()))
+    assert job.reason != "unreadable"
+    assert "valid integer" in job.last_error
 
 
 async def test_each_call_of_one_name_keeps_its_own_outcome(world, start):

@@ -68,6 +68,11 @@ class Branch:
         self._counts[function] = earlier + 1
         return earlier
 
+    @property
+    def has_time_limit(self) -> bool:
+        """Whether a timeout of asyncio or anyio is running for this branch, or for one that has started it."""
+        return any(timer.is_pending and not timer.is_sleep for each in self.lineage() for timer in each.timers)
+
     def name_child(self, task: AnyTask) -> str:
         function = getattr(task.get_coro(), "__name__", "")
         return blake2b(f"{self.name} {function} {self.count(function)}".encode(), digest_size=8).hexdigest()

@@ -6,11 +6,12 @@ made without its `__init__`.
 
 from __future__ import annotations
 
+import inspect
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from functools import reduce
-from types import MemberDescriptorType
+from functools import partial, reduce
+from types import GetSetDescriptorType, MemberDescriptorType, MethodDescriptorType
 from typing import Any, NoReturn, TypeAlias, cast
 
 import msgspec
@@ -112,15 +113,17 @@ class ErrorCodec:
         kind = self._class_of(packed)
         error, read_only = self._make(kind, packed)
         values = (*packed.args, *packed.attributes.values())
-        # The text of an error may need a value that was not kept.
+        # The text of an error and its compiled members may need a value that was not kept.
         if read_only or not all(each.is_whole for each in values) or text_of(error) != packed.text:
 
             def text(_: object) -> str:
                 return packed.text
 
+            hidden = {name: _NotRecorded(None, partial(self._refuse_read, name)) for name in _compiled_members(kind)}
+            vars(error).update(hidden)
             with suppress(TypeError):  # A class that is written in C or Rust may be final.
                 names = {"__module__": kind.__module__, "__qualname__": kind.__qualname__, "__str__": text}
-                error, _ = self._make(type(kind.__name__, (kind,), names | dict.fromkeys(read_only)), packed)
+                error, _ = self._make(type(kind.__name__, (kind,), names | hidden | dict.fromkeys(read_only)), packed)
         return error
 
     def _class_of(self, packed: _Error) -> type[Exception]:
@@ -171,45 +174,62 @@ class ErrorCodec:
         elif value.is_whole and isinstance(kind := _global(value.kind), type):
             with suppress(msgspec.ValidationError, TypeError):
                 return cast("object", msgspec.convert(value.plain, kind, str_keys=True))
+        return _NotRecorded(value, partial(self._refuse_read, name))
+
+    def _refuse_read(self, name: str) -> NoReturn:
         why = (
             f"the handler reads {name!r} of {self._what}, which is not recorded whole; "
-            "catch the error inside the step, and return what the handler needs"
+            "catch the error inside the step, and return the refusal as a value, "
+            "as in `except DeclinedError as error: return Declined(error.code)`"
         )
-        return _NotRecorded(value, lambda: self._refuse(UnreadableResultError(why)))
+        self._refuse(UnreadableResultError(why))
 
 
 class _NotRecorded:
     """Stands in for a value of an error. A replay that needs more than its numbers would take another path."""
 
-    def __init__(self, value: _Value, refuse: Callable[[], NoReturn]) -> None:
-        vars(self).update({} if value.is_whole else value.plain)
+    def __init__(self, value: _Value | None, refuse: Callable[[], NoReturn]) -> None:
+        """`value` is `None` if the record knows nothing of it."""
+        if value is not None and not value.is_whole:
+            vars(self).update(value.plain or {})
         self._value = value
         self._refuse = refuse
 
     def __getattribute__(self, name: str) -> object:
-        if name == "__class__" and isinstance(kind := _global(self._value.kind), type):  # `isinstance` reads it.
+        # `isinstance` reads `__class__`.
+        if name == "__class__" and self._value is not None and isinstance(kind := _global(self._value.kind), type):
             return kind
         return super().__getattribute__(name)
 
     def __bool__(self) -> bool:
+        if self._value is None:
+            self._refuse()
         return self._value.is_true
-
-    def __eq__(self, other: object) -> NoReturn:
-        self._refuse()
-
-    def __hash__(self) -> NoReturn:
-        self._refuse()
 
     def __getattr__(self, name: str) -> NoReturn:
         if name.startswith("_"):
             raise AttributeError(name)
         self._refuse()
 
-    def __getitem__(self, key: object) -> NoReturn:
+    def _use(self, *args: object, **kwargs: object) -> NoReturn:
         self._refuse()
+
+    __eq__ = __lt__ = __le__ = __gt__ = __ge__ = __hash__ = _use
+    __call__ = __getitem__ = __len__ = _use
 
     def __repr__(self) -> str:
         return "<not recorded>"
+
+
+def _compiled_members(kind: type[Exception]) -> list[str]:
+    """Return the methods and properties that a library has written in C or Rust. No record has what they read."""
+    return [
+        name
+        for name, member in inspect.getmembers_static(kind)
+        if isinstance(member, MethodDescriptorType | GetSetDescriptorType)
+        and member.__objclass__.__module__ != "builtins"
+        and not name.startswith("_")
+    ]
 
 
 def _slots_of(error: Exception) -> dict[str, object]:

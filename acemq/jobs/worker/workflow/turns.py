@@ -379,7 +379,18 @@ class BranchTurns:
             snooze = await self._waits.prepare_suspension(list(callers))
             if not self._changed.is_set():
                 self.snooze = snooze
+                self._warn_of_time_limit()
                 self._leave()
+
+    def _warn_of_time_limit(self) -> None:
+        for (call, _), wait in self._waiting.items():
+            if wait.key and call.branch is not None and call.branch.has_time_limit:
+                text = (
+                    "job %s is suspended in wait %r, so the asyncio timeout around that wait will not end it; "
+                    "give the wait timeout= instead, as in `await job.wait_for(name, type, timeout=60)`"
+                )
+                log.warning(text, self._journal.job.id, wait.request.name)
+                return
 
     def _has_free_branches(self) -> bool:
         return (plan := self._plan_suspension()) is not None and bool(plan.parents or plan.busy)
