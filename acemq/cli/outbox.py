@@ -1,8 +1,9 @@
-"""`acemq outbox`: records that could not be published, and releasing or discarding them."""
+"""`acemq outbox`: the records of an outbox, and releasing, discarding or cancelling them."""
 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Annotated
 
@@ -14,7 +15,7 @@ from acemq.cli.command import command
 from acemq.cli.exit_codes import ExitCode, confirm
 from acemq.cli.finder import operator
 from acemq.cli.logs import printable
-from acemq.cli.options import By, OldLimit, Yes
+from acemq.cli.options import By, OldLimit, Yes, duration
 from acemq.cli.output import Output, counted
 from acemq.errors import ConfigurationError
 from acemq.ops import outbox as outboxes
@@ -22,7 +23,7 @@ from acemq.ops.attention import remedies
 from acemq.ops.bulk import BulkResult, Pace
 from acemq.ops.dead_letters import check_limit
 from acemq.ops.facts import format_body, record_facts
-from acemq.stores import OutboxKeeper
+from acemq.stores import OutboxKeeper, check_id
 
 outbox = typer.Typer(
     help="Look at an outbox and its failed records.",
@@ -31,19 +32,35 @@ outbox = typer.Typer(
 )
 
 Ids = Annotated[list[str] | None, typer.Argument(metavar="[ID]...", help="Ids of records, or the beginnings of them.")]
+Since = Annotated[
+    timedelta | None,
+    typer.Option(
+        parser=duration,
+        metavar="TIME",
+        help="All records that were published in this time, such as 2h. For a broker that has lost its data.",
+    ),
+]
+
+_WHY_SKIPPED = {
+    "too_late": "too late, as the message is due or published",
+    "unknown": "the outbox has no such id; it was cancelled before, published and purged, or never written",
+    "gone": "purged meanwhile",
+}
 
 
 @command(outbox, "status", example="acemq outbox status --table shop_outbox", without=["jobs", "prefix"])
 def show_status(access: OutboxAccess) -> None:
-    """Count pending and retired records. Also shows the age of the oldest, and why it waits."""
+    """Count pending, delayed and retired records. Also shows the age of the oldest, and why it waits."""
     output = access.output
     line = access.run(outboxes.summarize)
     output.json_items("outbox", [line])
     output.table(
         ("OUTBOX", "PENDING", "RETIRED", "OLDEST THAT IS TRIED"),
-        [(line.outbox, line.pending - line.retired, line.retired, line.oldest)],
+        [(line.outbox, line.pending - line.delayed - line.retired, line.retired, line.oldest)],
         right=("PENDING", "RETIRED"),
     )
+    if line.delayed:
+        output.line(f"Delayed, and not due yet: {counted(line.delayed, 'more record')}.")
     if line.retired:
         output.hint("Retired records are not tried again; `acemq outbox retired` shows them with their errors.")
     if (failing := line.failing) is not None:
@@ -128,18 +145,56 @@ def release_records(
     access: OutboxAccess,
     ids: Ids = None,
     everything: Annotated[bool, typer.Option("--all", help="All retired records, at most the 1,000 oldest.")] = False,
+    since: Since = None,
     yes: Yes = False,
     by: By = None,
 ) -> None:
     """Publish retired or failing records again, from attempt 1. Correct the cause first, or they will fail again."""
-    if bool(ids) is everything:
+    if since is not None and (ids or everything):
+        raise ConfigurationError("--since selects published records; give it without ids and without --all")
+    if since is None and bool(ids) is everything:
         raise ConfigurationError("name the records to release, or give --all; not both")
     access.require_one()
+    if since is not None:
+        _release_published(access, since, yes=yes, by=by)
+        return
     # This connection is closed before the question, so that none stays open while the operator decides.
     named = access.run(outboxes.all_retired_ids if everything else lambda store: outboxes.whole_ids(store, ids or ()))
     if named:
         confirm(f"Release {_count_of(named)} of {access.store.name}?", yes=yes)
     _act(access, "released", named, partial(outboxes.release, by=operator(by)))
+
+
+def _release_published(access: OutboxAccess, within: timedelta, *, yes: bool, by: str | None) -> None:
+    until = datetime.now(UTC)
+    since = until - min(within, timedelta(seconds=until.timestamp()))
+    count = access.run(lambda store: store.count_published(since, until))
+    if count:
+        those = f"{counted(count, 'record')} of {access.store.name}"
+        confirm(f"Publish {those} again? Handlers without once or idempotency= repeat their work.", yes=yes)
+    act = partial(outboxes.release_published, since=since, until=until, count=count, by=operator(by))
+    bulk.report(access.output, _carry_out(access, "released", count, act), "record", "released", _WHY_SKIPPED)
+
+
+@command(
+    outbox,
+    "cancel",
+    example="acemq outbox cancel reminder-1001",
+    codes="0, 2, 3, 4, 5, and 130 by Ctrl-C",
+    without=["wide"],
+)
+def cancel_records(
+    access: OutboxAccess,
+    ids: Annotated[list[str], typer.Argument(metavar="ID...", help="Whole ids of delayed records.")],
+    yes: Yes = False,
+    by: By = None,
+) -> None:
+    """Delete delayed records before they are due. It says whether that was in time."""
+    named = [check_id(id) for id in dict.fromkeys(ids)]
+    access.require_one()
+    confirm(f"Cancel {_count_of(named)} of {access.store.name}, never to be published?", yes=yes)
+    result = _carry_out(access, "cancelled", len(named), partial(outboxes.cancel, ids=named, by=operator(by)))
+    bulk.report(access.output, result, "record", "cancelled", _WHY_SKIPPED)
 
 
 @command(
@@ -169,17 +224,20 @@ def _count_of(ids: list[str]) -> str:
     return printable(f"the record {ids[0]}" if len(ids) == 1 else f"{len(ids):,} records")
 
 
-def _act(access: OutboxAccess, done: str, ids: list[str], act: Callable[..., Awaitable[BulkResult]]) -> None:
-    """Release or discard the records, and report how many, also after an error."""
-
+def _carry_out(access: OutboxAccess, done: str, count: int, act: Callable[..., Awaitable[BulkResult]]) -> BulkResult:
     async def audited(store: OutboxKeeper, pace: Pace) -> BulkResult:
         async with access.finder.audit_store() as jobs:
-            return await act(store, ids, pace=pace, jobs=jobs)
+            return await act(store, pace=pace, jobs=jobs)
 
-    output = access.output
-    result = bulk.carry_out(
-        output, done, len(ids), access.timeout, lambda pace: access.run(partial(audited, pace=pace))
+    return bulk.carry_out(
+        access.output, done, count, access.timeout, lambda pace: access.run(partial(audited, pace=pace))
     )
+
+
+def _act(access: OutboxAccess, done: str, ids: list[str], act: Callable[..., Awaitable[BulkResult]]) -> None:
+    """Release or discard the records, and report how many, also after an error."""
+    output = access.output
+    result = _carry_out(access, done, len(ids), partial(act, ids=ids))
     output.json_result(result.affected, skipped=result.skipped, took=result.took, outbox=access.store.name)
     skipped = sum(result.skipped.values())
     left = f"; {skipped:,} were no longer retired, or a relay was trying them" if skipped else ""

@@ -1,4 +1,4 @@
-"""Pending and retired records of an outbox: reading, releasing and discarding them.
+"""Pending and retired records of an outbox: reading, releasing, discarding and cancelling them.
 
 It works on any store that retires records (`OutboxKeeper`). The store decides which records are retired, since it knows
 its largest number of attempts.
@@ -27,6 +27,9 @@ from acemq.stores.outbox import OutboxCountingKeys
 
 if TYPE_CHECKING:
     from acemq.jobs import Jobs
+    from acemq.stores.sql import DbOutboxStore
+
+RECORDS_PER_RELEASE = 500
 
 
 class FailingRecord(msgspec.Struct, frozen=True):
@@ -51,6 +54,8 @@ class OutboxSummary(msgspec.Struct, frozen=True):
     """The oldest record that has failed and is tried again."""
     is_unattended: bool = False
     """A record has been due for over a minute, and no relay is at work."""
+    delayed: int = 0
+    """Pending records that wait for the end of their delay."""
 
     @property
     def needs_attention(self) -> bool:
@@ -91,7 +96,9 @@ async def summarize(store: OutboxKeeper) -> OutboxSummary:
     found = (
         FailingRecord(each.id, each.target, each.attempts, each.error) for each in await list_failing(store, limit=1)
     )
-    return OutboxSummary(store.name, status.pending, status.retired, status.oldest, next(found, None), is_unattended)
+    return OutboxSummary(
+        store.name, status.pending, status.retired, status.oldest, next(found, None), is_unattended, status.delayed
+    )
 
 
 async def list_retired(store: OutboxKeeper, *, limit: int = 20) -> list[RetiredRecord]:
@@ -157,6 +164,57 @@ async def release(
         return await _for_each(ids, store.release, tally)
     finally:
         await audit_act(by, "release_records", store.name, tally.result.acted, jobs=jobs)
+
+
+async def release_published(
+    store: DbOutboxStore,
+    since: datetime,
+    until: datetime,
+    count: int,
+    *,
+    by: Actor,
+    pace: Pace = UNLIMITED,
+    jobs: Jobs | None = None,
+) -> BulkResult:
+    """Let the relays publish again the `count` records that they published in this time, in the order of each key."""
+    tally = Tally(count, pace)
+    position = 0
+
+    async def change(most: int) -> Acted:
+        nonlocal position
+        released = await store.release_published(since, until, position, most)
+        if not released:
+            return Acted(skipped={"gone": tally.result.left})
+        position = released[-1]
+        return Acted(affected=len(released))
+
+    try:
+        while tally.goes_on:
+            most = min(tally.result.left, RECORDS_PER_RELEASE)
+            await tally.change(most, partial(change, most))
+        return tally.result
+    finally:
+        detail = f"published since {since.isoformat(timespec='seconds')}"
+        await audit_act(by, "release_records", store.name, tally.result.acted, detail=detail, jobs=jobs)
+
+
+async def cancel(
+    store: DbOutboxStore, ids: Sequence[str], *, by: Actor, pace: Pace = UNLIMITED, jobs: Jobs | None = None
+) -> BulkResult:
+    """Delete these delayed records. The others are skipped as `too_late`, or as `unknown` to the store."""
+    tally = Tally(len(ids), pace)
+
+    async def change(id: str) -> Acted:
+        if await store.cancel_now(id):
+            return Acted(affected=1, sample=(id,))
+        return Acted(skipped={"unknown" if await store.find(id) is None else "too_late": 1})
+
+    try:
+        for id in ids:
+            await tally.change(1, partial(change, id))
+        return tally.result
+    finally:
+        await audit_act(by, "cancel_records", store.name, tally.result.acted, jobs=jobs)
 
 
 async def discard(

@@ -23,6 +23,8 @@ ERROR_LIMIT = 1_000
 """Characters of an error that a store keeps with a record."""
 UNCONFIRMED = "unconfirmed: "
 """The last error of a record begins with this text if the broker has not answered its publish."""
+DISCARDED = "discarded: "
+"""The last error of a record begins with this text if an operator has given it up."""
 
 
 class OutboxRecord(msgspec.Struct, frozen=True, kw_only=True):
@@ -301,6 +303,16 @@ class OutboxDelaying(Protocol):
     async def next_due(self) -> datetime | None:
         """Return the due time of the earliest delayed record that is not released. `None`: there is none."""
         ...
+
+
+class OutboxCancelling(Protocol):
+    """A store from which an application can take back a delayed record."""
+
+    async def cancel(self, id: str, within: Any, /) -> bool:
+        """Delete a delayed record in the caller's transaction. Returns False if no record with this id still waits."""
+        ...
+
+    def cancel_sync(self, id: str, within: Any, /) -> bool: ...
 
 
 @runtime_checkable

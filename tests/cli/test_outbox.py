@@ -377,3 +377,37 @@ async def test_programs_find_the_same_keys_for_ever(run: Run, shop: Shop) -> Non
         assert set(keys.split()) <= told["items"][0].keys()
     acted = (await run("outbox", "release", "--all", "--yes", "--json")).json
     assert {"acemq", "kind", "at", "affected", "skipped", "took", "outbox"} <= acted.keys()
+
+
+# Delayed and published records
+
+
+@pytest.mark.full
+async def test_a_delayed_record_is_counted_apart_and_can_be_cancelled(run, shop):
+    async with shop.place.session() as session, session.begin():
+        await shop.mq.outbox(shop.store).bind(session).send("shipping", 1, delay=3600, message_id="r-1")
+    shown = (await run("outbox", "status")).out
+    assert re.search(r"^acemq_outbox +1 +2 .*\nDelayed, and not due yet: 1 more record", shown, re.MULTILINE), shown
+    assert (await run("outbox", "status", "--json")).json["items"][0]["delayed"] == 1
+    assert (await run("outbox", "cancel", "r-1")).code != ExitCode.DONE
+    done = await run("outbox", "cancel", "r-1", "--yes")
+    assert (done.code, done.out) == (ExitCode.DONE, "1 record cancelled.\n")
+    late = await run("outbox", "cancel", "r-1", "o-3", "--yes")
+    assert late.code == ExitCode.REFUSED
+    assert "1 skipped: too late" in late.out
+    assert "1 skipped: the outbox has no such id" in late.out
+    assert await shop.store.pending_count() == 3
+
+
+@pytest.mark.full
+async def test_release_since_publishes_again_in_order_but_no_old_or_discarded_record(run, shop, monkeypatch):
+    monkeypatch.setattr("acemq.ops.outbox.RECORDS_PER_RELEASE", 2)
+    await shop.store.release("o-1")
+    await shop.store.discard("o-2", "a test order")
+    await shop.place.add(shop.store, record("o-4", "shipping", key="k"), record("o-5", "shipping", key="k"))
+    assert await shop.published() == ["o-1", "o-3", "o-4", "o-5"]
+    await shop.place.execute("UPDATE acemq_outbox SET published_at = published_at - 7200000 WHERE id = 'o-1'")
+    assert (await run("outbox", "release", "--since", "1h", "--all", "--yes")).code == ExitCode.USAGE
+    done = await run("outbox", "release", "--since", "1h", "--yes")
+    assert (done.code, done.out) == (ExitCode.DONE, "3 records released.\n")
+    assert await shop.published() == ["o-3", "o-4", "o-5"]

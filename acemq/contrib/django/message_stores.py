@@ -192,11 +192,20 @@ class DjangoOutbox(DjangoStore[DbOutboxStore]):
         return self.add_many_sync([record], within) == 1
 
     def add_many_sync(self, records: Sequence[OutboxRecord], within: Any, /) -> int:
+        with self._joining(within) as database:
+            return self._writer.add_many_sync(records, database)
+
+    def cancel_sync(self, id: str, within: Any, /) -> bool:
+        with self._joining(within) as database:
+            return self._writer.cancel_sync(id, database)
+
+    @contextmanager
+    def _joining(self, within: Any) -> Generator[Any]:
         database = database_of(within)
         if database is None or database.alias != self.alias:
             raise self._other_transaction_error()
         try:
-            return self._writer.add_many_sync(records, database)
+            yield database
         except DatabaseError as error:
             if find_dialect(database.vendor).error_kind(error.__cause__ or error) is ErrorKind.SCHEMA:
                 text = f"database {self.alias!r} lacks the table of the outbox"
@@ -206,7 +215,7 @@ class DjangoOutbox(DjangoStore[DbOutboxStore]):
     async def add(self, records: object, within: object, /) -> bool:
         raise self._other_transaction_error()
 
-    add_many = add
+    add_many = cancel = add
 
     async def listen(self, wake: Callable[[], None], /) -> None:
         if self._of_test is None:

@@ -52,6 +52,10 @@ class UnitOfWork:
         """Write a message for each payload in this transaction. See `BoundOutbox.send_many`."""
         return await self._bound().send_many(queue, payloads, key=key, **options)
 
+    async def cancel(self, id: str) -> bool:
+        """Take back a delayed message in this transaction. Return whether it was in time. See `BoundOutbox.cancel`."""
+        return await self._bound().cancel(id)
+
     def _bound(self) -> BoundOutbox:
         if self._outbox is None:
             raise ConfigurationError(

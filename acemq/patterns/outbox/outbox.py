@@ -33,6 +33,7 @@ from acemq.patterns.outbox.publisher import OutboxPublisher, RelaySweep
 from acemq.patterns.outbox.relay import OutboxRelay
 from acemq.patterns.routing_slip import first_address
 from acemq.stores import OutboxAddingMany, OutboxDelaying, OutboxRecord, OutboxStore, OutboxWriter
+from acemq.stores.outbox import OutboxCancelling, check_id
 
 if TYPE_CHECKING:
     from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
@@ -159,6 +160,14 @@ class BoundOutbox:
         """
         return await self._write(MessageAddress(exchange, routing_key, options, key), payload)
 
+    async def cancel(self, id: str) -> bool:
+        """Take back a message that was written with `delay`, by its id. Return whether that was in time.
+
+        True: if this transaction commits, the message is never published, and its id is free for another message.
+        False: no delayed message with this id waits. A relay has taken it, it was cancelled before, or there was none.
+        """
+        return await _cancelling(self._store).cancel(check_id(id), self._within)
+
     async def _write(self, address: MessageAddress, payload: object) -> OutboxRecord:
         record = await self._encode(address, payload)
         await self._store.add(record, self._within)
@@ -226,6 +235,10 @@ class BoundSyncOutbox:
         """See `BoundOutbox.publish`."""
         return self._write(MessageAddress(exchange, routing_key, options, key), payload)
 
+    def cancel(self, id: str) -> bool:
+        """See `BoundOutbox.cancel`."""
+        return _cancelling(self._store).cancel_sync(check_id(id), self._within)
+
     def _write(self, address: MessageAddress, payload: object) -> OutboxRecord:
         record = self._encode(address, payload)
         self._store.add_sync(record, self._within)
@@ -239,6 +252,12 @@ class BoundSyncOutbox:
         if chain is not None:
             chain.run_before_sync(draft)
         return _build_record(self._runtime, draft, address, delay)
+
+
+def _cancelling(store: OutboxWriter) -> OutboxCancelling:
+    if implements(store, OutboxCancelling):
+        return store
+    raise ConfigurationError(f"{type(store).__name__} has no cancel() and cancel_sync(), so it cannot cancel a message")
 
 
 def _address_each(

@@ -21,7 +21,7 @@ from acemq.stores import (
     OutboxStatus,
 )
 from acemq.stores.memory.clock import DEFAULT_CLOCK
-from acemq.stores.outbox import UNCONFIRMED, check_max_attempts, id_taken_error, is_unconfirmed
+from acemq.stores.outbox import DISCARDED, UNCONFIRMED, check_max_attempts, id_taken_error, is_unconfirmed
 
 
 class _OutboxRow(msgspec.Struct):
@@ -68,6 +68,17 @@ class MemoryOutboxStore:
         self._rows[record.id] = _OutboxRow(record, next(self._sequence))
         for wake in self._listeners:
             wake()
+        return True
+
+    async def cancel(self, id: str, within: object = None, /) -> bool:
+        """Delete a delayed record at once. Returns False if no record with this id still waits."""
+        return self.cancel_sync(id, within)
+
+    def cancel_sync(self, id: str, within: object = None, /) -> bool:
+        row = self._rows.get(id)
+        if row is None or row.record.due_at is None:
+            return False
+        del self._rows[id]
         return True
 
     async def listen(self, wake: Callable[[], None], /) -> None:
@@ -222,7 +233,7 @@ class MemoryOutboxStore:
         if not is_unconfirmed(row.record) and (not row.record.attempts or self._is_leased(row)):
             return False
         row.published_at = self._clock.now()
-        row.record = replace(row.record, last_error=f"discarded: {reason}"[:ERROR_LIMIT])
+        row.record = replace(row.record, last_error=f"{DISCARDED}{reason}"[:ERROR_LIMIT])
         return True
 
     async def purge(self, *, before: datetime | None = None, batch: int = 1_000) -> int:

@@ -100,6 +100,10 @@ class OutboxInserts:
         )
         """Takes the locks of many records on PostgreSQL, in the order of the arrays."""
         self.has_same_target, self.has_other_target = self._comparisons()
+        self.cancel = self._sql(
+            f"DELETE FROM {self._table} WHERE id = :id AND created_at >= {DELAYED} AND lease_token = 0"
+        )
+        """The relay of an early release fetches a due record without releasing it, which only the token shows."""
 
     def locks_of(self, record: OutboxRecord, key: str) -> KeyLocks:
         # Senders with different numbers of partitions must meet at one lock.

@@ -37,7 +37,7 @@ from sqlalchemy.types import TypeEngine
 from acemq._drivers.sql.dialects import DatabaseKind
 from acemq._drivers.sql.plans import TableSize
 from acemq.core.envelope import MAX_EPOCH_MS
-from acemq.stores.outbox import UNCONFIRMED
+from acemq.stores.outbox import DISCARDED, UNCONFIRMED
 from acemq.stores.sql.outbox.due import DELAYED as DELAYED
 from acemq.stores.sql.outbox.due import IS_PENDING_WITHOUT_INDEX, SERVER_START, DueRecords, hidden
 from acemq.stores.sql.store_engine import NOW_MILLISECONDS, quoted_name
@@ -312,6 +312,7 @@ class OutboxStatements:
             )
         )
         self.next_due = sql(f"SELECT min(created_at) FROM {t} WHERE published_at IS NULL AND created_at >= {DELAYED}")
+        self.lock_due = sql(f"SELECT seq FROM {t} WHERE seq IN :seqs FOR UPDATE SKIP LOCKED")
         self.release_due = sql(
             f"UPDATE {t} SET created_at = created_at - {DELAYED}, order_key = NULL, "
             f"not_before = CASE WHEN attempts > 0 THEN not_before END WHERE seq IN :seqs AND created_at >= {DELAYED}"
@@ -350,6 +351,17 @@ class OutboxStatements:
             f"AND COALESCE(r.not_before, r.created_at) < {now} - :since AND {due.is_first_of_key})"
         )
         self.release = sql(f"UPDATE {t} SET attempts = 0, not_before = NULL WHERE id = :id AND {is_pending}")
+        was_published = (
+            "published_at BETWEEN :since AND :until "
+            f"AND SUBSTR(COALESCE(last_error, ''), 1, {len(DISCARDED)}) <> '{DISCARDED}'"
+        )
+        self.count_published = sql(f"SELECT count(*) FROM {t} WHERE {was_published}")
+        self.find_published = sql(
+            f"SELECT seq FROM {t} WHERE seq > :after AND {was_published} ORDER BY seq LIMIT :most"
+        )
+        self.release_published = sql(
+            f"UPDATE {t} SET published_at = NULL, attempts = 0, not_before = NULL, last_error = NULL WHERE seq IN :seqs"
+        )
         self.discard = sql(
             f"UPDATE {t} SET published_at = {now}, leased_until = NULL, last_error = :error "
             f"WHERE id = :id AND {is_pending} "

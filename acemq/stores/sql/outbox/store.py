@@ -41,7 +41,7 @@ from acemq.stores import (
     check_id,
     check_target,
 )
-from acemq.stores.outbox import UNCONFIRMED, check_max_attempts
+from acemq.stores.outbox import DISCARDED, UNCONFIRMED, check_max_attempts
 from acemq.stores.sql.outbox.headers import encode_headers
 from acemq.stores.sql.outbox.inserts import OutboxInserts
 from acemq.stores.sql.outbox.leases import Leased, Mark, RowLeases
@@ -54,7 +54,7 @@ from acemq.stores.sql.outbox.statements import (
     OutboxStatements,
     text_parameter,
 )
-from acemq.stores.sql.outbox.writer import RowWriter
+from acemq.stores.sql.outbox.writer import Execute, RowWriter
 from acemq.stores.sql.source import EngineSource
 from acemq.stores.sql.store_engine import (
     StoreEngine,
@@ -154,7 +154,7 @@ class DbOutboxStore:
     def _statements(self) -> OutboxStatements:
         return self._leases.statements
 
-    # Adding records
+    # Adding and cancelling records
 
     async def add(self, record: OutboxRecord, within: AsyncTransaction, /) -> bool:
         """Add the record in the caller's transaction, and begin that if necessary. Returns False if the id exists
@@ -192,16 +192,32 @@ class DbOutboxStore:
         writer = self._writer_for(self._home.name if kind == "postgresql" else None)
         return writer.add([_check_record(record)], self._with_text(execute, kind)) == 1
 
+    async def cancel(self, id: str, within: AsyncTransaction, /) -> bool:
+        """Delete a delayed record in the caller's transaction. Returns False if no record with this id still waits."""
+        return await self._engine.callers.join(within, lambda connection, _: self._cancel(id, connection))
+
+    def cancel_sync(self, id: str, within: SyncTransaction, /) -> bool:
+        """Delete the record as `cancel` does, in a transaction that `add_sync` takes."""
+        database = django.database_of(within)
+        if database is None:
+            return self._engine.callers.join_sync(within, lambda connection, _: self._cancel(id, connection))
+        writer, execute = self._on_django(database)
+        return writer.cancel(id, execute)
+
     def _add_sync(self, records: Sequence[OutboxRecord], within: SyncTransaction) -> int:
         database = django.database_of(within)
         if database is None:
             return self._engine.callers.join_sync(within, functools.partial(self._add, records))
+        writer, execute = self._on_django(database)
+        return writer.add(records, execute)
+
+    def _on_django(self, database: Any) -> tuple[RowWriter, Execute]:
         transaction = django.DjangoTransaction(database)
         # On MySQL, the store's schema is the database of its URL, and a test of Django must not write there.
         schema = None
         if database.vendor == "postgresql":
             schema = self._home.find_through(self._with_text(transaction.query, database.vendor))
-        return self._writer_for(schema).add(records, self._with_text(transaction.execute, database.vendor))
+        return self._writer_for(schema), self._with_text(transaction.execute, database.vendor)
 
     def _with_text(
         self, run: Callable[[str, dict[str, Any]], R], kind: str
@@ -212,7 +228,7 @@ class DbOutboxStore:
         dialect = registry.load(kind)(paramstyle="pyformat")
         return lambda statement, given: run(str(statement.compile(dialect=dialect)), given)
 
-    def _add(self, records: Sequence[OutboxRecord], connection: Connection, committer: Committer) -> int:
+    def _on_connection(self, connection: Connection) -> tuple[RowWriter, Execute]:
         def execute(statement: TextClause, given: dict[str, Any]) -> int | None:
             with self._engine.translate_errors(self._table):
                 try:
@@ -223,11 +239,19 @@ class DbOutboxStore:
                     return None
                 return len(result.all()) if result.returns_rows else result.rowcount
 
+        return self._writer_for(self._home.find(connection)), execute
+
+    def _cancel(self, id: str, connection: Connection) -> bool:
+        writer, execute = self._on_connection(connection)
+        return writer.cancel(id, execute)
+
+    def _add(self, records: Sequence[OutboxRecord], connection: Connection, committer: Committer) -> int:
         if any(record.key is not None for record in records):
             # The caller's rows must be locked before the key, in the order that its code shows.
             autoflush(committer)
         transaction = None if committer is None else connection.get_transaction()
-        added = self._writer_for(self._home.find(connection)).add(records, execute, transaction)
+        writer, execute = self._on_connection(connection)
+        added = writer.add(records, execute, transaction)
         if added:
             self._commits.notify_after_commit(committer)
         return added
@@ -307,8 +331,17 @@ class DbOutboxStore:
             rows = await self._engine.run(lambda connection: connection.execute(sql.find_due, given).all())
         self._rows_beyond_time = [row.seq for row in rows if row.kind == "beyond"]
         if due := sorted(row.seq for row in rows if row.kind == "due"):
-            await self._execute(sql.release_due, seqs=due)
-        return len(due) if rows else None
+            with self._engine.translate_errors(self._table):
+                return await self._engine.run(functools.partial(self._release_due, due))
+        return 0 if rows else None
+
+    def _release_due(self, seqs: Sequence[int], connection: Connection) -> int:
+        if self._engine.kind != "sqlite":
+            # An open transaction that has cancelled one of them must not hold up the relay.
+            seqs = connection.execute(self._statements.lock_due, {"seqs": seqs}).scalars().all()
+        if seqs:
+            connection.execute(self._statements.release_due, {"seqs": seqs})
+        return len(seqs)
 
     async def next_due(self) -> datetime | None:
         with self._engine.translate_errors(self._table):
@@ -443,13 +476,33 @@ class DbOutboxStore:
             await self._wake_relays()
         return released == 1
 
+    async def count_published(self, since: datetime, until: datetime, /) -> int:
+        """Return the number of kept records that were published in this time. Discarded ones do not count."""
+        statement = self._statements.count_published
+        given = {"since": to_millis(since), "until": to_millis(until)}
+        return int(await self._engine.run(lambda connection: connection.execute(statement, given).scalar_one()))
+
+    async def release_published(self, since: datetime, until: datetime, after: int, most: int, /) -> Sequence[int]:
+        """Make the next of those records pending again, behind the position `after`. Return their positions."""
+        sql = self._statements
+        given = {"since": to_millis(since), "until": to_millis(until), "after": after, "most": most}
+        seqs = await self._engine.run(lambda connection: connection.execute(sql.find_published, given).scalars().all())
+        if seqs:
+            await self._execute(sql.release_published, seqs=seqs)
+            await self._wake_relays()
+        return seqs
+
+    async def cancel_now(self, id: str, /) -> bool:
+        """Delete a delayed record as `cancel` does, in a transaction of its own."""
+        return await self._engine.run(functools.partial(self._cancel, id))
+
     async def discard(self, id: str, reason: str, /) -> bool:
         """Give up a record that has failed, so that records behind it can be published.
 
         It is kept like a published one, with the reason as its last error. Returns False if it has not failed, or if a
         relay is trying it now. A record that the broker has left unconfirmed can always be discarded, but may arrive.
         """
-        error = {"error": f"discarded: {reason}"}
+        error = {"error": f"{DISCARDED}{reason}"}
         discarded = await self._record_errors(error, self._statements.discard, id=self._text_parameter(id))
         if discarded:
             await self._wake_relays()

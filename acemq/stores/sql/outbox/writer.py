@@ -18,7 +18,7 @@ from acemq.stores.sql.outbox.inserts import KeyLocks, OutboxInserts
 from acemq.stores.sql.outbox.statements import DELAYED, text_parameter, waiting_key
 
 Execute: TypeAlias = Callable[[TextClause, dict[str, Any]], int | None]
-"""Runs a statement. Returns the number of rows that it has added or found, or `None` if MySQL has refused an id."""
+"""Runs a statement. Returns the number of rows that it has changed or found, or `None` if MySQL has refused an id."""
 
 MAX_RECORDS_PER_INSERT = 500
 MAX_BYTES_PER_INSERT = 4 * 1024 * 1024
@@ -31,7 +31,7 @@ _PAST_THEIR_GATE: WeakSet[RootTransaction] = WeakSet()
 
 
 class RowWriter:
-    """Adds records in a transaction of the caller."""
+    """Adds and cancels records in a transaction of the caller."""
 
     def __init__(self, table: str, kind: DatabaseKind, statements: OutboxInserts) -> None:
         self._table = table
@@ -67,6 +67,10 @@ class RowWriter:
                 return added
             self._missing_ranges = min(missing + 1, len(KeyLocks._fields) - 1)
         raise TopologyError(f"table '{self._table}_slots' lacks some of its rows", advice="Run await create()")
+
+    def cancel(self, id: str, execute: Execute) -> bool:
+        """Delete a delayed record. If it were only marked, a later message with its id would be skipped."""
+        return execute(self._statements.cancel, {"id": self._text(id)}) == 1
 
     def _lock_and_add(
         self, records: Sequence[OutboxRecord], gate: int, locks: Sequence[KeyLocks], missing: int, execute: Execute

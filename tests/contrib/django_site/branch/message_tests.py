@@ -115,6 +115,8 @@ class InTestCase(OnceCases, TestCase):
 
     def test_a_delayed_record_follows_the_clock(self):
         outbox.bind_sync(connection).send("fees", 5, delay=timedelta(days=2))
+        taken_back = outbox.bind_sync(connection).send("fees", 7, delay=timedelta(days=2))
+        assert outbox.bind_sync(connection).cancel(taken_back.id)
         self.harness.advance(timedelta(days=1))
         assert self.effects() == NOTHING
         self.harness.advance(timedelta(days=1, minutes=1))
