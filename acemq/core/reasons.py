@@ -21,6 +21,16 @@ def flatten_errors(error: BaseException) -> Iterator[BaseException]:
         yield error
 
 
+def error_chain(error: BaseException) -> list[BaseException]:
+    """Return the error and then its causes, which are those that a traceback shows."""
+    chain: list[BaseException] = []
+    link: BaseException | None = error
+    while link is not None and not any(link is each for each in chain):
+        chain.append(link)
+        link = link.__cause__ if link.__suppress_context__ else link.__context__
+    return chain
+
+
 def contains_error(error: BaseException, *kinds: type[BaseException]) -> bool:
     """Whether the error, or one in its group, is of one of these classes."""
     return isinstance(error, kinds) or any(isinstance(each, kinds) for each in flatten_errors(error))

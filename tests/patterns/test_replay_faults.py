@@ -94,7 +94,7 @@ async def test_messages_beyond_the_most_faults_are_still_counted(monkeypatch):
 
 
 @pytest.mark.parametrize("error_text", [True, False])
-async def test_a_traceback_has_texts_only_if_they_may_leave_the_program(error_text):
+async def test_a_traceback_has_no_text_but_the_reason(error_text):
     address = "amy@example.org"
 
     async def refuse(_):
@@ -104,10 +104,24 @@ async def test_a_traceback_has_texts_only_if_they_may_leave_the_program(error_te
 
     letter = await letter_of(refuse, error_text=error_text)
     assert "in refuse" in letter.failure.traceback
-    assert str(letter.wire_headers).count(address) == (4 if error_text else 0)
+    assert str(letter.wire_headers).count(address) == (2 if error_text else 0)
 
 
-async def test_a_long_traceback_keeps_its_first_and_last_frames():
+async def test_a_replaced_error_shows_its_class_and_frames_but_not_its_text():
+    salary = "91.500,00"
+
+    async def refuse(_):
+        try:
+            float(salary)
+        except ValueError as error:
+            raise CarrierError("no number") from error
+
+    letter = await letter_of(refuse)
+    assert all(each in letter.failure.traceback for each in ("float(salary)", "ValueError", "CarrierError: no number"))
+    assert salary not in str(letter.wire_headers)
+
+
+async def test_a_long_traceback_keeps_its_causes_with_their_first_and_last_frames():
     def there(depth):
         return back(depth) if depth else address_of({})
 
@@ -115,11 +129,14 @@ async def test_a_long_traceback_keeps_its_first_and_last_frames():
         return there(depth - 1)
 
     async def descend(_):
-        there(40)
+        try:
+            there(40)
+        except KeyError as error:
+            raise CarrierError("ü" * 5_000) from error
 
     traceback = (await letter_of(descend)).failure.traceback
     assert len(traceback.encode()) <= 4_000
-    assert all(each in traceback for each in ("in descend", "[...]", "in address_of"))
+    assert all(each in traceback for each in ("in descend", "[...]", "in address_of", "KeyError", "CarrierError: ü"))
 
 
 async def test_a_copy_that_is_too_large_loses_only_its_traceback(monkeypatch):

@@ -81,7 +81,11 @@ _FOREIGN = sys.stdlib_module_names | {
 
 
 def is_foreign(trace: TracebackType) -> bool:
-    return str(trace.tb_frame.f_globals.get("__name__")).partition(".")[0] in _FOREIGN
+    return module_of(trace).partition(".")[0] in _FOREIGN
+
+
+def module_of(trace: TracebackType) -> str:
+    return str(trace.tb_frame.f_globals.get("__name__"))
 
 
 def place_of(error: BaseException, package: str | None = None) -> str:
@@ -95,7 +99,7 @@ def place_of(error: BaseException, package: str | None = None) -> str:
     trace = error.__traceback__
     while trace is not None:
         if not is_foreign(trace):
-            module = str(trace.tb_frame.f_globals.get("__name__"))  # The path of a file may change with each deploy.
+            module = module_of(trace)  # The path of a file may change with each deploy.
             deepest = f"{module}:{trace.tb_frame.f_code.co_qualname}"
             package = package or module.partition(".")[0]
             if module.partition(".")[0] == package:
@@ -104,7 +108,7 @@ def place_of(error: BaseException, package: str | None = None) -> str:
     return deepest_own or deepest
 
 
-def traceback_text(error: BaseException, trace: TracebackType) -> str:
+def traceback_text(error: BaseException, trace: TracebackType | None) -> str:
     """The traceback, indented, so that no line looks like a log record."""
     parts = [_cut(part) for part in traceback.format_exception(type(error), error, trace)]
     lines = "".join(parts).rstrip("\n").split("\n")
