@@ -48,6 +48,8 @@ class ProgramDatabase(Protocol):
     async def check(self, used: Container[object], within: float) -> None: ...
     def use_own_pools(self, used: Container[object]) -> None: ...
     async def create(self, owner: Any) -> None: ...
+    async def is_read_only(self) -> bool: ...
+    async def drop_connections(self) -> None: ...
     async def close(self) -> None: ...
 
 
@@ -149,6 +151,14 @@ class AppDatabase:
             yield spare
         finally:
             await spare.close()
+
+    async def is_read_only(self) -> bool:
+        """Ask the server on a new connection. Raises if that cannot be reached."""
+        return await self.inbox.is_read_only()
+
+    async def drop_connections(self) -> None:
+        """Let handlers connect anew. After a failover, their pool may lead to a server that has become a replica."""
+        await drop_idle(self.engine)
 
     async def close(self) -> None:
         """Close the idle connections, which belong to this event loop. The engine stays usable."""

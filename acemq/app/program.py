@@ -291,6 +291,11 @@ class Program:
             if (opening := part.opening(mq)) is not None:
                 opening.drop()
         runtime_of(mq).producer.encoder.read_back.queues = self.queue_classes
+        if self.database is not None:
+            from acemq.app.outages import DatabaseOutages  # SQLAlchemy is optional.
+
+            runtime = runtime_of(mq)
+            runtime.env = msgspec.structs.replace(runtime.env, outages=DatabaseOutages(self.database, runtime))
         self.current = run = Run(self, mq, consume=consume, wait=wait, may_join=may_join, runs_jobs=runs_jobs)
         run.task.add_done_callback(self._ended)
         return run

@@ -91,4 +91,7 @@ DUPLICATE = Ack(Verdict.ACCEPT, "duplicate")
 """Accepts a message that was handled before. For the library itself, which compares it by identity."""
 
 UNCLAIMED = Ack.in_progress()
-"""Puts off a message that `once()` cannot claim now. A stream, which refuses `in_progress`, compares it by identity."""
+"""Puts off a message that `once()` cannot claim now, or whose database is away.
+
+A stream, which refuses `in_progress`, compares it by identity.
+"""

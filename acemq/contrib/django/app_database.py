@@ -82,6 +82,12 @@ class DjangoDatabase:
         if not is_testing():
             watch_alias(self.django_alias)
 
+    async def is_read_only(self) -> bool:
+        return not is_testing() and await self.inbox.is_read_only()
+
+    async def drop_connections(self) -> None:
+        """Each thread has its own connection, which Django replaces after `CONN_MAX_AGE`."""
+
     async def close(self) -> None:
         for store in self.stores:
             await store.close()

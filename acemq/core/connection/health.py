@@ -203,6 +203,8 @@ class Checks:
             return _status("degraded", f"{where}: the idempotency store fails; {failures} in a row, the last: {cause}")
         if isinstance(consumer, Consumer) and (wait := consumer.claim_failures.long_wait) is not None:
             return _status("degraded", f"{where}: {wait}")
+        if isinstance(consumer, Consumer) and consumer.outage is not None:
+            return _status("degraded", f"{where}: {consumer.outage}")
         if isinstance(consumer, Consumer) and consumer.registry_problem is not None:
             return _status("degraded", f"{where}: {consumer.registry_problem}")
         if failures := consumer.settler.copier.failures_in_a_row:

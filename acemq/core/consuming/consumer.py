@@ -219,6 +219,11 @@ class Consumer(AnyConsumer):
         return self._admission.registry_problem
 
     @property
+    def outage(self) -> str | None:
+        """Why messages wait for the database of the `App`. `None`: they do not."""
+        return self._runner.outage
+
+    @property
     def is_prefetch_exhausted(self) -> bool:
         """Whether messages that wait for a retry use up the prefetch, so that the consumer fetches nothing."""
         return self._subscriber.extra_prefetch.is_exhausted

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
+from typing import Protocol
 
 import msgspec
 
@@ -12,6 +13,21 @@ from acemq.core.consuming.poison import Trials
 from acemq.core.publishing.producer import Producer
 from acemq.core.telemetry import Reporter, Telemetry
 from acemq.core.transport import Transport
+
+
+class Outages(Protocol):
+    """Knows when the program's own database is away. A handler that fails for this reason uses no attempt."""
+
+    @property
+    def problem(self) -> str | None:
+        """The outage that lasts at this moment, as text for an operator."""
+
+    async def has_caused(self, error: BaseException, work: str) -> bool:
+        """Whether an outage has caused the error of a handler. `work` is the same for each try of one message."""
+        ...
+
+    async def check(self) -> None:
+        """Raise an error while an outage lasts."""
 
 
 class Environment(msgspec.Struct, frozen=True, kw_only=True):
@@ -29,3 +45,5 @@ class Environment(msgspec.Struct, frozen=True, kw_only=True):
     trials: Trials
     detour_to: Callable[[str], Awaitable[str | None]]
     """Returns the queue that stands in for a `.dlq` or `.parked` whose node is down."""
+    outages: Outages | None = None
+    """`None`: the program has not named its database."""

@@ -17,7 +17,7 @@ from opentelemetry.trace import Span
 from acemq._util.aio import start_eagerly, waiting_for
 from acemq._util.aio.run_scope import run_scope
 from acemq._util.aio.waits import CURRENT_WAITS, WaitReasons
-from acemq.core.ack import Ack
+from acemq.core.ack import UNCLAIMED, Ack, Verdict
 from acemq.core.consuming.claim_failures import CURRENT_CLAIM_FAILURES, ClaimFailures
 from acemq.core.consuming.environment import Environment
 from acemq.core.consuming.handler import CURRENT_CALL, HandlerCall
@@ -26,7 +26,7 @@ from acemq.core.message import CURRENT, IN_BATCH, Message
 from acemq.core.reasons import contains_error
 from acemq.core.telemetry import HANDLER_STUCK, Diagnostic, within_span
 from acemq.core.time_limit import HandlerTimeLimit
-from acemq.errors import ClosedError
+from acemq.errors import ClosedError, FatalError
 
 T = TypeVar("T")
 
@@ -75,6 +75,13 @@ class HandlerRunner:
         self._clock = env.clock
         self._report = env.report
         self._is_draining = is_draining
+        self._outages = env.outages
+        self._has_met_outage = False
+
+    @property
+    def outage(self) -> str | None:
+        """The outage of the program's database for which messages of this consumer wait."""
+        return self._outages.problem if self._outages is not None and self._has_met_outage else None
 
     def open(self) -> None:
         """Prepare the context of the tasks. Called before the first task, in the event loop of the consumer."""
@@ -133,17 +140,34 @@ class HandlerRunner:
         try:
             with run_scope.on_loop:
                 if chain is None and span is None:
-                    return await self._call_limited(given)
-                with within_span(span):
-                    if chain is None:
-                        return await self._call_limited(given)
-                    return await chain.run_handler(given, self._call_limited, self.handler, worker.cancelling)
+                    result = await self._call_limited(given)
+                elif chain is None:
+                    with within_span(span):
+                        result = await self._call_limited(given)
+                else:
+                    with within_span(span):
+                        result = await chain.run_handler(given, self._call_limited, self.handler, worker.cancelling)
         except BaseException as error:
             if isinstance(error, asyncio.CancelledError) and worker.cancelling():
                 raise
             if self._is_draining() and contains_error(error, ClosedError):
                 return Ack.release()  # the stop has closed what the handler used; the message is not at fault
-            return error
+            return await self._put_off_in_outage(error, given)
+        if result is None or self._outages is None:
+            return result
+        return await self._put_off_in_outage(result, given)
+
+    async def _put_off_in_outage(self, result: object, given: Any) -> object:
+        """Return the result, unless it is a failure that an outage of the program's database has caused."""
+        error = result.reason if isinstance(result, Ack) and result.verdict is Verdict.RETRY else result
+        if self._outages is None or not isinstance(error, Exception) or contains_error(error, FatalError):
+            return result
+        message_id = given.id if isinstance(given, Message) else given[0].id
+        asking = self._outages.has_caused(error, f"{self._queue} {message_id}")
+        if not await waiting_for("the database to answer", asking):
+            return result
+        self._has_met_outage = True
+        return UNCLAIMED
 
     def abandoned_thread(self, message: Message[Any]) -> asyncio.Future[Any] | None:
         """Return the outcome of the message's thread, if that has outlived a stop."""

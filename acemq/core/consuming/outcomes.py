@@ -189,8 +189,8 @@ OUTCOMES: dict[Case, Outcome] = {
         ),
         Outcome(
             case=Case.IN_PROGRESS,
-            description="`Ack.in_progress()`, another worker has the same id, or the idempotency store, the payload "
-            "store or the schema registry does not answer",
+            description="`Ack.in_progress()`, another worker has the same id, or the database of the `App`, the "
+            "idempotency store, the payload store or the schema registry does not answer",
             copy="own queue",
             attempt="unchanged",
             counter="in_progress",

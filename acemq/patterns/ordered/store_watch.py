@@ -1,4 +1,4 @@
-"""Leaves the partitions to other processes while this one cannot reach its idempotency store.
+"""Leaves the partitions to other processes while this one cannot reach its idempotency store or its database.
 
 The process takes none until the store answers again. If the store is down for all processes, the messages therefore
 wait in the broker. They are not passed round, which would count as deliveries.
@@ -86,7 +86,9 @@ class StoreWatch:
     async def _stand_aside(self, probe: Probe, failure: str) -> None:
         served = self._served
         name = f"partitions of {served.name}"
-        text = f"the idempotency store fails, so this process leaves {served.name!r} to the others: {failure}"
+        has_claims = any(each.claim_failures.store is not None for each in served.consumers.values())
+        store = "the idempotency store" if has_claims else "the database"
+        text = f"{store} fails, so this process leaves {served.name!r} to the others: {failure}"
 
         async def health() -> HealthPart:
             return HealthPart(name, "degraded", text)
@@ -102,7 +104,7 @@ class StoreWatch:
                 self._release_all()
         finally:
             self._runtime.checks.drop(name)
-        log.info("the idempotency store answers again, so this process takes part in %r again", served.name)
+        log.info("%s answers again, so this process takes part in %r again", store, served.name)
         served.store_failure = None
         self._on_change()
 
@@ -118,6 +120,9 @@ class StoreWatch:
 
     def _probe_for(self, consumer: PartitionConsumer) -> Probe | None:
         """Return a call that tests the store, if messages of the consumer wait for it."""
+        outages = self._runtime.env.outages
+        if outages is not None and consumer.outage is not None and (consumer.in_flight or consumer.held):
+            return outages.check
         claims = consumer.claim_failures
         has_failed = claims.in_a_row and (consumer.in_flight or consumer.held)
         if claims.store is None or not (has_failed or claims.unanswered):

@@ -4,11 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from sqlalchemy import MetaData, Table
+from sqlalchemy import Connection, MetaData, Table
 
 from acemq._drivers.sql.ddl import TableLocation, creating, script
 from acemq.stores.sql.source import EngineSource
 from acemq.stores.sql.store_engine import StoreEngine, check_identifier, store_metadata
+
+_IS_READ_ONLY = {
+    "postgresql": "SELECT current_setting('transaction_read_only') = 'on'",
+    "mysql": "SELECT CAST(@@global.read_only AS CHAR) NOT IN ('0', 'OFF')",
+    "sqlite": "SELECT 0",
+}
 
 
 class TableStore:
@@ -47,3 +53,11 @@ class TableStore:
     async def check(self) -> None:
         """Raise `TopologyError` if the table is missing or lacks columns."""
         await self._engine.check_table(self._table)
+
+    async def is_read_only(self) -> bool:
+        """Whether the server refuses writes. It is asked on a new connection, and the table need not exist."""
+
+        def ask(connection: Connection) -> bool:
+            return bool(connection.exec_driver_sql(_IS_READ_ONLY[self._engine.kind]).scalar())
+
+        return await self._engine.run_apart(ask)

@@ -1,0 +1,125 @@
+"""Decides whether a handler has failed because the database of its `App` is away. Such a failure uses no attempt.
+
+Two things must hold. The error says that some database has not answered, and a probe on a new connection shows that it
+is ours. So the failure of another system still counts, and a program without such errors is never probed.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections import OrderedDict
+from math import inf
+
+from acemq._drivers.sql.dialects import DIALECTS, ErrorKind
+from acemq._util.aio import TaskSet
+from acemq._util.urls import without_secrets
+from acemq.app.database import ProgramDatabase
+from acemq.core.connection import Runtime
+from acemq.core.reasons import error_chain, flatten_errors, no_answer
+from acemq.core.telemetry.logs import module_of
+from acemq.errors import HandlerTimeoutError, StoreUnavailableError
+from acemq.patterns.once.outages import is_connection_lost, is_unreachable
+
+log = logging.getLogger("acemq")
+
+PROBE_SECONDS = 5.0
+PROBE_PAUSE_SECONDS = 2.0
+AFTERMATH_SECONDS = 60.0
+"""For so long after an outage, a call that began during it may still fail."""
+_MAX_REMEMBERED_MESSAGES = 10_000
+_READ_ONLY = "the database of this App is read-only"
+_DATABASE_PACKAGES = ("sqlalchemy.", "django.db.", "asyncpg.")
+
+
+class DatabaseOutages:
+    """The `Outages` of one run of an `App`."""
+
+    def __init__(self, database: ProgramDatabase, runtime: Runtime) -> None:
+        self.problem: str | None = None
+        self._database = database
+        self._runtime = runtime
+        self._ended_at = -inf
+        self._first_probe: asyncio.Task[None] | None = None
+        self._questions = TaskSet(lambda name, error: None)  # `_probe` reads the error, unless it comes too late.
+        self._forgiven: OrderedDict[str, None] = OrderedDict()
+
+    async def has_caused(self, error: BaseException, work: str) -> bool:
+        errors = [each for member in flatten_errors(error) for each in error_chain(member)]
+        is_lost = any(isinstance(each, Exception) and is_connection_lost(each) for each in errors)
+        if not (is_lost or any(map(_is_unanswered, errors))):
+            return False
+        if self.problem is None:
+            if self._first_probe is None or self._first_probe.done():
+                looking = self._look(is_write_refused=any(map(_is_write_refused, errors)))
+                self._first_probe = self._runtime.run_background(looking, "probes its database")
+            await asyncio.wait({self._first_probe})
+        if self.problem is not None:
+            return True
+        is_aftermath = self._runtime.clock.monotonic() - self._ended_at < AFTERMATH_SECONDS
+        return (is_lost or is_aftermath) and self._forgive_once(work)
+
+    async def check(self) -> None:
+        if self.problem is not None:
+            raise StoreUnavailableError(self.problem)
+
+    def _forgive_once(self, work: str) -> bool:
+        """An outage may be over before its probe. But the handler may also be what ends its connections."""
+        if work in self._forgiven:
+            return False
+        self._forgiven[work] = None
+        if len(self._forgiven) > _MAX_REMEMBERED_MESSAGES:
+            self._forgiven.popitem(last=False)
+        return True
+
+    async def _look(self, *, is_write_refused: bool) -> None:
+        self.problem = await self._probe(must_write=is_write_refused)
+        if self.problem is not None:
+            log.error("%s. Messages that need it wait, and use no attempt", self.problem)
+            self._runtime.run_background(self._wait_for_end(), "waits for its database")
+        elif is_write_refused:
+            await self._database.drop_connections()
+
+    async def _wait_for_end(self) -> None:
+        while self.problem is not None:
+            await asyncio.sleep(PROBE_PAUSE_SECONDS)
+            self.problem = await self._probe(must_write=self.problem == _READ_ONLY)
+        self._ended_at = self._runtime.clock.monotonic()
+        self._forgiven.clear()
+        log.info("the database of this App answers again")
+
+    async def _probe(self, *, must_write: bool) -> str | None:
+        """Return the problem of the database. A call that hangs may ignore its cancellation, so it has a task."""
+        asking = self._questions.start(self._database.is_read_only(), "acemq probes a database")
+        try:
+            await asyncio.wait({asking}, timeout=PROBE_SECONDS)
+        finally:
+            asking.cancel()
+        if not asking.done() or asking.cancelled():
+            cause = no_answer(PROBE_SECONDS)
+        elif (error := asking.exception()) is not None:
+            cause = without_secrets(self._runtime.report.named(error).partition("\n")[0])
+        else:
+            return _READ_ONLY if must_write and asking.result() else None
+        return f"the database of this App cannot be reached: {cause}"
+
+
+def _is_write_refused(error: BaseException) -> bool:
+    return any(dialect.error_kind(error) is ErrorKind.READ_ONLY for dialect in DIALECTS.values())
+
+
+def _is_unanswered(error: BaseException) -> bool:
+    """Whether some database may have left the handler without a connection or an answer."""
+    if isinstance(error, HandlerTimeoutError):
+        return True
+    # The error of a socket, and the cancellation by a timeout, tell only by their traceback what was called.
+    if not _has_passed_database_client(error):
+        return False
+    return is_unreachable(error) if isinstance(error, Exception) else isinstance(error, asyncio.CancelledError)
+
+
+def _has_passed_database_client(error: BaseException) -> bool:
+    trace = error.__traceback__
+    while trace is not None and not module_of(trace).startswith(_DATABASE_PACKAGES):
+        trace = trace.tb_next
+    return trace is not None
