@@ -199,12 +199,13 @@ class AppOrdered(Generic[T]):
         *,
         most: int = BATCH_SIZE,
         retry: RetryPolicy | None = None,
+        prefetch: int | None = None,
         handler_timeout: Duration | None = None,
         hold: Duration = HOLD,
     ) -> BatchDecorator[T]:
         """Decorate its one handler, which has `once`. The options are those of `OrderedQueue.consume_batches`."""
         limit = optional_duration("handler_timeout", handler_timeout)
-        options = {"most": most, "retry": retry, "handler_timeout": limit, "hold": hold}
+        options = {"most": most, "retry": retry, "prefetch": prefetch, "handler_timeout": limit, "hold": hold}
         return self._decorator(OrderedQueue[T].consume_batches, options)
 
     def _decorator(self, method: Callable[..., Opening[Any]], options: dict[str, Any]) -> Callable[[Any], Any]:

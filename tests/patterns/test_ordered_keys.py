@@ -6,11 +6,21 @@ import pytest
 from sqlalchemy.ext.asyncio import create_async_engine
 
 import acemq
-from acemq import ConfigurationError, FatalError
+from acemq import (
+    ClaimCheckCodec,
+    Codecs,
+    ConfigurationError,
+    EncryptedCodec,
+    FatalError,
+    JsonCodec,
+    Keyring,
+    MemoryPayloadStore,
+)
 from acemq.core.clock import sleep
 from acemq.patterns.ordered.keys import fnv1a, key_hash_in
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile
+from tests.waiting import until
 
 
 class Book:
@@ -226,3 +236,70 @@ async def test_the_key_travels_with_each_way_to_send(tmp_path):
         headers = [each.wire_headers for each in await mq.pull_many("ledger.0", str)]
     await engine.dispose()
     assert [key_hash_in(each, "ledger") for each in headers] == ["ledger:3826002220"] * 4
+
+
+SECRET = EncryptedCodec(JsonCodec(), Keyring({"k": bytes(32)}, current="k"))
+
+
+@pytest.mark.parametrize("codec", [SECRET, ClaimCheckCodec(SECRET, MemoryPayloadStore())], ids=["alone", "claim check"])
+async def test_an_encrypted_message_shows_neither_its_key_nor_which_others_share_it(h, ledger, codec):
+    for _ in range(2):
+        await ledger.send("a0", key="amy@example.org", codec=codec)
+    first, second = (each.headers for each in h.broker.snapshot())
+    assert "amy@" not in str(first)
+    assert str(fnv1a("amy@example.org")) not in str(first)
+    assert first["x-acemq-key-hash"] != second["x-acemq-key-hash"]
+
+
+async def test_encrypted_keys_run_at_once_and_keep_their_order_beside_plain_ones():
+    async with MessageHarness(codec=Codecs(SECRET, JsonCodec())) as h:
+        book, ledger = Book(h.clock), await described(h.mq).declare()
+        await ledger.send_many(["a0", "a1", "b0", "c0"])
+        await ledger.send_many(["a2", "b1"], codec=JsonCodec())
+        await ledger.send_many(["a3", "b2"])
+        await ledger.consume(book.apply, concurrency=8)
+        await h.run_until_idle()
+    book.check([*entries("a", 4), *entries("b", 3), "c0"])
+    assert book.beside["c0"] == ["a0", "b0"]
+
+
+@pytest.mark.parametrize(("concurrency", "fetched"), [(1, 256), (128, 256), (130, 260)])
+async def test_tuning_does_not_change_the_prefetch_on_rabbitmq(h, ledger, book, caplog, concurrency, fetched):
+    await ledger.send_many(entries("a", 300))
+    consumer = await ledger.consume(book.apply, concurrency=concurrency)
+    await h.advance(0.5)
+    assert (await h.mq.depth("ledger.0")).ready == 300 - fetched
+    assert ("pass prefetch=260" in caplog.text) is (fetched > 256)
+    consumer.pause()
+    await h.advance(1)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("form", ["concurrency", "batches"])
+async def test_tuning_during_a_backlog_keeps_the_order(rabbit_url, name, tmp_path, form):
+    engine = create_async_engine(f"sqlite+aiosqlite:///{tmp_path / 'bank.db'}")
+    booked = []
+
+    async def deploy(size, *, sends=(), books=False):
+        app = acemq.App(rabbit_url, database=engine)
+        ledger = app.ordered(name, int).partitions(1).keyed_by(lambda _: "a")
+        has_begun = asyncio.Event()
+
+        @app.once()
+        async def apply(given, unit: acemq.UnitOfWork):
+            has_begun.set()
+            if not books:
+                return acemq.Ack.in_progress()
+            booked.extend(each.payload for each in (given if form == "batches" else [given]))
+            return None
+
+        (ledger.consume_batches(most=size) if form == "batches" else ledger.consume(concurrency=size))(apply)
+        await app.create_tables()
+        async with app.lifespan():
+            await ledger.send_many(sends)
+            await until(lambda: len(booked) == 100 if books else has_begun.is_set())
+
+    await deploy(100, sends=range(100))
+    await deploy(4)
+    await deploy(4, books=True)
+    assert booked == list(range(100))

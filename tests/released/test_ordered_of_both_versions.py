@@ -16,8 +16,8 @@ PROGRAM = Path(__file__).with_name("halting.py").read_text()
 THIS_VERSION = Path(__file__).parents[2]
 
 
-async def run(version, *arguments):
-    command = [sys.executable, "-c", PROGRAM, *arguments]
+async def run(version, *arguments, program=PROGRAM):
+    command = [sys.executable, "-c", program, *arguments]
     return await asyncio.to_thread(subprocess.check_output, command, cwd=version, text=True, timeout=60)
 
 
@@ -50,3 +50,12 @@ async def test_a_message_of_a_released_sender_keeps_its_place(each_release, ledg
     async with ledger.consume(apply, concurrency=8):
         await until(lambda: len(steps) == 6)
     assert steps == [1, 1, 2, 2, 3, 3]
+
+
+async def test_encrypted_keys_keep_their_order_beside_plain_hashes(releases, rabbit_url, name):
+    program = Path(__file__).with_name("encrypting.py").read_text()
+    old = releases["80a10149"]
+    for consumer in (old, THIS_VERSION):
+        for sender, numbers in ((old, "1"), (THIS_VERSION, "23"), (old, "4")):
+            await run(sender, rabbit_url, name, *numbers, program=program)
+        assert await run(consumer, rabbit_url, name, program=program) == "[1, 1, 2, 2, 3, 3, 4, 4]\n"

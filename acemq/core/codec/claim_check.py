@@ -16,7 +16,7 @@ from typing import Any, Protocol, TypeVar
 from acemq._util.aio import is_cancelled
 from acemq._util.inspection import implements
 from acemq.core.clock import Duration, check_duration
-from acemq.core.codec.codecs import without_io
+from acemq.core.codec.codecs import ciphers_in, without_io
 from acemq.core.codec.formats import AnyCodec, WrappingCodec, as_bytes, names_records
 from acemq.core.envelope import new_id
 from acemq.errors import AcemqError, ConfigurationError, DecodeError, PayloadStoreError
@@ -149,6 +149,7 @@ class ClaimCheckCodec:
         if threshold < 0:
             raise ConfigurationError(f"threshold={threshold} must be 0 or more bytes; 0 stores everything")
         self._inner, self._store, self._threshold = inner, store, threshold
+        self.acemq_ciphers = ciphers_in(inner)
         self._timeout = check_duration("timeout", timeout).total_seconds()
         self._wrapping = inner if implements(inner, WrappingCodec) else None
         self.content_type = inner.content_type

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 from functools import lru_cache
-from typing import Any, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from acemq._util.checks import check_object
 from acemq._util.inspection import implements
@@ -25,6 +25,9 @@ from acemq.core.codec.formats import (
 )
 from acemq.errors import AcemqError, ConfigurationError, DecodeError, EncodeError, PayloadStoreError
 
+if TYPE_CHECKING:
+    from acemq.core.codec.encryption import EncryptedCodec
+
 
 class Codecs:
     """Encodes with one codec and decodes with several: the first that can read the content type."""
@@ -43,6 +46,8 @@ class Codecs:
         """Whether a codec reads unions of classes without tags."""
         self.encrypts = _encrypts(write)
         """Whether it encrypts the bodies that it encodes."""
+        self.acemq_ciphers = tuple(each for codec in self._read for each in ciphers_in(codec))
+        """The encrypting codecs among them, also those within others. That of the codec that writes comes first."""
         self._reads_plain = not all(map(_encrypts, self._read))
         self._wrapping = write if implements(write, WrappingCodec) else None
         self._unwrapping = tuple(codec for codec in self._read if implements(codec, WrappingCodec))
@@ -157,6 +162,11 @@ def without_io(codec: AnyCodec) -> Codec | None:
 @lru_cache(256)
 def is_async_class(kind: type[AnyCodec]) -> bool:
     return inspect.iscoroutinefunction(kind.encode) or inspect.iscoroutinefunction(kind.decode)
+
+
+def ciphers_in(codec: AnyCodec) -> tuple[EncryptedCodec, ...]:
+    """Return the codecs with whose keys acemq can encrypt a header of its own."""
+    return getattr(codec, "acemq_ciphers", ())
 
 
 def _encrypts(codec: AnyCodec) -> bool:

@@ -113,6 +113,11 @@ class EncryptedCodec:
         self._invalid = InvalidTag
         self._ciphers: dict[bytes, AESGCM] = {}
 
+    @property
+    def acemq_ciphers(self) -> tuple[EncryptedCodec, ...]:
+        """For acemq itself, which also encrypts the key of a message in an ordered queue."""
+        return (self,)
+
     def can_decode(self, content_type: str | None) -> bool:
         return media_type(content_type) == ENCRYPTED
 
@@ -126,8 +131,10 @@ class EncryptedCodec:
         raw = None if self._wraps else as_bytes(payload)
         return self.seal(raw if raw is not None else self._inner.encode(payload), os.urandom(_NONCE))
 
-    def seal(self, plaintext: bytes, nonce: bytes) -> bytes:
-        """Encrypt, and return the body. Never use a nonce twice with one key; `encode` makes a random one each time."""
+    def seal(self, plaintext: bytes, nonce: bytes | None = None) -> bytes:
+        """Encrypt, and return the body. Never use a nonce twice with one key; the default is a random one."""
+        if nonce is None:
+            nonce = os.urandom(_NONCE)
         key_id = self._keyring.current
         key = self._keyring.get(key_id)
         assert key is not None

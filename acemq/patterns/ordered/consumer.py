@@ -82,7 +82,7 @@ class PartitionConsumer(Consumer):
 
     def held_by(self, message: Message[Any]) -> str:
         partition = self.head.partition
-        key = partition.key_in(message)
+        key = partition.plain_key_in(message)
         where = f"partition {partition.number} of {partition.name!r}"
         return where if key is None else f"key {key!r} in {where}"
 

@@ -22,7 +22,6 @@ from acemq.core.message import Message, envelope_of
 from acemq.core.telemetry import PARTITION_HALTED, Diagnostic
 from acemq.core.transport import Delivery
 from acemq.errors import ClosedError
-from acemq.patterns.ordered.keys import key_hash_in
 from acemq.patterns.ordered.partition import Halt, PartitionContext, halt_text
 
 log = logging.getLogger("acemq")
@@ -107,7 +106,7 @@ class Failures:
         return iter(tuple(self.by_key.values()))
 
     def _key_of(self, delivery: Delivery) -> str | None:
-        return None if self._partition.permits is None else key_hash_in(delivery.headers, self._partition.name)
+        return None if self._partition.permits is None else self._partition.hashes.of(delivery)
 
     def of(self, delivery: Delivery) -> FailedMessage | None:
         return self.by_key.get(self._key_of(delivery))

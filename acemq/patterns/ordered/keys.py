@@ -5,8 +5,14 @@ See fixtures/wire/CONTRACT.md section 5.
 
 from __future__ import annotations
 
+from base64 import b64decode, b64encode
+from contextlib import suppress
+from weakref import WeakKeyDictionary
+
 from acemq.core import headers as h
-from acemq.errors import ConfigurationError
+from acemq.core.codec import Codecs
+from acemq.core.transport import Delivery
+from acemq.errors import ConfigurationError, DecryptError
 
 _MAX_KEY_CHARACTERS = 200
 _OFFSET = 2166136261
@@ -37,16 +43,49 @@ def hash_of(key: str) -> int:
         raise ConfigurationError(f"key {key!r} contains a lone surrogate, which UTF-8 cannot encode") from None
 
 
-def key_headers(name: str, key_hash: int, given_key: str | None) -> h.Headers:
+def key_headers(name: str, key_hash: int, given_key: str | None, codecs: Codecs) -> h.Headers:
     """Return the headers by which a consumer tells keys apart before it decodes a message.
 
     The hash stands beside the name of the ordered queue, because other libraries pass the header on to other queues.
-    The key itself is only for operators. One from the payload stays there, as headers are never encrypted.
+    The key itself is only for operators, and one from the payload stays there.
+
+    Beside an encrypted body there is no key, and its hash is encrypted, because a guess could be checked against it.
+    A consumer that cannot read the hash runs the message alone, so the order holds.
     """
-    headers: dict[str, h.HeaderValue] = {h.KEY_HASH: f"{name}:{key_hash}", h.KEY_IS_OWN: True}
-    if given_key is not None:
-        headers[h.KEY] = given_key[:_MAX_KEY_CHARACTERS]
-    return headers
+    if not codecs.encrypts:
+        shown = {} if given_key is None else {h.KEY: given_key[:_MAX_KEY_CHARACTERS]}
+        return {h.KEY_HASH: f"{name}:{key_hash}", h.KEY_IS_OWN: True, **shown}
+    if not codecs.acemq_ciphers:
+        return {}
+    # The padding gives all hashes the same length.
+    sealed = codecs.acemq_ciphers[0].seal(f"{name}:{key_hash:<10}".encode())
+    return {h.KEY_HASH: b64encode(sealed).decode(), h.KEY_IS_OWN: True}
+
+
+class KeyHashes:
+    """Reads the hashes of the keys of one ordered queue, whether they are plain or encrypted."""
+
+    def __init__(self, name: str, codecs: Codecs) -> None:
+        self._name = name
+        self._ciphers = codecs.acemq_ciphers
+        self.may_be_encrypted = bool(self._ciphers)
+        self._decrypted: WeakKeyDictionary[Delivery, str | None] = WeakKeyDictionary()
+
+    def of(self, delivery: Delivery) -> str | None:
+        """Return what `key_hash_in` does for a plain header."""
+        plain = key_hash_in(delivery.headers, self._name)
+        if plain is not None or not self._ciphers:
+            return plain
+        if delivery not in self._decrypted:
+            self._decrypted[delivery] = self._decrypt(delivery.headers)
+        return self._decrypted[delivery]
+
+    def _decrypt(self, headers: h.Headers) -> str | None:
+        for cipher in self._ciphers:
+            with suppress(DecryptError, ValueError):
+                opened = cipher.open(b64decode(h.text(headers.get(h.KEY_HASH)) or ""))
+                return key_hash_in({**headers, h.KEY_HASH: opened.decode().rstrip()}, self._name)
+        return None
 
 
 def key_hash_in(headers: h.Headers, name: str) -> str | None:

@@ -10,10 +10,11 @@ from typing import Any
 
 import msgspec
 
+from acemq.core.codec.formats import ENCRYPTED, media_type
 from acemq.core.connection import Control
 from acemq.core.message import Message
 from acemq.patterns.ordered.head_queue import Ensure
-from acemq.patterns.ordered.keys import given_key_in
+from acemq.patterns.ordered.keys import KeyHashes, given_key_in
 from acemq.patterns.ordered.scheduler import HandlerPermits
 
 
@@ -73,6 +74,7 @@ class PartitionContext(msgspec.Struct, frozen=True):
     hold: timedelta
     """Time after which a halted message returns to its place in the broker. The partition stays halted."""
     key_of: Callable[[Any], str | None]
+    hashes: KeyHashes
     counters: OrderedCounters
     control: Control
     """The commands of an operator that this process obeys."""
@@ -87,6 +89,10 @@ class PartitionContext(msgspec.Struct, frozen=True):
     """The most messages that one call of the handler gets."""
     offered_halts: dict[int, Halt] = msgspec.field(default_factory=dict[int, Halt])
     """The halts at which partitions were offered to other builds. One that comes back is not a new halt."""
+
+    def plain_key_in(self, message: Message[Any]) -> str | None:
+        """Return the key of a message that is not encrypted. Only a failure shows the key of any other."""
+        return None if media_type(message.content_type) == ENCRYPTED else self.key_in(message)
 
     def key_in(self, message: Message[Any]) -> str | None:
         """Return the key of a message, for an operator. `None`: neither its headers nor its payload tell it."""

@@ -95,7 +95,7 @@ class PartitionProcessor(Processor):
         self._queue = messages.subscriber.queue
         self._reported_ownership = False
         self._failures = Failures(messages, partition, self._wake)
-        self._scheduler = None if partition.permits is None else KeyScheduler(messages, partition.name)
+        self._scheduler = None if partition.permits is None else KeyScheduler(messages, partition.hashes)
         self._batches = AtomicBatches(messages, partition.batch_size) if partition.batch_size > 1 else None
         self._redelivery = Redelivery(messages, MIN_RETRY_DELAY)
         has_standby = self._env.transport.capabilities.exclusive
@@ -444,6 +444,8 @@ class PartitionProcessor(Processor):
             return f"attempt {tries} has failed, and it is tried again in its place: {decision.reason}"
         if self._admission.registry_problem is not None:
             return self._admission.registry_problem
+        if self._runner.outage is not None:
+            return self._runner.outage
         if self._runner.claim_failures.in_a_row:
             return "the idempotency store fails"
         if self._runner.claim_failures.has_waits:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import logging
 from collections import defaultdict, deque
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from contextlib import suppress
@@ -17,6 +18,7 @@ from acemq._util.aio import Opening
 from acemq._util.checks import check_count, check_option_names
 from acemq._util.inspection import implements
 from acemq.core.clock import Duration, check_duration
+from acemq.core.codec import Codecs
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.consuming import BatchFunction, ConsumeOptions, adapt_handler, atomic_batch_handler, check_prefetch
 from acemq.core.headers import Headers
@@ -49,7 +51,7 @@ from acemq.errors import (
 from acemq.patterns.ordered.consumer import OrderedConsumer, PartitionConsumer
 from acemq.patterns.ordered.count import CountCheck, waiting_in
 from acemq.patterns.ordered.head_queue import MAX_PREFETCH
-from acemq.patterns.ordered.keys import hash_of, key_headers, partition_of, queues_of
+from acemq.patterns.ordered.keys import KeyHashes, hash_of, key_headers, partition_of, queues_of
 from acemq.patterns.ordered.partition import Halt, OrderedCounters, PartitionContext
 from acemq.patterns.ordered.scheduler import HandlerPermits
 from acemq.patterns.outbox.targets import ordered_target
@@ -60,12 +62,20 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
+log = logging.getLogger("acemq")
+
 MAX_UNCONFIRMED = 1_000
 """Messages of `send_many` that are read before the first one is confirmed."""
 HOLD = timedelta(minutes=10)
 """Default time for which a failed message is kept."""
 MIN_PREFETCH_FOR_KEYS = 32
 """Least default prefetch with `concurrency`. Other keys pass a slow one only until its messages fill the prefetch."""
+STEADY_PREFETCH = 256
+"""Least default prefetch with `concurrency` or batches on RabbitMQ. No release may lower it.
+
+RabbitMQ puts a returned message behind those that were returned earlier. So a consumer that fetches fewer than its
+predecessor, and then stops, changes the order. With one number for all, tuning cannot cause that.
+"""
 BATCH_SIZE = 32
 """The default of `most`. It is below that of a plain queue, because each partition fetches its own batches."""
 _OF_THE_BATCH = ("timeout", "transaction")
@@ -82,9 +92,11 @@ class OrderedQueue(Generic[T]):
         self._declared = DeclaredClasses(described.payload)
         self._connection: Connection = described.connection
         self._runtime = runtime_of(self._connection)
+        self._encoder = self._runtime.producer.encoder
         self._counters = OrderedCounters()
         self._count = None if described.moves_keys else CountCheck(self._runtime, self.name, described.count)
         self._consumer: OrderedConsumer | None = None
+        self._has_warned_of_prefetch = False
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r} of {len(self.queues)} partitions>"
@@ -101,7 +113,7 @@ class OrderedQueue(Generic[T]):
         Raises as `Connection.send` does, and `ConfigurationError` for a message without a key. To keep two messages of
         one key in order, await the first one.
         """
-        queue, headers = self._route(self._key_of(payload) if key is None else key, key)
+        queue, headers = self._route(self._key_of(payload) if key is None else key, key, options, self._encoder)
         checked = check_order(options) if options else None
         check = None
         if self._count is not None and self._count.holds_back():
@@ -118,14 +130,16 @@ class OrderedQueue(Generic[T]):
         """Called by an outbox that sends to this queue."""
         given_key = key
         key = self._key_of(payload) if key is None else key
-        queue, headers = self._route(key, given_key)
+        queue, headers = self._route(key, given_key, options, encoder)
         target = None if self._described.moves_keys else ordered_target(len(self.queues), key)
         return MessageAddress("", queue, check_order(options), _storable(key), target, headers, self._declared)
 
-    def _route(self, key: str, given_key: str | None = None) -> tuple[str, Headers]:
+    def _route(self, key: str, given_key: str | None, options: PublishOptions, encoder: Encoder) -> tuple[str, Headers]:
         """Return the queue of a key's partition, and the headers with which the key travels."""
         key_hash = hash_of(key)
-        return self.queues[key_hash % len(self.queues)], key_headers(self.name, key_hash, given_key)
+        codec = options.get("codec")
+        codecs = encoder.codecs if codec is None else Codecs.of(codec)
+        return self.queues[key_hash % len(self.queues)], key_headers(self.name, key_hash, given_key, codecs)
 
     async def send_many(self, payloads: Iterable[T], **options: Unpack[PublishOptions]) -> list[Receipt]:
         """Send many messages, whose keys `keyed_by` reads. Return receipts in the order of the payloads.
@@ -184,7 +198,7 @@ class OrderedQueue(Generic[T]):
         each = cast("PublishOptions", {name: value for name, value in options.items() if name not in _OF_THE_BATCH})
         drafts: list[Draft] = []
         for key, payload in heads:
-            queue, headers = self._route(key)
+            queue, headers = self._route(key, None, options, self._encoder)
             draft = Draft("", queue, payload, **each)
             draft.reserved_headers = headers
             draft.declared = self._declared
@@ -200,7 +214,7 @@ class OrderedQueue(Generic[T]):
         self, heads: list[tuple[str, T]], options: PublishOptions
     ) -> list[Receipt | Exception]:
         """Send to one partition after the other, as a transaction takes one statement at a time."""
-        self._runtime.producer.encoder.check("", self.queues[0], options)  # a wrong option fails the whole call
+        self._encoder.check("", self.queues[0], options)  # a wrong option fails the whole call
         by_partition: defaultdict[int, dict[str, T]] = defaultdict(dict)
         for key, payload in heads:
             by_partition[self.partition_of(key)][key] = payload
@@ -246,9 +260,9 @@ class OrderedQueue(Generic[T]):
         for `hold`, and then waits in its place in the broker. A connection can consume an ordered queue only once.
 
         `prefetch` applies to each partition. Default: 1, or twice `concurrency` and at least 32. A crash counts as a
-        delivery of each fetched message. RabbitMQ puts a returned message behind those returned earlier, so a consumer
-        that fetches fewer than the last one and then stops changes the order. Above 16, a stop can lose its last
-        acknowledgements if the broker's disk is slow.
+        delivery of each fetched message. On RabbitMQ the least is 256, because a consumer that fetches fewer than the
+        last one and then stops changes the order. Above 16, a stop can lose its last acknowledgements there if the
+        broker's disk is slow.
 
         SQS has no standby: it gives a partition's next messages to any process, once the earlier ones are settled. A
         halted message is kept there for 12 h.
@@ -269,13 +283,14 @@ class OrderedQueue(Generic[T]):
         *,
         most: int = BATCH_SIZE,
         retry: RetryPolicy | None = None,
+        prefetch: int | None = None,
         handler_timeout: Duration | None = None,
         hold: Duration = HOLD,
     ) -> Opening[OrderedConsumer]:
         """Give a handler with `once` up to `most` messages that wait in one partition, in their order.
 
         Unless it accepts them all, its transaction is rolled back, and each is tried in a batch of its own, as by
-        `consume`. The prefetch of each partition is twice `most`, and `handler_timeout` is for a batch.
+        `consume`. `handler_timeout` is for a batch. Default `prefetch`: twice `most`, and on RabbitMQ at least 256.
         """
         check_count("most", most, most=MAX_PREFETCH // 2)
         atomic = atomic_batch_handler(handler, self._described.payload)
@@ -284,8 +299,12 @@ class OrderedQueue(Generic[T]):
                 f"handler {callable_name(handler)!r} has no once(), so a batch that fails halfway would break the "
                 f"order of {self.name!r}; add once(), or use consume()"
             )
+        if prefetch is None:
+            prefetch = self._default_prefetch(2 * most)
+        elif check_prefetch(prefetch) < most:
+            raise ConfigurationError(f"prefetch={prefetch} cannot fill a batch of {most}; raise it, or leave it out")
         return self._consume(
-            atomic, prefetch=2 * most, retry=retry, handler_timeout=handler_timeout, hold=hold, batch_size=most
+            atomic, prefetch=prefetch, retry=retry, handler_timeout=handler_timeout, hold=hold, batch_size=most
         )
 
     def _consume(
@@ -329,6 +348,7 @@ class OrderedQueue(Generic[T]):
             failure=self._described.failure,
             hold=hold,
             key_of=self._key_of,
+            hashes=KeyHashes(self.name, self._encoder.codecs),
             counters=self._counters,
             control=self._runtime.control,
             interop=self._runtime.interop,
@@ -370,13 +390,26 @@ class OrderedQueue(Generic[T]):
             return 1 if prefetch is None else check_prefetch(prefetch)
         check_count("concurrency", concurrency, most=MAX_PREFETCH // 2)
         if prefetch is None:
-            return max(2 * concurrency, MIN_PREFETCH_FOR_KEYS)
+            return self._default_prefetch(max(2 * concurrency, MIN_PREFETCH_FOR_KEYS))
         if check_prefetch(prefetch) * len(self.queues) < concurrency:
             raise ConfigurationError(
                 f"prefetch={prefetch} in each of {len(self.queues)} partitions keeps {concurrency} handlers from being "
                 "busy; raise it, or leave it out"
             )
         return prefetch
+
+    def _default_prefetch(self, needed: int) -> int:
+        can = self._runtime.transport.capabilities
+        if can.lease is not None or can.requeue_place == "head":
+            return needed  # Each returned message gets its old place back.
+        if needed > STEADY_PREFETCH and not self._has_warned_of_prefetch:
+            self._has_warned_of_prefetch = True
+            log.warning(
+                "ordered queue %r fetches %d messages ahead, and a later build that fetches fewer can change their "
+                "order; pass prefetch=%d, and keep that when you lower concurrency= or most=",
+                *(self.name, needed, needed),
+            )
+        return max(needed, STEADY_PREFETCH)
 
     def _policy_for(self, retry: RetryPolicy | None) -> RetryPolicy:
         """Return the policy for attempts in place, which uses no retry queue."""

@@ -13,7 +13,7 @@ from acemq.core.headers import integer
 from acemq.core.message import Message
 from acemq.core.telemetry import KEY_MISPLACED, Diagnostic
 from acemq.errors import ConfigurationError
-from acemq.patterns.ordered.keys import hash_of, key_hash_in
+from acemq.patterns.ordered.keys import hash_of
 from acemq.patterns.ordered.partition import PartitionContext
 
 RUNS_PER_SECOND = 10
@@ -62,7 +62,7 @@ class RunSamples:
 
     def begin(self, message: Message[Any]) -> SampledRun:
         self.wanted -= 1
-        key = self._partition.key_in(message)
+        key = self._partition.plain_key_in(message)
         self._check_place(message, key)
         run = SampledRun(None if key is None else str(key), self._clock.monotonic())
         self._runs.append(run)
@@ -98,12 +98,13 @@ class RunSamples:
 
     def _check_place(self, message: Message[Any], key: str | None) -> None:
         count = self._partition.count
-        written = key_hash_in(message.delivery.headers, self._partition.name)
+        written = self._partition.hashes.of(message.delivery)
         key_hash = _hash_or_none(key) if written is None else integer(written.rpartition(":")[2])
         if count is None or key_hash is None or key_hash % count == self._partition.number:
             return
+        which = "a key" if key is None else f"key {key!r}"
         text = (
-            f"key {key!r} belongs to partition {key_hash % count} of {count}, so its order is not kept. Give all "
+            f"{which} belongs to partition {key_hash % count} of {count}, so its order is not kept. Give all "
             f"senders of {self._partition.name!r} the same number of partitions"
         )
         if written is None:

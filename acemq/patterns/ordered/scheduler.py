@@ -24,7 +24,7 @@ from acemq.core import headers as h
 from acemq.core.clock import ClockWait, Timer
 from acemq.core.consuming import MessageProcessor
 from acemq.core.transport import Delivery
-from acemq.patterns.ordered.keys import key_hash_in
+from acemq.patterns.ordered.keys import KeyHashes
 
 STAGGER_AFTER_DELIVERIES = 3
 """Each further delivery lets a partition begin up to a second later."""
@@ -68,11 +68,11 @@ class HandlerPermits:
 class KeyScheduler:
     """Takes the deliveries of one partition from its buffer, at most one of each key at a time."""
 
-    def __init__(self, messages: MessageProcessor, name: str) -> None:
-        """`name`: that of the ordered queue."""
+    def __init__(self, messages: MessageProcessor, hashes: KeyHashes) -> None:
         self.own_returns = 0
         """How often this consumer has returned its messages after their `hold`. That makes none of them a suspect."""
-        self._name = name
+        self._key_of = hashes.of
+        self._may_be_encrypted = hashes.may_be_encrypted
         self._buffer = messages.subscriber.buffer
         self._running = messages.workers.running.values()
         self._poison = messages.poison
@@ -84,8 +84,8 @@ class KeyScheduler:
     @property
     def waits_for_keys(self) -> bool:
         """Whether messages are prefetched, and workers have the keys of all of them."""
-        waiting = {key_hash_in(each.headers, self._name) for each in self._buffer.ready}
-        busy = {key_hash_in(each.headers, self._name) for each in self._running}
+        waiting = set(map(self._key_of, self._buffer.ready))
+        busy = set(map(self._key_of, self._running))
         return bool(waiting) and waiting <= busy - {None}
 
     def next_work(self) -> Delivery | None:
@@ -97,9 +97,12 @@ class KeyScheduler:
         if self._stagger is not None or (self._alone is not None and self._alone in self._running):
             return None
         self._alone = None
+        # This runs for each message, so plain hashes are compared as they stand in the headers.
         busy = {each.headers[h.KEY_HASH] for each in self._running}
+        if self._may_be_encrypted:
+            busy.update(filter(None, map(self._key_of, self._running)))
         for position, delivery in enumerate(buffer.ready):
-            key = delivery.headers.get(h.KEY_HASH)
+            key = self._key_of(delivery) if self._may_be_encrypted else delivery.headers.get(h.KEY_HASH)
             if not (isinstance(key, str) and key in busy and h.KEY_IS_OWN in delivery.headers):
                 return self._take(position, delivery)
         return None
@@ -107,7 +110,7 @@ class KeyScheduler:
     def _take(self, position: int, delivery: Delivery) -> Delivery | None:
         """Take a delivery from the buffer. `None`: it must run alone, and others have not ended."""
         is_suspect = self._poison.unexplained(delivery) - self.own_returns > ALONE_AFTER_DELIVERIES
-        if is_suspect or key_hash_in(delivery.headers, self._name) is None:
+        if is_suspect or self._key_of(delivery) is None:
             if self._running:
                 return None
             self._alone = delivery
