@@ -53,6 +53,10 @@ class Source:
                 answer = await asyncio.wrap_future(self._call()) if plain else self._source()
                 if not inspect.isawaitable(answer):
                     return check_answer(answer)
+                if is_standby_thread():
+                    if inspect.iscoroutine(answer):
+                        answer.close()
+                    raise ConnectionError("the program's event loop has no answer yet")
                 self._awaited = asyncio.get_running_loop(), check_answer(await answer)
                 return self._awaited[1]
         except SecurityError:

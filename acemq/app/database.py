@@ -15,6 +15,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers.sql.database import drop_idle
 from acemq._drivers.sql.errors import error_text, is_server_full
+from acemq._drivers.sql.watch.engines import note_worker
 from acemq.core.connection.options import ConnectOptions
 from acemq.core.retry import Backoff
 from acemq.errors import ConfigurationError, SchemaMissingError, TopologyError
@@ -116,7 +117,9 @@ class AppDatabase:
         """Keep the relay and the job workers out of the engine's pool, which slow handlers may use up.
 
         A start calls this, and not the constructor: a new pool gets only the listeners that the engine has by then.
+        The handlers use the engine itself, so its watch begins.
         """
+        note_worker(self.engine)
         for store in self._stores:
             if store in used and not isinstance(store, DbIdempotencyStore):
                 store.use_own_pool()

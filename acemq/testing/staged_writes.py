@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from functools import partial
 from typing import Any
-from weakref import WeakSet
 
-from sqlalchemy import Connection, Dialect, event
+from sqlalchemy import Connection
+
+from acemq._drivers.sql.hooks import add_hook
 
 _STAGED = "acemq.staged_writes"
 """Key in the `info` of a connection."""
-_watched: WeakSet[Dialect] = WeakSet()
 
 
 class StagedWrites:
@@ -23,25 +22,21 @@ class StagedWrites:
         self.writes: list[tuple[Callable[[Any], None], object]] = []
         self._savepoints: list[int] = []
         """Number of writes before each open savepoint. One that is older than this object has none before it."""
-        event.listen(connection, "savepoint", lambda *_: self._savepoints.append(len(self.writes)))
-        event.listen(connection, "release_savepoint", self._end_savepoint)
-        event.listen(connection, "rollback_savepoint", self._roll_back_savepoint)
+        add_hook(connection, "after_savepoint", lambda _: self._savepoints.append(len(self.writes)))
+        add_hook(connection, "after_release", self._end_savepoint)
+        add_hook(connection, "before_rollback_to_savepoint", self._roll_back_savepoint)
+        add_hook(connection, "after_commit", self._carry_out)
 
     @classmethod
     def of(cls, connection: Connection) -> StagedWrites:
-        if (dialect := connection.dialect) not in _watched:
-            _watched.add(dialect)
-            # The event "commit" comes before the commit, which may take time or fail.
-            setattr(dialect, "do_commit", partial(cls._commit, dialect.do_commit))  # noqa: B010
         staged: StagedWrites | None = connection.info.get(_STAGED)
         if staged is None or not staged._is_current:
             staged = connection.info[_STAGED] = cls(connection)
         return staged
 
     @staticmethod
-    def _commit(commit: Callable[[Any], None], pooled: Any) -> None:
-        staged: StagedWrites | None = getattr(pooled, "info", {}).pop(_STAGED, None)
-        commit(pooled)
+    def _carry_out(connection: Connection) -> None:
+        staged: StagedWrites | None = connection.info.pop(_STAGED, None)
         if staged is not None and staged._is_current:
             for write, value in staged.writes:
                 write(value)

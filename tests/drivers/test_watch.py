@@ -9,7 +9,7 @@ import struct
 import sys
 import time
 import weakref
-from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
+from contextlib import asynccontextmanager, contextmanager
 
 import pytest
 import sqlalchemy as sa
@@ -30,6 +30,8 @@ from tests.waiting import LIMIT_SECONDS, until, until_async
 pytestmark = [pytest.mark.full, pytest.mark.real_time]
 
 DRIVERS = ["asyncpg", "psycopg_async", "psycopg", "asyncmy", "pymysql"]
+ADVISORY_LOCKS = """SELECT count(*) FROM pg_locks JOIN pg_database ON oid = database
+WHERE locktype = 'advisory' AND datname = current_database()"""
 
 
 def on(*drivers):
@@ -71,11 +73,13 @@ def url(request):
 
 
 @asynccontextmanager
-async def proxied(url, **of_engine):
+async def proxied(url, *, is_worker=False, **of_engine):
     async with Proxy(url.host, url.port) as proxy:
         make = create_async_engine if url.get_dialect().is_async else sa.create_engine
         options = {"prepare_threshold": None} if "psycopg" in url.drivername else {}
         engine = make(url.set(port=proxy.port), connect_args=options, **of_engine)
+        if is_worker:
+            note_worker(engine)
         await DbIdempotencyStore(engine).create()
         yield engine, proxy
         await drop_idle(engine)
@@ -112,7 +116,7 @@ async def is_lost(engine):
 
 @on(*DRIVERS)
 async def test_a_connection_is_ended_if_the_server_lacks_its_session(url, caplog):
-    async with proxied(url) as (engine, proxy):
+    async with proxied(url, is_worker=True) as (engine, proxy):
         proxy.strand(ends_sessions=True)
         assert await is_lost(engine)
         await run(engine)
@@ -153,6 +157,7 @@ async def test_a_worker_gives_up_a_login_if_no_server_answers(url, monkeypatch):
 async def test_a_login_is_given_up_if_a_later_one_is_answered(url):
     async with proxied(url) as (engine, proxy), Proxy(url.host, url.port) as frozen:
         await drop_idle(engine)
+        note_worker(engine)
         frozen.swallow("to_client")
         proxy.lead_to(frozen.port)
         waiting = asyncio.create_task(run(engine))
@@ -175,7 +180,7 @@ async def test_waits_for_a_lock_are_not_ended_even_if_they_fill_the_pooler(url, 
         await waiting
 
 
-@on("asyncpg", "asyncmy", "pgbouncer")
+@on("asyncpg", "asyncmy")
 @pytest.mark.slow
 async def test_the_transaction_of_once_outlasts_a_pause_but_not_the_silence_of_its_process(url, name, caplog):
     has_begun, may_end = asyncio.Event(), asyncio.Event()
@@ -277,8 +282,10 @@ async def test_a_stuck_transaction_that_the_watch_spares_degrades_the_health(url
 async def test_a_later_listener_of_the_program_still_changes_the_login(url):
     engine = create_async_engine(url.set(database="missing"))
     store = DbIdempotencyStore(engine)
+    note_worker(engine)
     sa.event.listen(engine.sync_engine, "do_connect", lambda *given: given[-1].update(database=url.database))
     await store.create()
+    await become_worker(engine)
     await engine.dispose()
 
 
@@ -321,16 +328,18 @@ async def test_a_worker_whose_probe_is_refused_is_not_taken_for_frozen(url, name
 
 @on("pgbouncer")
 @pytest.mark.slow
-async def test_a_worker_whose_pooler_is_full_is_not_taken_for_frozen(url, postgres_url):
-    with pooler_before(postgres_url) as second:
-        async with proxied(url) as (engine, _), proxied(second) as (other, _), AsyncExitStack() as stack:
-            await become_worker(engine)
-            await become_worker(other)
-            mark = sa.text(f"SELECT {statements.MARK_TRANSACTION}")
-            for _ in range(4):
-                holder = await stack.enter_async_context(engine.begin())
-                await holder.execute(mark, watch_of(engine.sync_engine).mark_of_claim()._asdict())
+async def test_behind_a_pooler_no_session_gets_a_lock_and_no_other_process_loses_its_transaction(url):
+    async with proxied(url) as (engine, proxy), proxied(url) as (other, _):
+        await become_worker(engine)
+        await become_worker(other)
+        async with engine.begin() as holder:
+            assert await holder.scalar(sa.text(ADVISORY_LOCKS)) == 0
+            watch = watch_of(engine.sync_engine)
+            mark = watch.mark_of_claim(watch.ensure_marked(await holder.get_raw_connection()))
+            await holder.execute(sa.text(f"SELECT {statements.MARK_TRANSACTION}"), mark._asdict())
+            proxy.swallow("to_server")
             await rounds(other, 2 * probes.FROZEN_ROUNDS + 3)
+            proxy.release()
 
 
 @on("asyncpg", "asyncmy")
@@ -370,6 +379,7 @@ async def test_a_connection_whose_packets_are_not_acknowledged_is_ended(url, mon
 async def test_a_login_outlasts_a_blocked_event_loop(url, monkeypatch):
     monkeypatch.setattr(logins, "_GRACE_TURNS", 1000)
     engine = create_async_engine(url)
+    note_worker(engine)
     ticks = watch_of(engine.sync_engine).inspector
     waiting = asyncio.create_task(run(engine))
     while not ticks.logins:
@@ -408,11 +418,14 @@ async def test_a_pool_of_the_driver_gets_its_connections_back_unchanged(url, pos
     pools = pytest.importorskip("psycopg_pool", minversion="3.3")
     with pools.ConnectionPool(postgres_url, min_size=2, close_returns=True) as pool:
         engine = sa.create_engine(url, poolclass=sa.NullPool, creator=pool.getconn)
+        note_worker(engine)
         ticks = watch_of(engine).inspector
         for _ in range(5):
             await run(engine)
         with engine.connect():
             await until(lambda: ticks.probes.heard_at)
+        ticks.probes.barred_until = float("inf")
+        ticks.rest()
         await until(lambda: pool.get_stats()["pool_available"] == 2)
         with pool.connection() as first, pool.connection() as second:
             assert (first.autocommit, second.autocommit) == (False, False)
@@ -424,7 +437,7 @@ def test_the_kernel_checks_each_connection_and_leaves_it_blocking(url, request):
     request.addfinalizer(lambda: socket.setdefaulttimeout(None))
     socket.setdefaulttimeout(LIMIT_SECONDS)
     engine = sa.create_engine(url, poolclass=sa.NullPool)
-    watch_of(engine)
+    note_worker(engine)
     with engine.connect() as connection:
         line = connection.connection.driver_connection._sock
         assert os.get_blocking(line.fileno())

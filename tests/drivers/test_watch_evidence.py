@@ -27,11 +27,10 @@ url, second_port, short_ticks = test_watch.url, test_watch.second_port, test_wat
 
 
 @asynccontextmanager
-async def with_own_line(url, *, is_worker=True, **options):
+async def with_own_line(url, **options):
     """The only connection in the pool leads through a proxy that no probe uses."""
     async with proxied(url, **options) as (engine, proxy), Proxy(url.host, url.port) as line:
-        if is_worker:
-            await become_worker(engine)
+        await become_worker(engine)
         await drop_idle(engine)
         proxy.lead_to(line.port)
         await run(engine)
@@ -144,7 +143,11 @@ async def test_a_cursor_whose_last_rows_are_stuck_is_ended(url):
 
 @on("asyncmy")
 async def test_a_pause_after_a_command_without_an_answer_is_not_ended(url):
-    async with proxied(url) as (engine, proxy), Proxy(url.host, url.port) as line, engine.begin() as connection:
+    async with (
+        proxied(url, is_worker=True) as (engine, proxy),
+        Proxy(url.host, url.port) as line,
+        engine.begin() as connection,
+    ):
         raw = (await connection.get_raw_connection()).driver_connection
         if not hasattr(raw, "prepare"):
             pytest.skip("this version prepares no statements")
@@ -157,7 +160,11 @@ async def test_a_pause_after_a_command_without_an_answer_is_not_ended(url):
 
 @on("asyncpg")
 async def test_a_pause_is_not_ended_after_a_stuck_probe(url):
-    async with proxied(url) as (engine, proxy), Proxy(url.host, url.port) as line, engine.begin() as connection:
+    async with (
+        proxied(url, is_worker=True) as (engine, proxy),
+        Proxy(url.host, url.port) as line,
+        engine.begin() as connection,
+    ):
         await connection.exec_driver_sql("SELECT 1")
         await strand_probe(url, engine, proxy, line)
         await rounds(engine, 8)
@@ -165,7 +172,11 @@ async def test_a_pause_is_not_ended_after_a_stuck_probe(url):
 
 @on("psycopg_async")
 async def test_a_pause_in_a_copy_is_not_ended_after_a_stuck_probe(url):
-    async with proxied(url) as (engine, proxy), Proxy(url.host, url.port) as line, engine.begin() as connection:
+    async with (
+        proxied(url, is_worker=True) as (engine, proxy),
+        Proxy(url.host, url.port) as line,
+        engine.begin() as connection,
+    ):
         await connection.exec_driver_sql("CREATE TABLE lines (line text)")
         raw = (await connection.get_raw_connection()).driver_connection
         async with raw.cursor().copy("COPY lines FROM STDIN") as copying:
@@ -183,7 +194,7 @@ async def keep_busy(engine, connection):
 
 @on("asyncpg", "pgbouncer")
 async def test_without_counters_of_traffic_a_stuck_probe_ends_no_transaction(url, unknown_traffic):
-    async with proxied(url) as (engine, proxy), Proxy(url.host, url.port) as line:
+    async with proxied(url, is_worker=True) as (engine, proxy), Proxy(url.host, url.port) as line:
         async with engine.begin() as pausing, engine.begin() as busy:
             await pausing.exec_driver_sql("SELECT 1")
             await strand_probe(url, engine, proxy, line)
@@ -194,7 +205,7 @@ async def test_without_counters_of_traffic_a_stuck_probe_ends_no_transaction(url
 @on("asyncpg", "pgbouncer")
 @pytest.mark.parametrize("call", ["statement", "commit"])
 async def test_without_counters_of_traffic_a_call_that_is_stuck_with_the_probe_is_ended(url, call, unknown_traffic):
-    async with proxied(url) as (engine, proxy):
+    async with proxied(url, is_worker=True) as (engine, proxy):
         await become_worker(engine)
         async with engine.connect() as connection:
             await connection.exec_driver_sql("SELECT 1")
@@ -205,7 +216,7 @@ async def test_without_counters_of_traffic_a_call_that_is_stuck_with_the_probe_i
 
 @on("asyncpg")
 async def test_a_server_that_answers_is_not_silent_although_a_stuck_probe_cannot_be_replaced(url, monkeypatch):
-    async with proxied(url) as (engine, proxy), Proxy(url.host, url.port) as line:
+    async with proxied(url, is_worker=True) as (engine, proxy), Proxy(url.host, url.port) as line:
         async with engine.begin() as pausing, engine.begin() as busy:
             await pausing.exec_driver_sql("SELECT 1")
             await strand_probe(url, engine, proxy, line)
@@ -246,7 +257,7 @@ async def test_an_answer_that_the_driver_has_read_outlasts_a_blocked_event_loop(
 @on(*DRIVERS)
 @pytest.mark.parametrize("way", ["to_server", "to_client"])
 async def test_a_query_that_is_stuck_in_a_proxy_is_ended(url, way):
-    async with with_own_line(url, is_worker=way == "to_server") as (engine, line):
+    async with with_own_line(url) as (engine, line):
         line.swallow(way)
         assert await is_lost(engine)
         await run(engine)
@@ -281,7 +292,7 @@ async def test_a_large_result_that_is_stuck_half_way_is_ended(url):
 
 @on("asyncpg")
 async def test_a_login_that_is_stuck_beside_an_older_probe_is_given_up(url):
-    async with proxied(url) as (engine, proxy), Proxy(url.host, url.port) as line:
+    async with proxied(url, is_worker=True) as (engine, proxy), Proxy(url.host, url.port) as line:
         await become_worker(engine)
         await drop_idle(engine)
         line.swallow("to_client")
@@ -382,7 +393,7 @@ async def test_a_large_statement_outlasts_an_event_loop_that_is_blocked_half_way
 @on("asyncpg", "asyncmy")
 @pytest.mark.slow
 async def test_the_freeze_of_a_second_server_ends_only_its_connections(url, second_port):
-    async with proxied(url) as (engine, proxy), Proxy(url.host, second_port) as line:
+    async with proxied(url, is_worker=True) as (engine, proxy), Proxy(url.host, second_port) as line:
         await become_worker(engine)
         async with engine.begin() as first:
             await first.exec_driver_sql("SELECT 1")
@@ -420,7 +431,11 @@ async def test_the_locks_of_a_worker_that_freezes_in_its_first_transaction_are_f
 async def test_transactions_that_fill_a_pooler_are_not_ended(url, postgres_url, new_logins, monkeypatch):
     """With `auth_query`, a login needs a session of the pool."""
     with pooler_before(postgres_url) as second:
-        async with proxied(url) as (engine, proxy), Proxy(second.host, second.port) as line, AsyncExitStack() as stack:
+        async with (
+            proxied(url, is_worker=True) as (engine, proxy),
+            Proxy(second.host, second.port) as line,
+            AsyncExitStack() as stack,
+        ):
             await become_worker(engine)
             await run(engine, "CREATE TABLE account AS SELECT 1 AS cents")
             holder, *others = [await stack.enter_async_context(engine.connect()) for _ in range(4)]
@@ -448,7 +463,7 @@ def short_pool_wait(monkeypatch):
 @on("pgbouncer")
 @pytest.mark.parametrize("way", ["to_server", "to_client"])
 async def test_a_query_that_is_stuck_before_a_pooler_is_ended(url, way, short_pool_wait):
-    async with with_own_line(url, is_worker=way == "to_server") as (engine, line):
+    async with with_own_line(url) as (engine, line):
         line.swallow(way)
         assert await is_lost(engine)
         await run(engine)
@@ -486,7 +501,7 @@ async def test_slow_work_and_pauses_outlast_the_longest_wait_for_a_pooler(url, s
 @on("pgbouncer")
 @pytest.mark.slow
 async def test_a_slow_query_behind_a_pooler_is_not_judged_by_another_server(url, second_port, short_pool_wait):
-    async with proxied(url) as (engine, proxy), engine.begin() as connection:
+    async with proxied(url, is_worker=True) as (engine, proxy), engine.begin() as connection:
         with pooler_before(f"postgresql://test@{url.host}:{second_port}/{url.database}") as second:
             proxy.lead_to(second.port)
             watch_of(engine.sync_engine).inspector.rest()
@@ -497,7 +512,7 @@ async def test_a_slow_query_behind_a_pooler_is_not_judged_by_another_server(url,
 @pytest.mark.parametrize("probe", ["answers", "is stuck"])
 async def test_a_slow_query_behind_a_pooler_is_not_judged_by_another_user(url, postgres_url, probe, short_pool_wait):
     """Rotating credentials may change the user."""
-    async with proxied(url) as (engine, proxy), Proxy(url.host, url.port) as line:
+    async with proxied(url, is_worker=True) as (engine, proxy), Proxy(url.host, url.port) as line:
         await run(engine, f"CREATE USER {url.database}")
         with pooler_before(str(sa.make_url(postgres_url).set(username=url.database))) as second:
             line.lead_to(second.port)
@@ -534,7 +549,7 @@ async def test_a_slow_query_behind_a_pooler_is_not_judged_by_a_replica(url, star
         pooled = stack.enter_context(pooler_before(str(direct.set(port=behind.port))))
         engine = create_async_engine(pooled, connect_args={"prepare_threshold": None})
         stack.push_async_callback(engine.dispose)
-        watch_of(engine.sync_engine)
+        note_worker(engine)
         async with engine.connect() as slow, engine.connect() as holder:
             await holder.exec_driver_sql("SELECT 1")
             behind.lead_to(primary.port)

@@ -104,7 +104,7 @@ class WatchedStage(Stage):
     async def _watch(self, inspector):
         while True:
             await asyncio.sleep(1)
-            inspector.tick(is_worker=True)
+            inspector.tick()
 
     @contextmanager
     def _session(self, process):

@@ -51,7 +51,7 @@ from acemq._drivers.sql.watch import probe, thread
 
 thread.TICK_SECONDS = 600
 serve = probe.Probe._serve
-probe.Probe._serve = lambda self: be_busy_at_exit(serve(self))
+probe.Probe._serve = lambda *given: be_busy_at_exit(serve(*given))
 
 async def main():
     engine = create_async_engine(sys.argv[1].replace("postgresql:", "postgresql+asyncpg:"))

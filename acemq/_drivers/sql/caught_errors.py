@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from weakref import WeakSet
 
-from sqlalchemy import Connection, RootTransaction, event
+from sqlalchemy import Connection, Dialect, RootTransaction, event
 from sqlalchemy.engine import ExceptionContext
 from sqlalchemy.exc import DBAPIError
 
@@ -17,12 +17,13 @@ from acemq.errors import AcemqError
 
 from .caller_transaction import sqlite_connection
 from .errors import error_code, is_lock_timeout, is_rolled_back
+from .hooks import add_hook
 
 _IN_ABORTED_TRANSACTION = "25P02"
 _LOCK_TABLE_FULL = "1206"
 
 _WATCHED: WeakSet[RootTransaction] = WeakSet()
-_FOLLOWED: WeakSet[Connection] = WeakSet()
+_DIALECTS: WeakSet[Dialect] = WeakSet()
 _COMMITTED: WeakSet[RootTransaction] = WeakSet()
 _CAUGHT = "acemq.caught_error"
 """Key in the `info` of a connection: a watched transaction, and the error that may have ended it, if one was seen."""
@@ -33,8 +34,9 @@ def refuse_commit_after_rollback(connection: Connection) -> None:
 
     That is the caught error itself after a deadlock or a conflict, which may be tried again, or else `AcemqError`.
     """
-    if not event.contains(connection.dialect, "handle_error", _note_error):
+    if connection.dialect not in _DIALECTS:
         event.listen(connection.dialect, "handle_error", _note_error)
+        _DIALECTS.add(connection.dialect)
     if (transaction := connection.get_transaction()) is not None and transaction not in _WATCHED:
         _WATCHED.add(transaction)
         # An earlier listener that raises an error of its own hides the database's from ours.
@@ -45,26 +47,21 @@ def refuse_commit_after_rollback(connection: Connection) -> None:
 def follow_commit(connection: Connection) -> None:
     """Watch the open transaction, so that `is_committed` knows of it."""
     refuse_commit_after_rollback(connection)
-    if connection not in _FOLLOWED:
-        _FOLLOWED.add(connection)
-        event.listen(connection, "commit", _note_commit)
-        event.listen(connection, "commit_twophase", _note_commit)
+    add_hook(connection, "after_commit", _note_commit)
 
 
 def is_committed(transaction: RootTransaction) -> bool:
     return transaction in _COMMITTED
 
 
-def _note_commit(connection: Connection, *_: object) -> None:
-    """The event comes before the commit, so an error takes the note back."""
-    _check_commit(connection)
-    if (transaction := connection.get_transaction()) is not None and not connection.invalidated:
+def _note_commit(connection: Connection) -> None:
+    if (transaction := connection.get_transaction()) is not None:
         _COMMITTED.add(transaction)
 
 
 def _check_before_commit(connection: Connection, transaction: RootTransaction, error: DBAPIError | None) -> None:
     connection.info[_CAUGHT] = transaction, error
-    event.listen(connection, "commit", _check_commit)
+    add_hook(connection, "before_commit", _check_commit)
 
 
 def _note_error(context: ExceptionContext) -> None:
@@ -72,7 +69,6 @@ def _note_error(context: ExceptionContext) -> None:
     error = context.sqlalchemy_exception
     if connection is None or (transaction := connection.get_transaction()) is None:
         return
-    _COMMITTED.discard(transaction)
     if context.is_disconnect or connection.invalidated:
         return  # after a disconnect, SQLAlchemy refuses the commit
     if transaction not in _WATCHED:

@@ -5,15 +5,14 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Hashable
 from contextlib import suppress
-from functools import partial
 from typing import TypeAlias
 from weakref import WeakKeyDictionary
 
-from sqlalchemy import Connection, event
+from sqlalchemy import Connection
 from sqlalchemy.orm import Session, SessionTransaction
 
-COMMIT_SECONDS = 0.02
-"""SQLAlchemy reports the commit of a connection when it begins. Commits that take longer are found at the next poll."""
+from .hooks import add_hook
+from .session_hooks import add_session_hook
 
 Committer: TypeAlias = Session | Connection | None
 """The object that reports the commit. `None` for a connection of a driver, which reports nothing."""
@@ -29,19 +28,19 @@ def wake_after_commit(
     """Call `wake` on its loop after the commit, in whichever thread that happens. A rollback may call it, too."""
     if committer is None:
         return
-    if committer not in _WAITING and isinstance(committer, Connection):
-        event.listen(committer, "commit", _wake_waiting)
+    if isinstance(committer, Connection):
+        add_hook(committer, "after_commit", _wake_waiting)
+    else:
+        add_session_hook(committer, "after_transaction_end", _session_ended)
     _WAITING.setdefault(committer, {})[loop, wake, arguments] = None
 
 
-@event.listens_for(Session, "after_transaction_end")
 def _session_ended(session: Session, transaction: SessionTransaction) -> None:
-    """It listens to the class, because a listener for each session would cost hundreds of calls for each message."""
-    if transaction.parent is None and session in _WAITING:
-        _wake_waiting(session, 0)
+    if transaction.parent is None:
+        _wake_waiting(session)
 
 
-def _wake_waiting(committer: Session | Connection, delay: float = COMMIT_SECONDS) -> None:
+def _wake_waiting(committer: Session | Connection) -> None:
     waiting, _WAITING[committer] = _WAITING[committer], {}
     running = None
     with suppress(RuntimeError):  # This thread has no loop.
@@ -49,7 +48,7 @@ def _wake_waiting(committer: Session | Connection, delay: float = COMMIT_SECONDS
     for loop, wake, arguments in waiting:
         call_soon = loop.call_soon if loop is running else loop.call_soon_threadsafe  # The latter writes to a socket.
         with suppress(RuntimeError):  # the loop is closed
-            call_soon(partial(loop.call_later, delay, wake) if delay else wake, *arguments)
+            call_soon(wake, *arguments)
 
 
 class CommitNotifier:

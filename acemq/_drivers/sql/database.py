@@ -16,6 +16,7 @@ from weakref import WeakValueDictionary
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
+from acemq._drivers.untraced import untraced
 from acemq._util.aio import in_own_thread
 from acemq.core.direct_calls import unwatched
 from acemq.errors import AcemqError
@@ -50,7 +51,7 @@ async def retry_transaction(
     tries = 0
     while True:
         try:
-            return await attempt()
+            return await untraced(attempt)
         except AcemqError:
             raise
         except Exception as error:

@@ -5,14 +5,44 @@ from __future__ import annotations
 from collections.abc import Generator
 from contextlib import contextmanager, suppress
 from typing import Any
+from weakref import WeakKeyDictionary
 
 import sqlalchemy as sa
 from sqlalchemy.engine.interfaces import IsolationLevel
 
+from .driver_connection import session_id
+
+_IS_POOLED: WeakKeyDictionary[sa.Dialect, bool] = WeakKeyDictionary()
+
+
+def is_behind_pooler(connection: sa.Connection) -> bool:
+    """Whether the engine leads to a pooler, which makes up the numbers of sessions. Call it outside of a transaction.
+
+    Only the first call for an engine asks the server.
+    """
+    if (is_pooled := _IS_POOLED.get(connection.dialect)) is None:
+        function = "pg_backend_pid" if connection.dialect.name == "postgresql" else "CONNECTION_ID"
+        with begin_at("READ COMMITTED", connection):
+            session = connection.exec_driver_sql(f"SELECT {function}()").scalar()
+        is_pooled = session_id(connection.connection.driver_connection) not in (None, session)
+        _IS_POOLED[connection.dialect] = is_pooled
+    return is_pooled
+
+
+def can_autocommit(connection: sa.Connection) -> bool:
+    """Whether statements on PostgreSQL work without a transaction.
+
+    Between preparing a statement and running it, asyncpg closes earlier ones. Outside of a transaction, a pooler then
+    hands the session to another client.
+    """
+    return connection.dialect.driver != "asyncpg" or not is_behind_pooler(connection)
+
 
 @contextmanager
 def begin_at(level: IsolationLevel | None, connection: sa.Connection) -> Generator[None]:
-    """Begin a transaction at this level, and commit it."""
+    """Begin a transaction at this level, and commit it. Autocommit gives way where it does not work."""
+    if level == "AUTOCOMMIT" and not can_autocommit(connection):
+        level = "READ COMMITTED"
     with isolation_level(connection, level), connection.begin():
         yield
 

@@ -12,6 +12,7 @@ from weakref import WeakValueDictionary
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
+from acemq._drivers.untraced import stop_tracing
 from acemq._util.aio import end_task, mark_as_read, own_lookups, run_to_end
 
 from .driver_connection import is_closed, terminate
@@ -111,6 +112,7 @@ class PostgresListener:
 
     async def _run(self, start_ended: asyncio.Event) -> None:
         """Listen until the connection is lost or this task is cancelled."""
+        stop_tracing()
         subscriber = _Subscriber(self._channel, self._notify, asyncio.Event())
         async with AsyncExitStack() as leaving:
             async with AsyncExitStack() as closing, asyncio.timeout(CONNECT_TIMEOUT_SECONDS):

@@ -13,6 +13,7 @@ from typing import Literal, TypeAlias, TypeVar, cast
 import sqlalchemy as sa
 
 from acemq._drivers.sql.file_forks import between_forks, close_during_forks, refuse_inherited
+from acemq._drivers.untraced import stop_tracing
 from acemq._util.aio import SingleThreadExecutor
 from acemq._util.aio.forks import never_finalize
 from acemq.core.direct_calls import unwatched
@@ -96,6 +97,7 @@ class FileThread:
         if self._thread is None:
             self._kept = _KeptFile(self._open_file)
             self._thread = SingleThreadExecutor(self._name)
+            self._thread.submit(stop_tracing)  # The thread never has the trace of its caller.
         return await asyncio.get_running_loop().run_in_executor(self._thread, self._kept.call, work, reopen)
 
     async def close(self, within: float) -> None:

@@ -15,6 +15,8 @@ from weakref import WeakKeyDictionary, WeakSet, ref
 from sqlalchemy import Connection, event
 from sqlalchemy.orm import ORMExecuteState, Session, SessionTransaction, SessionTransactionOrigin
 
+from acemq._drivers.sql.hooks import add_hook
+from acemq._drivers.sql.session_hooks import AFTER_EACH_BEGIN, open_connections
 from acemq._guards.started_work import REFUSED, STARTED_WORK, StartedWork
 from acemq.errors import AcemqError
 
@@ -26,17 +28,17 @@ _REFUSED: WeakKeyDictionary[Session | Connection, WeakKeyDictionary[StartedWork,
 
 
 def follow_writes() -> None:
-    event.listen(Session, "after_begin", _after_begin)
+    AFTER_EACH_BEGIN.append(_after_begin)
 
 
 def _after_begin(session: Session, _: object, connection: Connection) -> None:
-    work, transaction = STARTED_WORK.get(), session.get_transaction()
-    if work and work.has_cleanup and transaction and not _is_block(transaction):
+    work = STARTED_WORK.get()
+    if work and work.has_cleanup and (transaction := session.get_transaction()) and not _is_block(transaction):
         _TRANSACTIONS[connection] = ref(transaction)
-        event.listen(connection, "before_cursor_execute", _before_statement)
+        add_hook(connection, "before_statement", _before_statement)
 
 
-def _before_statement(connection: Connection, cursor: object, statement: str, *_: object) -> None:
+def _before_statement(connection: Connection, cursor: object, statement: str) -> None:
     if not _READ.match(statement) and (transaction := _TRANSACTIONS[connection]()):
         _WRITTEN.add(transaction)
 
@@ -69,8 +71,8 @@ def driver_connections_of(session: object) -> list[object]:
 
 
 def _connections_in_transaction(session: Any) -> set[Connection]:
-    if _is_a(session, Session) and (transaction := session.get_transaction()):
-        return {each[0] for each in transaction._connections.copy().values()}
+    if _is_a(session, Session):
+        return set(open_connections(session))
     return {session} if _is_a(session, Connection) and session.in_transaction() else set()
 
 

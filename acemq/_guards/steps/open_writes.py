@@ -16,6 +16,8 @@ from sqlalchemy import Connection, event, inspect
 from sqlalchemy.engine.interfaces import DBAPICursor
 from sqlalchemy.orm import InstanceState, Mapper, PassiveFlag, Session, SessionTransaction, SessionTransactionOrigin
 
+from acemq._drivers.sql.session_hooks import add_session_hook
+from acemq._guards.steps.guarded_step import mark_as_session_user
 from acemq._guards.steps.step_inputs import inputs_of
 from acemq._guards.steps.write_outcomes import Write, note_commit_of_joined_session
 from acemq._guards.write_statements import has_changed_rows, may_only_read, temporary_table_of, writes_only_to
@@ -145,14 +147,16 @@ def writes_of_running_step() -> StepWrites | None:
 
 
 def _watch(session: Session) -> Session:
+    """Listen from the first step of a run. On the class, these events would cost all sessions calls for each object."""
     if session not in _UNFLUSHED:
         _UNFLUSHED[session] = []
         event.listen(session, "transient_to_pending", _after_add, raw=True)
+        event.listen(session, "after_attach", _note_use)
         event.listen(session, "before_flush", _before_flush)
         event.listen(session, "after_flush", _after_flush)
-        event.listen(session, "after_commit", _after_commit)
+        add_session_hook(session, "after_commit", _after_commit)
         event.listen(session, "after_transaction_create", _before_transaction)
-        event.listen(session, "after_transaction_end", _after_transaction)
+        add_session_hook(session, "after_transaction_end", _after_transaction)
     return session
 
 
@@ -161,6 +165,11 @@ def _may_run_hooks_of_handler(session: Session) -> bool:
     hooks = session.dispatch
     has_hooks = len(hooks.before_flush) > 1 or len(hooks.after_flush) > 1 or bool(hooks.after_flush_postexec)
     return has_hooks and _snapshot(session) != {}
+
+
+def _note_use(session: Session, *_: object) -> None:
+    if (step := RUNNING_STEP.get()) is not None:
+        mark_as_session_user(step, session)
 
 
 def _after_add(session: Session, state: InstanceState[Any]) -> None:
@@ -176,6 +185,7 @@ def _before_flush(session: Session, *_: object) -> None:
 
 
 def _before_transaction(session: Session, transaction: SessionTransaction) -> None:
+    _note_use(session)
     if (writes := writes_of_running_step()) and transaction.origin is SessionTransactionOrigin.SUBTRANSACTION:
         writes.is_flushing = bool(session.new or session.dirty or session.deleted)
 

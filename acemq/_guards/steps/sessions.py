@@ -6,7 +6,7 @@ import sys
 from collections.abc import Container, Iterable
 from weakref import WeakKeyDictionary, WeakSet, ref
 
-from sqlalchemy import Connection, RootTransaction, event
+from sqlalchemy import Connection, RootTransaction
 from sqlalchemy.engine.interfaces import DBAPICursor
 from sqlalchemy.orm import Session
 from sqlalchemy.pool import SingletonThreadPool, StaticPool
@@ -14,21 +14,21 @@ from sqlalchemy.util import greenlet_spawn
 
 from acemq._drivers.sql.caller_transaction import is_outside_transaction
 from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
+from acemq._drivers.sql.hooks import add_hook
+from acemq._drivers.sql.session_hooks import add_session_hook, open_connections, remove_session_hook
 from acemq._guards.steps.guarded_step import mark_as_session_user
 from acemq._guards.steps.open_writes import writes_of_running_step
 from acemq._guards.steps.step_statements import note_statement_end, note_statement_start
 from acemq._guards.write_statements import is_write, takes_locks
 from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
 
-_GUARDED: WeakSet[Session | Connection] = WeakSet()
+_GUARDED: WeakSet[Session] = WeakSet()
 _OWNERS: WeakKeyDictionary[Connection, ref[Session]] = WeakKeyDictionary()
 _DROPPABLE: WeakSet[Connection] = WeakSet()
 """Each serves one transaction, in which only steps have taken locks. A lock of the handler may guard a running step."""
 _LOCKING: WeakSet[RootTransaction] = WeakSet()
 _PREPARED: WeakSet[Connection] = WeakSet()
 """A dependency has run statements on these connections of its session, such as `SET LOCAL`."""
-_FINISH = "acemq.finish"
-"""Key in the `info` of a session."""
 
 
 class FinishInSession:
@@ -39,15 +39,13 @@ class FinishInSession:
         session = _session_of(within() if callable(within) else within)  # A scoped session gives its current one.
         if session is not None and not isinstance(session.bind, Connection):  # The connection's owner may commit.
             self.is_undecided = True
-            if _FINISH not in session.info:
-                event.listen(session, "before_commit", _note_decision)
-                event.listen(session, "after_rollback", _note_decision)
-            session.info[_FINISH] = self
+            add_session_hook(session, "before_commit", self._note_decision)
+            add_session_hook(session, "after_rollback", self._note_decision)
 
-
-def _note_decision(session: Session) -> None:
-    if finish := session.info.get(_FINISH):
-        finish.is_undecided = False
+    def _note_decision(self, session: Session) -> None:
+        self.is_undecided = False
+        remove_session_hook(session, "before_commit", self._note_decision)
+        remove_session_hook(session, "after_rollback", self._note_decision)
 
 
 def guard_writes(dependencies: Iterable[object]) -> None:
@@ -60,10 +58,8 @@ def guard_writes(dependencies: Iterable[object]) -> None:
             _guard(connection)
         elif (session := _session_of(each)) and session not in _GUARDED:
             _GUARDED.add(session)
-            event.listen(session, "after_begin", _after_begin)
-            event.listen(session, "after_transaction_create", _note_use)
-            event.listen(session, "after_attach", _note_use)
-            for connection in connections_of([session]):
+            add_session_hook(session, "after_begin", _after_begin)
+            for connection in open_connections(session):
                 _PREPARED.add(connection)
                 _guard(connection, session)
 
@@ -77,22 +73,15 @@ def _after_begin(session: Session, transaction: object, connection: Connection) 
 def _guard(connection: Connection, owner: Session | None = None) -> None:
     if owner is not None:
         _OWNERS[connection] = ref(owner)
-    if connection not in _GUARDED:
-        _GUARDED.add(connection)
-        event.listen(connection, "before_cursor_execute", _before_statement)
-        event.listen(connection, "after_cursor_execute", _after_statement)
+    add_hook(connection, "before_statement", _before_statement)
+    add_hook(connection, "after_statement", _after_statement)
 
 
 def _owner_of(connection: Connection) -> Session | None:
     return None if (owner := _OWNERS.get(connection)) is None else owner()
 
 
-def _note_use(session: Session, *_: object) -> None:
-    if (step := RUNNING_STEP.get()) is not None:
-        mark_as_session_user(step, session)
-
-
-def _before_statement(connection: Connection, cursor: DBAPICursor, statement: str, *_: object) -> None:
+def _before_statement(connection: Connection, cursor: DBAPICursor, statement: str) -> None:
     is_locking = takes_locks(statement)
     if is_locking and (transaction := connection.get_transaction()) is not None:
         _LOCKING.add(transaction)
@@ -105,7 +94,7 @@ def _before_statement(connection: Connection, cursor: DBAPICursor, statement: st
         _DROPPABLE.discard(connection)
 
 
-def _after_statement(connection: Connection, cursor: DBAPICursor, statement: str, *_: object) -> None:
+def _after_statement(connection: Connection, cursor: DBAPICursor, statement: str) -> None:
     """Before the first write, a rollback loses nothing. A handler may well catch the error of a duplicate there."""
     note_statement_end(connection)
     if writes := writes_of_running_step():
@@ -121,7 +110,7 @@ def has_locks(connection: Connection) -> bool:
 
 
 def is_prepared(session: Session) -> bool:
-    return any(each in _PREPARED for each in connections_of([session]))
+    return any(each in _PREPARED for each in open_connections(session))
 
 
 def is_only_connection(connection: Connection) -> bool:
@@ -151,8 +140,8 @@ def connections_of(values: Iterable[object]) -> set[Connection]:
     for each in values:
         if isinstance(connection := _sync_part(each, "sync_connection"), Connection):
             found.add(connection)
-        elif (session := _session_of(each)) and (transaction := session.get_transaction()):
-            found.update(entry[0] for entry in transaction._connections.copy().values())  # pyright: ignore[reportPrivateUsage]
+        elif session := _session_of(each):
+            found.update(open_connections(session))
     return found
 
 

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import time
-from functools import cache
 from typing import NamedTuple
 
-import sqlalchemy as sa
-from sqlalchemy import Connection, event
+from sqlalchemy import Connection
 
+from acemq._drivers.sql.hooks import add_hook, meet_all_connections
 from acemq._guards.write_statements import takes_locks
 from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
 
@@ -35,19 +34,17 @@ def stuck_connections(step: Step, *, only_locking: bool) -> list[Connection]:
     ]
 
 
-@cache
 def follow_own_connections() -> None:
-    """Tracers listen to the statements of an engine, and a new listener there would break a thread that calls them."""
-    event.listen(sa.Engine, "engine_connect", _after_connect)
+    meet_all_connections(_follow)
 
 
-def _after_connect(connection: Connection) -> None:
+def _follow(connection: Connection) -> None:
     if RUNNING_STEP.get() is not None:
-        event.listen(connection, "before_cursor_execute", note_statement_start)
-        event.listen(connection, "after_cursor_execute", note_statement_end)
+        add_hook(connection, "before_statement", note_statement_start)
+        add_hook(connection, "after_statement", note_statement_end)
 
 
-def note_statement_start(connection: Connection, cursor: object, statement: str, *_: object) -> None:
+def note_statement_start(connection: Connection, cursor: object, statement: str) -> None:
     if (step := RUNNING_STEP.get()) is not None:
         step.outermost.statements[connection] = RunningStatement(statement, time.monotonic())
 

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from weakref import WeakKeyDictionary, WeakSet, ref
+from weakref import WeakKeyDictionary, ref
 
-from sqlalchemy import Connection, RootTransaction, event
+from sqlalchemy import Connection, RootTransaction
 
 from acemq._drivers.sql.caller_transaction import is_outside_transaction
 from acemq._drivers.sql.caught_errors import follow_commit, is_committed
+from acemq._drivers.sql.hooks import add_hook
 
 
 @dataclass(eq=False)
@@ -44,11 +45,9 @@ class Write:
         self._transaction = connection.get_transaction()
         _savepoints_of(connection).writes.append(ref(self))
         follow_commit(connection)
-        if connection not in _WATCHED:
-            _WATCHED.add(connection)
-            event.listen(connection, "savepoint", _begin_savepoint)
-            event.listen(connection, "release_savepoint", _release_savepoint)
-            event.listen(connection, "rollback_savepoint", _roll_back_savepoint)
+        add_hook(connection, "after_savepoint", _begin_savepoint)
+        add_hook(connection, "after_release", _release_savepoint)
+        add_hook(connection, "before_rollback_to_savepoint", _roll_back_savepoint)
 
 
 @dataclass
@@ -59,7 +58,6 @@ class _WritesBySavepoint:
     """The number of writes before each open savepoint. Those that began before the first write may be missing."""
 
 
-_WATCHED: WeakSet[Connection] = WeakSet()
 _SAVEPOINTS: WeakKeyDictionary[RootTransaction, _WritesBySavepoint] = WeakKeyDictionary()
 
 
@@ -74,16 +72,16 @@ def _savepoints_of(connection: Connection) -> _WritesBySavepoint:
     return _WritesBySavepoint() if transaction is None else _SAVEPOINTS.setdefault(transaction, _WritesBySavepoint())
 
 
-def _begin_savepoint(connection: Connection, *_: object) -> None:
+def _begin_savepoint(connection: Connection) -> None:
     savepoints = _savepoints_of(connection)
     savepoints.starts.append(len(savepoints.writes))
 
 
-def _release_savepoint(connection: Connection, *_: object) -> None:
+def _release_savepoint(connection: Connection) -> None:
     del _savepoints_of(connection).starts[-1:]
 
 
-def _roll_back_savepoint(connection: Connection, *_: object) -> None:
+def _roll_back_savepoint(connection: Connection) -> None:
     savepoints = _savepoints_of(connection)
     start = savepoints.starts.pop() if savepoints.starts else 0
     for each in savepoints.writes[start:]:

@@ -14,7 +14,7 @@ from acemq._drivers.django import watches
 from acemq._drivers.sql.driver_connection import LOGIN_READ_TIMEOUT, lift_read_timeout
 from acemq._drivers.sql.watch.connections import WatchedConnection
 from acemq._drivers.sql.watch.probe import Probe
-from acemq._drivers.sql.watch.thread import Watch
+from acemq._drivers.sql.watch.thread import Watch, is_switched_on
 
 CONNECT_TIMEOUT_SECONDS = 10
 """Django has no hook before a login, so the driver must give up by itself."""
@@ -22,7 +22,7 @@ CONNECT_TIMEOUT_SECONDS = 10
 
 def watch_alias(alias: str) -> None:
     """Watch the connections that Django opens from now on. It is safe to repeat this."""
-    if connections[alias].vendor in ("postgresql", "mysql"):
+    if connections[alias].vendor in ("postgresql", "mysql") and is_switched_on():
         if alias not in watches:
             watches[alias] = DjangoWatch(alias)
         watches[alias].is_worker = True
@@ -61,7 +61,7 @@ class DjangoWatch(Watch):
     def state_of(self, raw: object) -> WatchedConnection:
         if (connection := self._states.get(raw)) is None:
             connection = self._states[raw] = self.add(raw)
-        if connection.is_of_worker is not self.is_worker:
+        if self.is_worker and not connection.is_introduced:
             with suppress(Exception):  # A cluster may refuse the lock. The next query reports a lost connection.
                 self.introduce(connection, raw)
         return connection

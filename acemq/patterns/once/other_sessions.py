@@ -4,17 +4,18 @@ from __future__ import annotations
 
 import logging
 import re
-import threading
 from collections.abc import Callable, Iterable
 from functools import cache
 from typing import Any, Self
 
-from sqlalchemy import Connection, Engine, Pool, RootTransaction, event
+from sqlalchemy import Connection, Pool, RootTransaction, event
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
 from sqlalchemy.orm import Session
 
 from acemq._drivers import django
+from acemq._drivers.sql.hooks import add_hook, meet_all_connections, remove_hook
 from acemq._drivers.sql.joining import is_same_database
+from acemq._drivers.sql.session_hooks import AFTER_EACH_BEGIN
 from acemq.core.direct_calls import DIRECT_CALL_WATCHER
 from acemq.errors import FatalError
 
@@ -30,7 +31,8 @@ _WRITE = re.compile(
       | WITH \b .* [()] \s* (?: INSERT | UPDATE | DELETE | MERGE ) \b )""",
     re.IGNORECASE | re.DOTALL | re.VERBOSE,
 )
-_adding_listener = threading.Lock()
+_TAKEN_IN = "acemq.taken_in"
+"""Key in the attributes of a pool's connection that a handler has taken."""
 
 
 class OtherSessions:
@@ -83,11 +85,12 @@ class OtherSessions:
     def watch(self, connection: Connection, owner: Session | Connection) -> None:
         if self._is_over:
             return
-        if connection not in self._watched:
-            if owner is self.owner:
-                return  # Its writes are allowed, and a listener would cost hundreds of calls for each message.
-            event.listen(connection, "before_cursor_execute", self._before_statement)
+        if owner is not self.owner:
+            add_hook(connection, "before_statement", self._before_statement)
         self._watched[connection] = owner
+
+    def watch_unless_known(self, connection: Connection) -> None:
+        self.watch(connection, self._watched.get(connection, connection))
 
     def check(self) -> None:
         """Raise if a refusal was caught, or if the clean-up of a dependency would commit writes of the handler."""
@@ -102,9 +105,9 @@ class OtherSessions:
         self._is_over = True
         while self._watched:
             connection, _ = self._watched.popitem()
-            event.remove(connection, "before_cursor_execute", self._before_statement)
+            remove_hook(connection, "before_statement", self._before_statement)
 
-    def _before_statement(self, connection: Connection, _: object, statement: str, *__: object) -> None:
+    def _before_statement(self, connection: Connection, _: object, statement: str) -> None:
         owner = self._watched.get(connection)
         if self._claim is None or owner is self.owner or connection is self._claim or not _WRITE.match(statement):
             return
@@ -198,17 +201,16 @@ def _note_session(session: Session, _: object, connection: Connection) -> None:
         others.watch(connection, session)
 
 
-def _note_checkout(*_: object) -> None:
-    """Listen to engines only when a handler takes a connection, because that slows each statement of the process."""
+def _note_checkout(of_driver: object, entry: object, pooled: object) -> None:
+    """A pool does not tell its engine, so the connection is watched from its first statement on."""
     if isinstance(others := DIRECT_CALL_WATCHER.get(), OtherSessions) and others.watches_new_connections:
-        with _adding_listener:
-            if not event.contains(Engine, "engine_connect", _note_connection):
-                event.listen(Engine, "engine_connect", _note_connection)
+        vars(pooled)[_TAKEN_IN] = others
+        meet_all_connections(_note_connection)
 
 
 def _note_connection(connection: Connection) -> None:
-    if isinstance(others := DIRECT_CALL_WATCHER.get(), OtherSessions) and others.watches_new_connections:
-        others.watch(connection, connection)
+    if (others := getattr(connection.connection, "__dict__", {}).pop(_TAKEN_IN, None)) is not None:
+        others.watch_unless_known(connection)
 
 
 def _check_django_query(execute: Callable[..., object], statement: object, *rest: Any) -> object:
@@ -224,5 +226,5 @@ def _warn_once(text: str) -> None:
 
 
 DJANGO_QUERIES = django.QueryWrapper(_check_django_query)
-event.listen(Session, "after_begin", _note_session)
+AFTER_EACH_BEGIN.append(_note_session)
 event.listen(Pool, "checkout", _note_checkout)

@@ -96,10 +96,8 @@ class SessionWork:
         return claim
 
     async def _claim_on_loop(self, session: AsyncSession, key: str, retention: timedelta) -> IdempotencyClaim:
-        if (watch := self._engine_watch) is None:
+        if (watch := self._engine_watch) is None or watch.is_direct:
             mark = NO_MARK
-        elif watch.is_direct:
-            mark = watch.mark_of_claim()
         else:
             connecting = session.run_sync(lambda plain: watch.ensure_marked(writing_connection(plain).connection))
             mark = watch.mark_of_claim(await _within_limit(connecting))

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from sqlalchemy import Connection, event
+from sqlalchemy import Connection
 from sqlalchemy.orm import Session, SessionTransactionOrigin
 
-from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
+from acemq._drivers.sql.caught_errors import follow_commit, is_committed, refuse_commit_after_rollback
 from acemq._drivers.sql.joining import writing_connection
+from acemq._drivers.sql.session_hooks import add_session_hook, remove_session_hook
 from acemq.errors import AcemqError, FatalError
-
-_WATCHER = "acemq.claim_transaction"
-"""Key in the `info` of a session. Listeners for each session would cost hundreds of calls for each message."""
 
 
 class ClaimTransaction:
@@ -23,13 +21,13 @@ class ClaimTransaction:
         self._may_commit = False
         self._has_tried_commit = False
         self._is_committed = False
-        self._is_rolled_back = False
         self._of_connection = self.connection.get_transaction()
         refuse_commit_after_rollback(self.connection)
         if isinstance(session.bind, Connection):
             # If the connection has begun first, the commit of its session commits nothing.
-            event.listen(self.connection, "rollback", self._before_rollback)
-        session.info[_WATCHER] = self
+            follow_commit(self.connection)
+        add_session_hook(session, "before_commit", self.before_commit)
+        add_session_hook(session, "after_commit", self.after_commit)
 
     def check_open(self) -> None:
         """Raise if the handler has ended the transaction: its later writes are not in that of the claim."""
@@ -77,9 +75,15 @@ class ClaimTransaction:
     def close(self) -> None:
         """Stop watching."""
         vars(self._session).pop("close", None)
-        self._session.info.pop(_WATCHER, None)
-        if isinstance(self._session.bind, Connection):
-            event.remove(self.connection, "rollback", self._before_rollback)
+        remove_session_hook(self._session, "before_commit", self.before_commit)
+        remove_session_hook(self._session, "after_commit", self.after_commit)
+
+    @property
+    def _is_rolled_back(self) -> bool:
+        outer = self._of_connection
+        if outer is None or not isinstance(self._session.bind, Connection):
+            return False
+        return not (outer.is_active or is_committed(outer))
 
     @property
     def _is_current(self) -> bool:
@@ -99,10 +103,6 @@ class ClaimTransaction:
         if self._is_current and not session.in_nested_transaction():
             self._is_committed = True
 
-    def _before_rollback(self, connection: Connection) -> None:
-        if connection.get_transaction() is self._of_connection:
-            self._is_rolled_back = True
-
     def _ended_error(self) -> FatalError:
         return FatalError(
             f"handler {self._handler!r} ended the transaction of its unit by itself; "
@@ -112,17 +112,3 @@ class ClaimTransaction:
 
 def _stay_open() -> None:
     """Stands in for the `close` of a session, which would roll back."""
-
-
-def _before_commit(session: Session) -> None:
-    if (watcher := session.info.get(_WATCHER)) is not None:
-        watcher.before_commit(session)
-
-
-def _after_commit(session: Session) -> None:
-    if (watcher := session.info.get(_WATCHER)) is not None:
-        watcher.after_commit(session)
-
-
-event.listen(Session, "before_commit", _before_commit)
-event.listen(Session, "after_commit", _after_commit)

@@ -18,6 +18,7 @@ from acemq._drivers.sql.errors import is_duplicate_key, is_lock_timeout, is_roll
 from acemq._drivers.sql.home_schema import HomeSchema, visible_schema
 from acemq._drivers.sql.install_lock import stable_hash
 from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
+from acemq._drivers.sql.watch.engines import note_worker
 from acemq._drivers.sql.watch.statements import CLAIM_MARK
 from acemq._util.checks import check_range
 from acemq.core.clock import Duration, check_duration
@@ -87,6 +88,7 @@ class DbIdempotencyStore(TableStore):
     async def claim(self, key: str, /, *, lease: timedelta, fingerprint: bytes | None = None) -> IdempotencyClaim:
         """Claim the key for `lease`, in a transaction of its own."""
         key = check_claim_key(key)
+        note_worker(self._engine.sync_engine)
         if self._needs_age(key):
             await retry_transaction(self._note_age, _is_blocked)
         await self.purge_periodically()

@@ -19,6 +19,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from acemq._drivers.aws import AwsSession
 from acemq._drivers.credentials import Source, as_source
+from acemq._drivers.untraced import untraced
 from acemq.core.clock import SYSTEM
 from acemq.core.security import Credentials
 from acemq.core.transport import AccessDenied, Blocked, NotConnected, Phase, QueueMissing, TimedOut, TransportError
@@ -112,7 +113,7 @@ class AwsReconnector(BaseReconnector):
         """Make one call. `errors.py` says what its errors mean."""
         generation = self.generation
         try:
-            return await self._request(service, operation, parameters)
+            return await untraced(self._request, service, operation, parameters)
         except (CredentialsRefused, SecurityError) as error:
             self._report_loss(error, generation)
             raise NotConnected(str(error), hosts=(self.name,)) from None

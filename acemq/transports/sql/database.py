@@ -12,7 +12,8 @@ import time
 from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Callable, Generator
-from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
+from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -27,7 +28,7 @@ from acemq._drivers.sql.driver_connection import is_closed, is_ended_by_server, 
 from acemq._drivers.sql.engines import Login, connecting
 from acemq._drivers.sql.errors import advice_for, error_text
 from acemq._drivers.sql.home_schema import visible_schema
-from acemq._drivers.sql.isolation import isolation_level
+from acemq._drivers.sql.isolation import begin_at, isolation_level
 from acemq._drivers.sql.own_pool import with_own_pool
 from acemq._drivers.sql.pool_gate import PoolGate, keep_one_idle
 from acemq._drivers.sql.server import ServerInfo, read_server_info
@@ -228,7 +229,8 @@ class ServerDatabase(Database):
         if autocommit and self.dialect.array_statements:
             if self.options.engine is None:
                 return await self._run_autocommit(work)
-            return await self._run_pooled(self._autocommit, nullcontext, work)  # Its pool may have no room to spare.
+            # The pool of a given engine may have no room to spare.
+            return await self._run_pooled(self._transactional, partial(begin_at, "AUTOCOMMIT"), work)
         if self._idle:
             await self._idle.popleft().close()  # makes room in the pool for the next connection
         return await self._run_pooled(self._transactional, self._begin, work)

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from acemq._drivers.sql.address import Address
 from acemq._drivers.sql.asyncmy_driver import sendable_bytes
+from acemq._drivers.sql.watch.engines import note_worker
 from acemq._util.aio import shielded
 from acemq.core.headers import UNREADABLE_SINCE
 from acemq.core.security.exposure import exposure_notes
@@ -280,6 +281,8 @@ class SqlTransport(LifeCycle[SqlParts]):
     ) -> Subscription:
         parts = self._require_open()
         check_subscription("sql", prefetch, options)
+        if (engine := parts.database.options.engine) is not None:
+            note_worker(engine)
         if lease is not None:
             lease = check_lease("lease", lease)
         await parts.topology.refresh()

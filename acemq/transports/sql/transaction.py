@@ -6,10 +6,11 @@ import asyncio
 import warnings
 from collections.abc import Sequence
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import sqlalchemy as sa
 from sqlalchemy import event, exc
+from sqlalchemy.dialects.sqlite.base import SQLiteDialect
 
 from acemq._drivers.sql.caller_transaction import may_lose_savepoint
 from acemq._drivers.sql.commits import Committer, wake_after_commit
@@ -92,10 +93,10 @@ def _warn_of_savepoint(connection: sa.Connection) -> None:
 _BEGUN_BY_SAVEPOINT = "acemq.savepoint_stands_alone"
 
 
-@event.listens_for(sa.Engine, "savepoint")
-def _savepoint(connection: sa.Connection, name: str) -> None:
+@event.listens_for(SQLiteDialect, "do_execute")
+def _note_savepoint(cursor: object, statement: str, parameters: object, context: Any) -> None:
     """Remember whether releasing this savepoint will commit. SQLite does not show later what began a transaction."""
-    if not connection.in_nested_transaction():
+    if statement.startswith("SAVEPOINT") and not (connection := context.root_connection).in_nested_transaction():
         connection.info[_BEGUN_BY_SAVEPOINT] = may_lose_savepoint(connection)
 
 

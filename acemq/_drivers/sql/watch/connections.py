@@ -13,8 +13,6 @@ from contextlib import suppress
 from math import inf
 from typing import Any, TypeVar
 
-from sqlalchemy import Transaction
-
 from acemq._drivers.sockets import Traffic, borrow_socket, is_unacknowledged, keep_alive, shut_down, traffic_of
 from acemq._drivers.sql.driver_connection import (
     has_pipelines,
@@ -79,18 +77,14 @@ class WatchedConnection:
         """The server that has answered the introduction, also through a pooler."""
         self.pool: str | None = None
         """The user and the database of that answer, as in a `Survey`."""
-        self.is_of_worker: bool | None = None
-        """Whether it was introduced as a connection of a worker. It is `None` before the introduction."""
+        self.is_introduced = False
         self.end_reason: str | None = None
         self.is_in_driver = False
         """A hook sets this during a call of the driver that runs no code of the program."""
-        self._ending: weakref.ref[Transaction] | None = None
-        self._before_ending: Traffic | None = None
         self._is_reading = make_read_check(raw)
         self._loop = None if loop is None else weakref.ref(loop)
         self._number = socket_number(raw)
         self.identity = _identity_of(self._number)
-        keep_alive(self._number)
 
     @property
     def is_open(self) -> bool:
@@ -103,7 +97,7 @@ class WatchedConnection:
     @property
     def is_cut_off(self) -> bool:
         """Whether it is doubted, and waits for an answer. Without the kernel's counters, only hooks show a wait."""
-        is_waiting = self.quiet.is_waiting if self.quiet.traffic else self._is_in_call(None)
+        is_waiting = self.quiet.is_waiting if self.quiet.traffic else self._is_in_call()
         return self.is_doubted and is_waiting
 
     def call(self, of_driver: Callable[..., R], *arguments: object) -> R:
@@ -116,13 +110,8 @@ class WatchedConnection:
             self.is_doubted = False
         return result
 
-    def note_ending(self, transaction: Transaction, *, may_pause: bool) -> None:
-        """Note a commit or rollback, which lasts while its transaction is active.
-
-        If the program `may_pause` first, it counts only when bytes have been sent and none have been received.
-        """
-        self._before_ending = traffic_of(self._number) if may_pause else None
-        self._ending = weakref.ref(transaction)
+    def keep_alive(self) -> None:
+        keep_alive(self._number)
 
     def observe(self, now: int) -> None:
         """Update `quiet` from the counters of the kernel, which cost a statement nothing."""
@@ -136,7 +125,7 @@ class WatchedConnection:
         if has_received:
             self.is_doubted = False
             self.received_at = now
-        is_in_call = not traffic.has_unread and self._is_in_call(traffic)
+        is_in_call = not traffic.has_unread and self._is_in_call()
         has_sent = before is None or traffic.sent_bytes != before.sent_bytes
         if has_received or has_sent or is_in_call != self.quiet.is_in_call:
             self.quiet = QuietPeriod(now, is_in_call=is_in_call)
@@ -148,17 +137,8 @@ class WatchedConnection:
         if self.quiet.is_answer_due and not self.quiet.is_waiting:
             self._count_turn()
 
-    def _is_in_call(self, traffic: Traffic | None) -> bool:
-        is_reading = self._is_reading is not None and self._is_reading()
-        return is_reading or self.is_in_driver or self._is_ending(traffic)
-
-    def _is_ending(self, traffic: Traffic | None) -> bool:
-        transaction = None if self._ending is None else self._ending()
-        if transaction is None or not transaction.is_active:
-            return False
-        if (before := self._before_ending) is None or traffic is None:
-            return True
-        return traffic.sent_bytes != before.sent_bytes and traffic.received_bytes == before.received_bytes
+    def _is_in_call(self) -> bool:
+        return self.is_in_driver or (self._is_reading is not None and self._is_reading())
 
     def _count_turn(self) -> None:
         """All calls that gather in a blocked event loop count as one turn."""

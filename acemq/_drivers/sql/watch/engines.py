@@ -2,27 +2,30 @@
 
 from __future__ import annotations
 
+import inspect
 import threading
-from collections.abc import Generator
-from contextlib import ExitStack, contextmanager, nullcontext, suppress
+from collections.abc import Callable, Generator
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
 from contextvars import ContextVar
 from functools import partial
 from typing import Any
-from weakref import WeakSet, WeakValueDictionary
+from weakref import WeakSet, WeakValueDictionary, ref
 
 import sqlalchemy as sa
 from sqlalchemy import event, exc
+from sqlalchemy.ext.asyncio import AsyncEngine
 from sqlalchemy.pool import ConnectionPoolEntry, PoolProxiedConnection
 from sqlalchemy.util import await_only
 
 from acemq._drivers.sql.address import endpoint_of
 from acemq._drivers.sql.borrowed_connection import is_borrowed
+from acemq._drivers.sql.engines import Login
+from acemq._drivers.sql.hooks import WATCHED, wrap_dialect
 
-from .calls import INFO_KEY, listen_to_statements, listen_to_transaction_ends
 from .connections import WatchedConnection
 from .logins import log_in_from_thread, log_in_on_loop
-from .probe import Probe
-from .thread import Watch
+from .probe import LoginNeedsLoopError, Probe
+from .thread import Watch, is_switched_on
 
 _watches: WeakValueDictionary[int, EngineWatch] = WeakValueDictionary()
 """The key is the id of the dialect, which an engine shares with its copies."""
@@ -32,21 +35,30 @@ _probing: ContextVar[Probe | None] = ContextVar("acemq probe", default=None)
 
 
 def watch_of(engine: sa.Engine) -> EngineWatch | None:
-    """Return the watch of an engine, which the first call makes. A file and a borrowed connection have none."""
+    """Return the watch of an engine, which the first call makes. A file and a borrowed connection have none.
+
+    A store calls this when it is made, because the copy of a pool gets no later listeners.
+    """
     if engine.dialect.name == "sqlite" or is_borrowed(engine):
         return None
     key = id(engine.dialect)
     if (watch := _watches.get(key)) is None:
+        if not is_switched_on():
+            return None
         with _making:
             watch = _watches[key] = _watches.get(key) or EngineWatch(engine)
     watch.engines.add(engine)
     return watch
 
 
-def note_worker(engine: sa.Engine) -> None:
+def note_worker(engine: AsyncEngine | sa.Engine) -> None:
     """Tell the watch that this process takes work from the database."""
-    if (watch := watch_of(engine)) is not None:
+    if (watch := watch_of(engine.sync_engine if isinstance(engine, AsyncEngine) else engine)) is not None:
         watch.is_worker = True
+
+
+class _PreparedLogin(Exception):
+    """Carries the final arguments of a login out of the pool, before the driver is called."""
 
 
 class EngineWatch(Watch):
@@ -58,37 +70,34 @@ class EngineWatch(Watch):
         event.listen(engine, "do_connect", self._log_in)
         event.listen(engine, "checkout", self._on_checkout, insert=True)
         event.listen(engine, "checkin", self._on_checkin)
-        if dialect.name != "postgresql":  # Its drivers send no rollback outside of a transaction.
-            event.listen(engine, "reset", self._on_reset)
-        listen_to_statements(dialect)
-
-    def introduce(self, connection: WatchedConnection, of_pep_249: object) -> None:
-        if self.is_worker:  # These listeners slow the statements of all engines, so other processes do without.
-            listen_to_transaction_ends()
-        super().introduce(connection, of_pep_249)
+        wrap_dialect(dialect)
 
     def ensure_marked(self, pooled: PoolProxiedConnection) -> WatchedConnection:
         """Return the state of a connection, which may have left its pool before this process was a worker."""
         connection = self._state_of(pooled)
-        if connection.is_of_worker is not self.is_worker:
+        if not connection.is_introduced:
             with suppress(Exception):  # A cluster may refuse the lock. The next statement reports a lost connection.
                 self.introduce(connection, pooled)
         return connection
 
     def note_held_claim_of(self, engine: sa.Engine) -> None:
-        """Any listener slows the statements of an engine, so this one is added only when it is needed."""
-        self.note_held_claim()
-        if not event.contains(engine, "engine_disposed", self._on_dispose):
-            event.listen(engine, "engine_disposed", self._on_dispose)
+        """Keep probing, but not after the program has disposed of the engine. A test may drop the database next."""
+        engine_ref = ref(engine)
+        pool_ref = ref(engine.pool)
+        self.note_held_claim(lambda: (alive := engine_ref()) is not None and alive.pool is pool_ref())
 
     def _state_of(self, pooled: PoolProxiedConnection) -> WatchedConnection:
         info = pooled.info
-        if INFO_KEY not in info:
-            info[INFO_KEY] = self.add(pooled.driver_connection)
-        connection: WatchedConnection = info[INFO_KEY]
+        if WATCHED not in info:
+            info[WATCHED] = self.add(pooled.driver_connection)
+        connection: WatchedConnection = info[WATCHED]
+        if self.is_worker:
+            vars(pooled)[WATCHED] = connection
         return connection
 
     def _log_in(self, dialect: Any, entry: ConnectionPoolEntry | None, arguments: Any, options: Any) -> Any:
+        if not self.is_worker:
+            return None
         # SQLAlchemy calls no listener after one that connects, and the program may have added its own later.
         listeners = list(dialect.dispatch.do_connect)
         for later in listeners[listeners.index(self._log_in) + 1 :]:
@@ -96,6 +105,8 @@ class EngineWatch(Watch):
                 return made
         if (probe := _probing.get()) is None:
             self.wake()
+        elif dialect.is_async:
+            raise _PreparedLogin(arguments, options)
         connect = partial(dialect.connect, *arguments, **options)
         pending = (probe or self.inspector).logins
         if dialect.is_async:
@@ -103,7 +114,7 @@ class EngineWatch(Watch):
         else:
             made = log_in_from_thread(connect, pending, self.inspector.now)
         if probe is None and entry is not None:
-            entry.info[INFO_KEY] = self.add(dialect.get_driver_connection(made))
+            entry.info[WATCHED] = self.add(dialect.get_driver_connection(made))
         return made
 
     def _on_checkout(self, of_pep_249: Any, entry: object, pooled: PoolProxiedConnection) -> None:
@@ -113,8 +124,10 @@ class EngineWatch(Watch):
         connection.used_since = self.inspector.now
         if connection.end_reason is not None:
             raise exc.DisconnectionError(connection.end_reason)
+        if not self.is_worker:
+            return
         self.wake()
-        if connection.is_of_worker is not self.is_worker:
+        if not connection.is_introduced:
             try:
                 try:
                     self.introduce(connection, of_pep_249)
@@ -125,26 +138,46 @@ class EngineWatch(Watch):
                 if not connection.is_open or self._dialect.is_disconnect(error, of_pep_249, None):  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
                     raise exc.DisconnectionError("the server has ended this connection") from error
 
-    def _on_reset(self, of_pep_249: object, entry: ConnectionPoolEntry | None, state: object) -> None:
-        if entry is not None and (connection := entry.info.get(INFO_KEY)) is not None:
-            connection.is_in_driver = True
-
     def _on_checkin(self, of_pep_249: object, entry: ConnectionPoolEntry) -> None:
         # Without a connection, the entry has lost it, or has given it away for LISTEN.
-        if of_pep_249 is not None and (connection := entry.info.get(INFO_KEY)) is not None:
+        if of_pep_249 is not None and (connection := entry.info.get(WATCHED)) is not None:
             connection.used_since = None
             connection.is_doubted = False
-            connection.is_in_driver = False
 
-    def _on_dispose(self, engine: sa.Engine) -> None:
-        if engine in self.engines:  # Spare copies come and go. A test may drop the database next.
-            self.stop_lingering()
+    def _connect_probe(self, probe: Probe) -> AbstractContextManager[Any]:
+        _probing.set(probe)
+        if self._dialect.is_async:
+            return self._probing_on(partial(self._open_by_driver, self._prepare_login(), probe))
+        return self._probing_on(partial(self._open_by_pool, probe))
+
+    def _prepare_login(self) -> Callable[[], Any]:
+        """Return the call of the driver that logs in.
+
+        The program's `do_connect` listeners run here, as they may supply a fresh token. Outside of a greenlet,
+        SQLAlchemy refuses to await anything for them or for an `async_creator`.
+        """
+        try:
+            self._empty_pool().connect()
+        except _PreparedLogin as login:
+            arguments, given = login.args
+        except exc.MissingGreenlet:
+            raise LoginNeedsLoopError from None
+        else:
+            raise LoginNeedsLoopError
+        options = dict(given)
+        creator = options.get("async_creator_fn")
+        if creator is not None and not isinstance(getattr(creator, "__self__", None), Login):
+            raise LoginNeedsLoopError
+        if callable(options.get("password")):
+            options["password"] = _plain_password(options["password"]())
+        if self._dialect.driver == "asyncpg":  # Only a statement without a name passes every pooler.
+            options.update(prepared_statement_cache_size=0, prepared_statement_name_func=lambda: "")
+        return partial(self._dialect.connect, *arguments, **options)
 
     @contextmanager
-    def _connect_probe(self, probe: Probe) -> Generator[Any]:
-        _probing.set(probe)
+    def _probing_on(self, log_in: Callable[[ExitStack], Any]) -> Generator[Any]:
         with ExitStack() as ending:
-            connection = self._open_without_pool(probe, ending)
+            connection = log_in(ending)
             connection.rollback()
             # On MySQL, the statements of a probe begin no transaction.
             with _autocommitting(connection) if self._dialect.name == "postgresql" else nullcontext():
@@ -154,18 +187,36 @@ class EngineWatch(Watch):
         with suppress(Exception):  # Each driver has its own error for a lost connection.
             self._dialect.do_terminate(connection)
 
-    def _open_without_pool(self, probe: Probe, ending: ExitStack) -> Any:
-        def note_login(made: Any, entry: object) -> None:
-            ending.callback(self._terminate, made)  # SQLAlchemy leaves it open if a later listener fails.
-            probe.note_login(self._dialect.get_driver_connection(made))
-
+    def _empty_pool(self) -> sa.Pool:
         if (engine := next(iter(self.engines), None)) is None:
             raise ConnectionError("the program has dropped its engine")
-        pool = engine.pool.recreate()
-        event.listen(pool, "connect", note_login, insert=True)
+        return engine.pool.recreate()
+
+    def _note_login(self, probe: Probe, ending: ExitStack, made: Any, *_: object) -> None:
+        ending.callback(self._terminate, made)  # SQLAlchemy leaves it open if a later listener fails.
+        probe.note_login(self._dialect.get_driver_connection(made))
+
+    def _open_by_driver(self, connect: Callable[[], Any], probe: Probe, ending: ExitStack) -> Any:
+        """The listeners of the pool are left out, since they can await code of the program."""
+        made = await_only(log_in_on_loop(connect, probe.logins, self.inspector.now))
+        self._note_login(probe, ending, made)
+        return made
+
+    def _open_by_pool(self, probe: Probe, ending: ExitStack) -> Any:
+        pool = self._empty_pool()
+        event.listen(pool, "connect", partial(self._note_login, probe, ending), insert=True)
         pooled = pool.connect()
         pooled.detach()
         return pooled.dbapi_connection
+
+
+def _plain_password(answer: object) -> object:
+    """asyncpg takes a function for the password, and would await its result."""
+    if inspect.iscoroutine(answer):
+        answer.close()
+    if inspect.isawaitable(answer):
+        raise LoginNeedsLoopError
+    return answer
 
 
 @contextmanager

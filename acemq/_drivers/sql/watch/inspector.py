@@ -70,15 +70,14 @@ class Inspector:
         """Describe the longest wait for a statement that no server is known to run, if that wait is too long."""
         waits = (each.quiet for each in self._in_use() if each.quiet.is_waiting and each.is_open)
         ticks = max((self.now - each.explained_at for each in waits), default=0)
-        if ticks < STANDSTILL_TICKS:
+        if ticks < STANDSTILL_TICKS or self.probes.barred_until is not None:
             return None
         return f"the database {self._endpoint} has not answered a statement for {ticks} s, and may not be running it"
 
-    def tick(self, *, is_worker: bool) -> None:
-        """A worker always probes. Another process does so only while it uses a connection for long."""
+    def tick(self) -> None:
         with self._lock:
             self.now += 1
-            self.connections -= {each for each in self.connections.copy() if not each.is_open}
+            self.forget_closed()
             for each in self.connections.copy():  # A pool pings a connection before it counts as used.
                 each.observe(self.now)
             if late := [each for each in self.connections.copy() if each.deadline < self.now]:
@@ -86,14 +85,14 @@ class Inspector:
                 self.end_idle()
             for inquiry, survey in self.probes.read(self.now):
                 self._judge(inquiry, survey)
-            if is_worker and self._silent():  # A plain handler keeps its partition for as long as its login waits.
+            if self._silent():  # A plain handler keeps its partition for as long as its login waits.
                 self._give_up_logins(before=self.now - ROUND_TICKS)
             if self.now >= self._next_round_at:
                 self._end((each for each in self.connections.copy() if each.is_unreachable), "their packets are lost")
-                if is_worker or self._has_long_use():
-                    self._begin_round()
-                else:
-                    self._rest()
+                self._begin_round()
+
+    def forget_closed(self) -> None:
+        self.connections -= {each for each in self.connections.copy() if not each.is_open}
 
     def begin_heartbeat(self) -> Probe | None:
         """Open the first probe now. Return it for as long as its first answer is worth waiting for."""
@@ -110,7 +109,9 @@ class Inspector:
     def rest(self) -> None:
         """Close the probes, and forget their answers."""
         with self._lock:
-            self._rest()
+            self.probes.close()
+            self._silences = {}
+            self._next_round_at = self.now + ROUND_TICKS
 
     def end_idle(self) -> None:
         """Call this after a time limit. A firewall silences idle connections, but not the probe."""
@@ -121,15 +122,6 @@ class Inspector:
                     each.end(reason)
 
     # Asking
-
-    def _rest(self) -> None:
-        self.probes.close()
-        self._silences = {}
-        self._next_round_at = self.now + ROUND_TICKS
-
-    def _has_long_use(self) -> bool:
-        starts = [each.used_since for each in self.connections.copy()] + [each.began_at for each in self.logins.copy()]
-        return any(start is not None and self.now - start > 1 for start in starts)
 
     def _begin_round(self) -> None:
         self._next_round_at = self.now + ROUND_TICKS

@@ -9,7 +9,7 @@ import asyncio
 import logging
 import threading
 from collections.abc import Callable, Mapping, Set
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from queue import SimpleQueue
 from typing import Any, Literal, TypeAlias
 
@@ -17,6 +17,7 @@ import msgspec
 from sqlalchemy.util import greenlet_spawn
 
 from acemq._drivers.sql.errors import error_code, error_text
+from acemq._drivers.untraced import stop_tracing
 from acemq._util.aio.daemons import stopped_at_exit
 from acemq.core.consuming.lease_standby import STANDBY_THREAD_NAME
 
@@ -32,7 +33,12 @@ SessionState: TypeAlias = Literal["running", "idle", "reading", "copying", "writ
 Orphan: TypeAlias = tuple[int, int]
 """A session and its transaction."""
 Connect: TypeAlias = Callable[["Probe"], AbstractContextManager[Any]]
-"""Opens a connection of PEP 249 that keeps no transaction open, and calls `note_login` as early as it can."""
+"""Prepares a login, outside of any event loop. Its result opens a connection of PEP 249 that keeps no transaction
+open, and calls `note_login` as early as it can."""
+
+
+class LoginNeedsLoopError(Exception):
+    """A login would await code of the program, which may only work on the program's event loop."""
 
 
 class Survey(msgspec.Struct, frozen=True):
@@ -77,6 +83,7 @@ class Probe:
 
     def note_login(self, raw: object) -> None:
         self._connection = WatchedConnection(raw, 0)
+        self._connection.keep_alive()
 
     def ask(self, own: Set[int], frozen: Set[Orphan]) -> None:
         """Ask for a survey, send the heartbeat of the `own` sessions, and end those of `frozen` that are idle."""
@@ -92,23 +99,30 @@ class Probe:
             self._connection.end("the probe is closed")
 
     def _run(self) -> None:
+        stop_tracing()
         try:
             with stopped_at_exit(self.close):
+                login = self._connect(self)
                 if self._is_async:
-                    asyncio.run(greenlet_spawn(self._serve))
+                    asyncio.run(greenlet_spawn(self._serve, login))
                 else:
-                    self._serve()
+                    self._serve(login)
         except Exception as error:  # Each driver has errors of its own, and the next probe starts anew.
             self.outcome = error
         self.has_first_outcome.set()
 
-    def _serve(self) -> None:
+    def _serve(self, login: AbstractContextManager[Any]) -> None:
         question = self._questions.get()
-        with self._connect(self) as connection:
+        with login as connection:
+            assert self._connection is not None
+            for setting in self._statements.PROBE_SETTINGS:
+                with suppress(Exception):  # The survey works without it, and reports a lost connection.
+                    execute(connection, setting)
             before: Set[int] = set()
             while question is not None and not self._is_closed:
                 own, frozen = question
-                survey = self._read(execute(connection, self._statements.survey(self._watch, own, before - own)))
+                statement = self._statements.survey(self._watch, self._connection.session or 0, own, before - own)
+                survey = self._read(execute(connection, statement))
                 for session, transaction in frozen & survey.orphans:
                     if survey.sessions[session] != "running":
                         self._end(connection, session, transaction)

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Iterator, Set
+from math import inf
 
-from acemq._drivers.sql.errors import error_text
+from acemq._drivers.sql.errors import error_code, error_text
 
 from .connections import WatchedConnection
-from .probe import Orphan, Probe, Survey
+from .probe import LoginNeedsLoopError, Orphan, Probe, Survey
 
 log = logging.getLogger("acemq.sql")
 
@@ -16,6 +17,8 @@ FROZEN_ROUNDS = 7
 """A session is ended when it was an orphan in so many rounds in a row. After an outage, its process thus has time to
 send a heartbeat."""
 _FAILURES_OF_REFUSAL = 4
+_DENIED_PAUSE_TICKS = 600
+_POSTGRES_DENIED = "42501"
 
 
 class Inquiry:
@@ -39,11 +42,8 @@ class ServerProbes:
         self.failures = 0
         self.heard_at = 0
         """When a probe has last got an answer, or a new one has logged in."""
-
-    @property
-    def are_refused(self) -> bool:
-        """Whether the probes keep failing, so that this process sends no heartbeat."""
-        return self.failures >= _FAILURES_OF_REFUSAL
+        self.barred_until: float | None = None
+        """When to try again, if the latest probe has failed for a reason that does not pass by itself."""
 
     @property
     def overdue(self) -> list[Inquiry]:
@@ -55,6 +55,8 @@ class ServerProbes:
         return bool(covered) and servers <= covered
 
     def add(self, now: int) -> None:
+        if self.barred_until is not None and now < self.barred_until:
+            return
         inquiry = Inquiry(self._open_probe(), now)
         self.inquiries.append(inquiry)
         self._ask(inquiry, now)
@@ -80,9 +82,10 @@ class ServerProbes:
                 continue
             if isinstance(outcome, Exception):
                 self._close(each)
-                self._note_failure(outcome)
+                self._note_failure(outcome, now)
                 continue
             self.failures = 0
+            self.barred_until = None
             self.heard_at = now
             each.is_answered = True
             each.is_overdue = False
@@ -116,15 +119,26 @@ class ServerProbes:
             return any(each.server == inquiry.server for each in others)
         return bool(others)
 
-    def _note_failure(self, error: Exception) -> None:
+    def _note_failure(self, error: Exception, now: int) -> None:
         self.failures += 1
-        if self.failures == _FAILURES_OF_REFUSAL and self._connections:
-            log.warning(
-                "the database %s cannot be watched: %s. Until it accepts one more connection, a failover or a "
-                "freeze of this process can go unnoticed",
-                self._endpoint,
-                error_text(error),
-            )
+        if isinstance(error, LoginNeedsLoopError):
+            self.barred_until = inf
+            log.info("the database %s is not watched: its engine awaits code of the program to log in", self._endpoint)
+        elif error_code(error) == _POSTGRES_DENIED:
+            if self.barred_until is None:
+                self._warn(error, "Let its user read pg_stat_activity and pg_locks, and take advisory locks")
+            self.barred_until = now + _DENIED_PAUSE_TICKS
+        elif self.failures == _FAILURES_OF_REFUSAL and self._connections:
+            self._warn(error, "Let it accept one more connection")
+
+    def _warn(self, error: Exception, remedy: str) -> None:
+        log.warning(
+            "the database %s cannot be watched, so a failover or a freeze of this process can go unnoticed: %s. "
+            "%s, or set ACEMQ_DATABASE_WATCH=false",
+            self._endpoint,
+            error_text(error),
+            remedy,
+        )
 
     def _close(self, inquiry: Inquiry) -> None:
         inquiry.probe.close()

@@ -4,6 +4,9 @@ A worker *marks* its sessions with an advisory lock, and its probe holds further
 is an *orphan* if that heartbeat has grown old although the probe could renew it, or if its worker has closed the
 connection without the server noticing. A missing heartbeat proves nothing, as the probe may be refused or on another
 server. The sessions of other programs and of older versions have no mark.
+
+A pooler shares its sessions among processes. Behind one, a watch takes no lock of a session, and only its own claims
+can be orphans.
 """
 
 from __future__ import annotations
@@ -49,6 +52,7 @@ def execute(connection: Any, statement: str) -> list[Any]:
 
 
 class PostgresStatements:
+    PROBE_SETTINGS = ()
     _SERVER = "extract(epoch FROM pg_postmaster_start_time())::text"
     _POOL = "CASE WHEN NOT pg_is_in_recovery() THEN concat(session_user, ' ', current_database()) END"
     """A pooler has a pool for each user and database. One that leads to a replica may lead to further servers."""
@@ -60,16 +64,12 @@ class PostgresStatements:
     def mark(self, watch: int, session: int) -> str:
         return f"SELECT pg_try_advisory_lock_shared({_MARK}, {watch}) WHERE pg_backend_pid() = {session}"
 
-    def survey(self, watch: int, own: Set[int], closed: Set[int]) -> str:
+    def survey(self, watch: int, probe: int, own: Set[int], closed: Set[int]) -> str:
         """Renew the heartbeat, and return a row for each session.
 
         The columns are the server, the own session unless this is a replica, a session, its state, its transaction if
         it is an orphan, whether it is busy with slow work, its client if a claim of this watch has marked that, and
-        the own pool.
-
-        Behind a pooler, heartbeats stay on any session, so each survey releases those on its own that are no longer
-        evidence. A full pooler also stops a heartbeat. It is known to have room if a session with that heartbeat is
-        idle, or has served this watch, too.
+        the own pool. `probe` is the number that the probe got at its login, which a pooler makes up.
         """
         second = "floor(extract(epoch FROM clock_timestamp()))::bigint"
         return f"""
@@ -79,17 +79,14 @@ WITH locks AS (
 ), heartbeats AS (
     SELECT *, ({second} - kind) & 65535 AS age FROM locks
     WHERE kind - {_HEARTBEAT} BETWEEN 0 AND 65535
-), marks AS (
-    SELECT * FROM locks WHERE kind IN ({_MARK}, {_TRANSACTION_MARK})
 ), clients AS (
-    SELECT DISTINCT pid, locks.watch AS client FROM locks JOIN marks USING (pid)
-    WHERE locks.kind = {_CLIENT_MARK} AND locks.watch <> 0 AND marks.watch = {watch}
-), stopped AS (
-    SELECT * FROM heartbeats WHERE watch <> {watch} AND watch IN (SELECT watch FROM marks)
-    AND watch NOT IN (SELECT watch FROM heartbeats WHERE age <= {HEARTBEAT_SECONDS})
+    SELECT DISTINCT pid, locks.watch AS client FROM locks JOIN locks AS marks USING (pid)
+    WHERE locks.kind = {_CLIENT_MARK} AND locks.watch <> 0
+    AND marks.kind = {_TRANSACTION_MARK} AND marks.watch = {watch}
 ), frozen AS (
-    SELECT watch FROM stopped JOIN pg_stat_activity USING (pid)
-    WHERE state = 'idle' OR pid IN (SELECT pid FROM heartbeats WHERE watch = {watch})
+    SELECT watch FROM heartbeats JOIN pg_stat_activity USING (pid)
+    WHERE watch <> {watch} AND pg_backend_pid() = {probe}
+    GROUP BY watch HAVING min(age) > {HEARTBEAT_SECONDS} AND bool_or(state = 'idle')
 )
 SELECT {self._SERVER},
     CASE WHEN NOT pg_is_in_recovery() THEN pg_backend_pid() END,
@@ -100,7 +97,7 @@ SELECT {self._SERVER},
         WHEN state = 'active' AND query !~* 'copy' THEN 'reading'
         ELSE 'copying' END,
     CASE WHEN pid IN (
-        SELECT pid FROM marks JOIN frozen USING (watch)
+        SELECT pid FROM locks JOIN frozen USING (watch) WHERE kind = {_MARK}
         UNION ALL
         SELECT pid FROM locks WHERE kind = {_MARK} AND watch = {watch} AND pid <> ALL(ARRAY{sorted(own)}::int[])
         UNION ALL
@@ -111,10 +108,10 @@ SELECT {self._SERVER},
         AND LEAST(query_start, xact_start) < now() - interval '1 second', true),
     client,
     {self._POOL},
-    (SELECT pg_try_advisory_lock_shared(({_HEARTBEAT} + ({second} & 65535))::int, {watch})),
+    (SELECT pg_try_advisory_lock_shared(({_HEARTBEAT} + ({second} & 65535))::int, {watch})
+        WHERE pg_backend_pid() = {probe}),
     (SELECT count(pg_advisory_unlock_shared(kind::int, watch)) FROM heartbeats
-        WHERE pid = pg_backend_pid() AND age > {2 * HEARTBEAT_SECONDS}
-        AND (watch = {watch} OR pid NOT IN (SELECT pid FROM stopped)))
+        WHERE pid = pg_backend_pid() AND age > {2 * HEARTBEAT_SECONDS} AND watch = {watch})
 FROM pg_stat_activity LEFT JOIN clients USING (pid)"""
 
     def end(self, session: int, transaction: int) -> str:
@@ -127,6 +124,9 @@ FROM pg_stat_activity LEFT JOIN clients USING (pid)"""
 class MySqlStatements:
     """MySQL shows transactions only to administrators, so the idle sessions of a frozen worker are orphans, too."""
 
+    PROBE_SETTINGS = ("SET max_error_count = 0",)
+    """MySQL 8 warns that its list of processes is deprecated, and asyncmy logs each warning that the server keeps. The
+    successor of that list is empty where the performance schema is off."""
     _SERVER = "CONCAT_WS(' ', @@hostname, @@port, @@server_id)"
 
     def locate(self, session: int) -> str:
@@ -137,7 +137,7 @@ class MySqlStatements:
         locks = f"{_take(_mark_name(session, watch))}, {_take(_link_name(session, probe))}"
         return f"SELECT {locks} FROM DUAL WHERE CONNECTION_ID() = {session}"
 
-    def survey(self, watch: int, own: Set[int], closed: Set[int]) -> str:
+    def survey(self, watch: int, probe: int, own: Set[int], closed: Set[int]) -> str:
         """Return the same columns as on PostgreSQL. The age of a heartbeat is the idle time of its probe.
 
         MySQL cannot list locks, so a further one links each marked session to its probe. The later of the two takes it.
@@ -157,12 +157,12 @@ SELECT {self._SERVER},
     id,
     IF(command <> 'Sleep' OR time < 1, 'running', 'idle'),
     CASE WHEN IS_USED_LOCK({_mark_name("id", watch)}) THEN IF(id IN ({", ".join(map(str, own)) or 0}), NULL, 0)
-        WHEN db = DATABASE() AND EXISTS (SELECT 1 FROM probes WHERE is_old AND {is_linked})
+        WHEN {this} = {probe} AND db = DATABASE() AND EXISTS (SELECT 1 FROM probes WHERE is_old AND {is_linked})
         THEN IF(EXISTS (SELECT 1 FROM probes WHERE NOT is_old AND {is_linked}), NULL, 0) END,
     command IN ('Query', 'Execute') AND time >= 1,
     NULL,
     NULL,
-    IF(id = {this}, CONCAT_WS('', {", ".join(locks)}), NULL)
+    IF(id = {this} AND id = {probe}, CONCAT_WS('', {", ".join(locks)}), NULL)
 FROM information_schema.processlist AS sessions"""
 
     def end(self, session: int, transaction: int) -> str:

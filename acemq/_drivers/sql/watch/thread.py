@@ -1,11 +1,11 @@
-"""`Watch`: runs an `Inspector` in a thread while its connections are used. It needs no start and no stop."""
+"""`Watch`: runs an `Inspector` in a thread while a worker has connections. It needs no stop."""
 
 from __future__ import annotations
 
 import asyncio
 import secrets
 import threading
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 from contextlib import contextmanager, suppress
 from functools import partial
 from math import inf
@@ -16,6 +16,7 @@ from acemq._util.aio import in_own_thread
 from acemq._util.aio.daemons import PROGRAM_HAS_ENDED
 from acemq._util.aio.forks import after_fork
 from acemq._util.standstills import report_standstills_of
+from acemq._util.urls import parse_bool, read_variable
 from acemq.core.consuming import MAX_STORE_CALL_SECONDS
 
 from .connections import WatchedConnection
@@ -28,6 +29,11 @@ FIRST_HEARTBEAT_SECONDS = 2.0
 """The longest wait of a worker for its first heartbeat."""
 _LINGER_TICKS = 3
 """The probe outlasts the last connection, as some pools keep none. `DROP DATABASE` waits five seconds for it."""
+_SWITCH = "ACEMQ_DATABASE_WATCH"
+
+
+def is_switched_on() -> bool:
+    return parse_bool(_SWITCH, read_variable(_SWITCH) or "true")
 
 
 class Watch:
@@ -41,11 +47,12 @@ class Watch:
     def _reset(self) -> None:
         self.inspector = Inspector(self._endpoint, self._open_probe)
         self.is_worker = False
-        """Whether this process runs `once`, jobs or a relay on the database. Other processes may then wait for it."""
+        """Whether this process consumes, relays or runs jobs on the database. Otherwise the watch does nothing."""
         self.is_direct: bool | None = None
         """Whether no connection has led to a pooler. It is `None` before the first introduction."""
         self.id = 1 + secrets.randbelow(2**31 - 1)
         self._needed_until = 0
+        self._awaits_claim: Callable[[], bool] = lambda: False
         self._is_running = False
         self._lock = threading.Lock()
 
@@ -54,6 +61,7 @@ class Watch:
         connection = WatchedConnection(raw, self.inspector.now, self._running_loop())
         if connection.session is None:
             return connection
+        self.inspector.forget_closed()
         for known in self.inspector.connections.copy():
             if known.session == connection.session and known.identity == connection.identity:
                 return known
@@ -65,31 +73,29 @@ class Watch:
     def standstill(self) -> str | None:
         return self.inspector.standstill
 
-    def mark_of_claim(self, connection: WatchedConnection | None = None) -> ClaimMark:
-        """Behind a pooler, the last heartbeat of a refused probe stays and ages, so claims then get no mark."""
-        if self.inspector.probes.are_refused or (connection and connection not in self.inspector.connections):
-            return NO_MARK
-        client = connection.session if connection and connection.is_pooled else None
-        return ClaimMark(self.id, client or 0)
+    def mark_of_claim(self, connection: WatchedConnection) -> ClaimMark:
+        """Only a claim behind a pooler needs a mark, which shows the probe its session."""
+        if connection.is_pooled and connection in self.inspector.connections:
+            return ClaimMark(self.id, connection.session or 0)
+        return NO_MARK
 
     def introduce(self, connection: WatchedConnection, of_pep_249: object) -> None:
-        """Learn the server of a connection, and mark the session of a worker. Raises the error of the driver."""
-        connection.is_of_worker = self.is_worker  # A refusal is not tried again.
+        """Learn the server of a connection, and mark its session. Raises the error of the driver."""
+        connection.is_introduced = True  # A refusal is not tried again.
         if connection.session is None or not connection.is_open:
             return
-        if self.is_worker:
-            self._wait_for_first_heartbeat()
-        if connection.server is None and not connection.is_pooled:
-            try:
-                rows = connection.call(execute, of_pep_249, self._statements.locate(connection.session))
-            except Exception:
-                connection.server = "a server that no probe finds"
-                raise
-            connection.first_server, connection.pool, is_direct = rows[0]
-            connection.server = connection.first_server if is_direct else None
-            connection.is_pooled = not is_direct
-            self.is_direct = bool(is_direct) and self.is_direct is not False
-        if self.is_worker and not connection.is_pooled:
+        connection.keep_alive()
+        self._wait_for_first_heartbeat()
+        try:
+            rows = connection.call(execute, of_pep_249, self._statements.locate(connection.session))
+        except Exception:
+            connection.server = "a server that no probe finds"
+            raise
+        connection.first_server, connection.pool, is_direct = rows[0]
+        connection.is_pooled = not is_direct
+        self.is_direct = bool(is_direct) and self.is_direct is not False
+        if is_direct:
+            connection.server = connection.first_server
             connection.call(execute, of_pep_249, self._statements.mark(self.id, connection.session))
 
     def _wait_for_first_heartbeat(self) -> None:
@@ -123,19 +129,16 @@ class Watch:
             connection.deadline = inf
             CLAIM_MARK.reset(token)
 
-    def note_held_claim(self) -> None:
+    def note_held_claim(self, is_in_use: Callable[[], bool] = lambda: True) -> None:
         """Keep probing until the message returns, because the process with its claim may be frozen."""
-        self.wake(3 * ROUND_TICKS)
-
-    def stop_lingering(self) -> None:
-        """Close the probe as soon as no connection needs it."""
-        with self._lock:
-            self._needed_until = 0
+        until = self.inspector.now + 3 * ROUND_TICKS
+        self._awaits_claim = lambda: self.inspector.now < until and is_in_use()
+        self.wake()
 
     def wake(self, ticks: int = _LINGER_TICKS) -> None:
         with self._lock:
             self._needed_until = max(self._needed_until, self.inspector.now + ticks)
-            if not self._is_running:
+            if self.is_worker and not self._is_running:
                 with suppress(RuntimeError):  # The program ends, and starts no more threads.
                     threading.Thread(target=self._run, name="acemq database watch", daemon=True).start()
                     self._is_running = True
@@ -150,15 +153,13 @@ class Watch:
                     self._is_running = False
                     return
             with suppress(RuntimeError):  # A probe has got no thread. The next tick tries again.
-                self.inspector.tick(is_worker=self.is_worker)
+                self.inspector.tick()
 
     def _is_needed(self) -> bool:
         inspector = self.inspector
-        if inspector.logins or inspector.now + 1 < self._needed_until:
+        if inspector.logins or inspector.now + 1 < self._needed_until or self._awaits_claim():
             return True
-        return any(
-            each.is_open for each in inspector.connections.copy() if self.is_worker or each.used_since is not None
-        )
+        return any(each.is_open for each in inspector.connections.copy())
 
     def _open_probe(self) -> Probe:
         return Probe(self._connect, self._statements, self.id, is_async=self._is_async)

@@ -22,7 +22,7 @@ _SIGNAL: int | None = getattr(signal, "SIGVTALRM", None)
 _PROTECTED_PACKAGES = ("acemq", "logging")
 """An exception in their code could leave half a message in the pipe, or a lock held."""
 _WRAPPING_MODULES = (
-    "acemq._drivers.sql.watch.calls",
+    "acemq._drivers.sql.hooks",
     "acemq._drivers.sql.watch.connections",
     "acemq.jobs.task",
     "acemq.contrib.django.children",

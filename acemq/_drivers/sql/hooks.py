@@ -1,0 +1,136 @@
+"""Calls functions of acemq around the statements, savepoints and commits of a SQLAlchemy connection.
+
+SQLAlchemy's own events cost too much. Adding a listener to a connection takes about fifty calls, and one listener on an
+engine slows all its transactions by a sixth. So acemq wraps the methods by which one dialect calls its driver, once for
+each engine. The listeners of the program have run by then, so the watch never takes them for a wait.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Mapping
+from functools import cache, partial
+from typing import Any, Literal, TypeAlias
+from weakref import ref
+
+from sqlalchemy import Connection, Dialect, event
+
+Moment: TypeAlias = Literal[
+    "before_statement",
+    "after_statement",
+    "before_commit",
+    "after_commit",
+    "after_savepoint",
+    "after_release",
+    "before_rollback_to_savepoint",
+]
+Hook: TypeAlias = Callable[..., object]
+"""It gets the connection. The hooks of a statement also get the cursor and the text."""
+
+WATCHED = "acemq.watched"
+"""Key of a `WatchedConnection`, in the `info` and in the attributes of a pool's connection."""
+_HOOKS = "acemq.hooks"
+_OWNER = "acemq.owner"
+_NOTHING: Mapping[Any, Any] = {}
+_STATEMENT_METHODS = ("do_execute", "do_executemany", "do_execute_no_params")
+_wrapping = threading.Lock()
+
+
+def add_hook(connection: Connection, moment: Moment, hook: Hook) -> None:
+    """Call the hook for the rest of the connection's life. Adding it again changes nothing.
+
+    Add a hook of commits in each transaction, because a connection that was lost forgets it.
+    """
+    if _HOOKS not in vars(connection):
+        wrap_dialect(connection.dialect)
+    hooks = vars(connection).setdefault(_HOOKS, {})
+    if hook not in (earlier := hooks.get(moment, ())):
+        hooks[moment] = (*earlier, hook)
+    if moment in ("before_commit", "after_commit"):
+        vars(connection.connection)[_OWNER] = ref(connection)  # A dialect commits the pool's connection.
+
+
+def remove_hook(connection: Connection, moment: Moment, hook: Hook) -> None:
+    if hooks := vars(connection).get(_HOOKS):
+        hooks[moment] = tuple(each for each in hooks.get(moment, ()) if each != hook)
+
+
+@cache
+def meet_all_connections(meet: Callable[[Connection], None]) -> None:
+    """Call `meet` before each statement of the process, so that it can add hooks on an engine that acemq never got."""
+
+    def before_statement(*arguments: Any) -> None:
+        if (context := arguments[-1]) is not None:
+            meet(context.root_connection)
+
+    for name in _STATEMENT_METHODS:
+        event.listen(Dialect, name, before_statement)
+
+
+def wrap_dialect(dialect: Dialect) -> None:
+    with _wrapping:
+        if _HOOKS not in vars(dialect):
+            vars(dialect)[_HOOKS] = True
+            for name, wrapper in _WRAPPERS.items():
+                setattr(dialect, name, partial(wrapper, getattr(dialect, name)))
+
+
+def _execute(method: Hook, cursor: object, statement: str, *rest: Any, **named: Any) -> None:
+    # A listener of the program may call the dialect without a context.
+    context = named.get("context", rest[-1] if rest else None)
+    if (connection := getattr(context, "root_connection", None)) is None:
+        method(cursor, statement, *rest, **named)
+        return
+    hooks = vars(connection).get(_HOOKS, _NOTHING)
+    for hook in hooks.get("before_statement", ()):
+        hook(connection, cursor, statement)
+    _call_driver(partial(method, cursor, statement, *rest, **named), connection.connection)
+    for hook in hooks.get("after_statement", ()):
+        hook(connection, cursor, statement)
+
+
+def _commit(method: Hook, pooled: object) -> None:
+    owner = getattr(pooled, "__dict__", _NOTHING).get(_OWNER)
+    connection = None if owner is None else owner()
+    if connection is None:
+        _call_driver(partial(method, pooled), pooled)
+        return
+    _call_hooks(connection, "before_commit")
+    _call_driver(partial(method, pooled), pooled)
+    _call_hooks(connection, "after_commit")
+
+
+def _roll_back(method: Hook, pooled: object) -> None:
+    _call_driver(partial(method, pooled), pooled)
+
+
+def _between(
+    before: Moment | None, after: Moment | None, method: Hook, connection: Connection, *rest: Any, **named: Any
+) -> None:
+    _call_hooks(connection, before)
+    method(connection, *rest, **named)
+    _call_hooks(connection, after)
+
+
+def _call_hooks(connection: Connection, moment: Moment | None) -> None:
+    for hook in vars(connection).get(_HOOKS, _NOTHING).get(moment, ()):
+        hook(connection)
+
+
+def _call_driver(call: Callable[[], object], pooled: object) -> None:
+    """The first connection of an engine has no attributes while its dialect examines it."""
+    if (watched := getattr(pooled, "__dict__", _NOTHING).get(WATCHED)) is None:
+        call()
+    else:
+        watched.call(call)
+
+
+_WRAPPERS: dict[str, Hook] = {
+    **dict.fromkeys(_STATEMENT_METHODS, _execute),
+    "do_commit": _commit,
+    "do_rollback": _roll_back,
+    "do_commit_twophase": partial(_between, "before_commit", "after_commit"),
+    "do_savepoint": partial(_between, None, "after_savepoint"),
+    "do_release_savepoint": partial(_between, None, "after_release"),
+    "do_rollback_to_savepoint": partial(_between, "before_rollback_to_savepoint", None),
+}
