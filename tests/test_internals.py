@@ -30,6 +30,8 @@ DOCUMENTED = {"_asdict", "_exit", "_fields", "_mapping", "_meta", "_replace"}
 OURS = {"_drivers", "_guards", "_util", "_aio", "_enqueuer", "_runtime"}
 """acemq's own private packages, and its members that other files read through `getattr`."""
 UNSEEN = {
+    "acemq/_drivers/sql/hooks.py",
+    "acemq/_drivers/sql/session_hooks.py",
     "acemq/_drivers/sql/watch/engines.py",
     "acemq/_util/aio/daemons.py",
     "acemq/_util/aio/thread_pool.py",
@@ -38,13 +40,12 @@ UNSEEN = {
     "acemq/contrib/django/watch.py",
     "acemq/core/codec/avro/making.py",
     "acemq/_guards/drivers/busy_sqlite.py",
-    "acemq/_guards/handlers/left_sessions.py",
     "acemq/_guards/drivers/on_psycopg2.py",
-    "acemq/_guards/steps/sessions.py",
     "acemq/patterns/once/other_sessions.py",
     "acemq/patterns/once/transaction.py",
     "acemq/transports/rabbitmq/connection.py",
     "acemq/transports/rabbitmq/methods.py",
+    "acemq/transports/sql/transaction.py",
 }
 """These files are listed for a reason that the scan cannot see."""
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from contextlib import suppress
 from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Annotated
@@ -415,8 +416,14 @@ def doctor(
     url = finder.broker_url()
     options = finder.connect_options()
     found = asyncio.run(doctors.run_checks(url, described, within=broker.timeout, workers=workers or (), **options))
-    output.json_items("doctor", found.checks, answered=found.answered, abilities=found.capabilities, notes=found.notes)
-    rows: list[tuple[str, ...]] = [(each.what, each.verdict, output.complete(each.detail)) for each in found.checks]
+    checks = list(found.checks)
+    if found.answered and (databases := finder.databases()):
+        with suppress(ImportError):  # The extra `sql` is not installed.
+            from acemq.ops.poolers import check_poolers
+
+            checks += asyncio.run(check_poolers(databases, broker.timeout))
+    output.json_items("doctor", checks, answered=found.answered, abilities=found.capabilities, notes=found.notes)
+    rows: list[tuple[str, ...]] = [(each.what, each.verdict, output.complete(each.detail)) for each in checks]
     output.table(("CHECK", "VERDICT", "DETAIL"), rows)
     if found.capabilities:
         output.line()

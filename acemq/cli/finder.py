@@ -18,6 +18,7 @@ from acemq.cli import settings
 from acemq.cli.options import OUTBOX_TABLE, PREFIX
 from acemq.cli.programs import load_app_or_jobs
 from acemq.core.topology import Topology
+from acemq.core.transport_registry import is_database
 from acemq.errors import AcemqError, ConfigurationError, SchemaMissingError
 from acemq.jobs import Jobs
 from acemq.jobs.jobs import opened_store
@@ -76,6 +77,15 @@ class SourceFinder:
         }
         if flags := [flag for flag, is_ignored in ignored.items() if is_ignored]:
             raise ConfigurationError(f"{self.app} has its own store; leave out {' and '.join(flags)}")
+
+    def databases(self) -> list[Any]:
+        """Return the engines and URLs of all SQL databases that the options and settings name."""
+        urls = [self.url or self.default_url, self.database or settings.named_database_url()]
+        if (jobs := self.job_store_url) is not None:
+            urls.append(jobs.url)
+        stores: list[Any] = self.program.stores if self.program else []
+        engines = [each.location.engine for each in stores if hasattr(each, "location")]
+        return [*filter(None, engines), *(url for url in urls if url and is_database(url))]
 
     # The broker
 

@@ -367,7 +367,7 @@ async def test_among_several_writable_servers_only_the_silence_of_its_own_ends_a
 async def test_a_connection_whose_packets_are_not_acknowledged_is_ended(url, monkeypatch):
     monkeypatch.setattr(sockets, "UNACKNOWLEDGED_SECONDS", 1)
     attach_filter, drop_all = 26, ctypes.create_string_buffer(struct.pack("HBBI", 6, 0, 0, 0))
-    async with proxied(url) as (engine, _):
+    async with proxied(url, is_worker=True) as (engine, _):
         with engine.connect() as connection:
             line = connection.connection.driver_connection._sock
             await asyncio.to_thread(connection.close)

@@ -4,13 +4,13 @@ import asyncio
 import sqlite3
 import threading
 from collections.abc import AsyncIterator
-from contextlib import nullcontext, suppress
+from contextlib import suppress
 from functools import partial
 from typing import Annotated
 
 import pytest
 from opentelemetry.sdk.metrics.export import InMemoryMetricReader
-from sqlalchemy import Engine, Insert, Update, column, event, insert, table, text
+from sqlalchemy import Insert, NullPool, Update, column, event, insert, table, text
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession, async_sessionmaker, create_async_engine
 from sqlalchemy.orm import Session
@@ -31,7 +31,6 @@ from acemq import (
     UnitOfWork,
 )
 from acemq.core.consuming import adapt_handler
-from acemq.patterns.once import other_sessions
 from acemq.testing import MessageHarness, message, override_dependencies
 from tests.core.telemetry.test_fast_metrics import points
 from tests.core.telemetry.test_fast_metrics import provide as provide
@@ -217,20 +216,15 @@ async def test_a_write_on_a_connection_that_the_handler_takes_is_refused(bank):
 
 
 @pytest.mark.parametrize("place", ["sqlite", "postgresql"], indirect=True)
-@pytest.mark.parametrize("takes_connection", [False, True])
-async def test_engines_get_a_listener_only_when_a_handler_takes_a_connection(bank, takes_connection):
-    listener = Engine, "engine_connect", other_sessions._note_connection
-    if event.contains(*listener):
-        event.remove(*listener)
+async def test_a_write_through_another_engine_of_the_database_is_refused(bank):
+    other = create_async_engine(bank.place.engine.url, poolclass=NullPool)
 
     async def book(cents: int, unit):
-        if takes_connection:
-            async with bank.place.engine.begin() as connection:
-                await connection.execute(DEBIT)
+        async with other.begin() as connection:
+            await connection.execute(DEBIT)
 
-    with pytest.raises(Exception, match="writes in a second transaction") if takes_connection else nullcontext():
+    with pytest.raises(Exception, match="writes in a second transaction"):
         await bank.deliver(book)
-    assert event.contains(*listener) is takes_connection
 
 
 @on_sqlite

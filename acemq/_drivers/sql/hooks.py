@@ -33,6 +33,7 @@ _HOOKS = "acemq.hooks"
 _OWNER = "acemq.owner"
 _NOTHING: Mapping[Any, Any] = {}
 _STATEMENT_METHODS = ("do_execute", "do_executemany", "do_execute_no_params")
+_meetings: list[Callable[[Connection], None]] = []
 _wrapping = threading.Lock()
 
 
@@ -63,8 +64,17 @@ def meet_all_connections(meet: Callable[[Connection], None]) -> None:
         if (context := arguments[-1]) is not None:
             meet(context.root_connection)
 
+    _meetings.append(meet)
     for name in _STATEMENT_METHODS:
         event.listen(Dialect, name, before_statement)
+
+
+def announce_statement(connection: Connection, cursor: object, statement: str) -> None:
+    """Call the hooks before a statement early, as acemq is about to wait for a lock for it. They will run again."""
+    for meet in _meetings:
+        meet(connection)
+    for hook in vars(connection).get(_HOOKS, _NOTHING).get("before_statement", ()):
+        hook(connection, cursor, statement)
 
 
 def wrap_dialect(dialect: Dialect) -> None:

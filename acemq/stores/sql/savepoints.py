@@ -19,6 +19,7 @@ from sqlalchemy.exc import OperationalError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers.sql.caller_transaction import KEEPS_SAVEPOINTS, begins_at_first_write
+from acemq._drivers.sql.hooks import announce_statement
 
 E = TypeVar("E", Engine, AsyncEngine)
 
@@ -60,7 +61,7 @@ def _begin(connection: Connection) -> None:
 
 
 def _before_statement(
-    connection: Connection, _: object, statement: str, parameters: Any, context: Any, __: bool
+    connection: Connection, cursor: object, statement: str, parameters: Any, context: Any, _: bool
 ) -> None:
     found = _KIND.match(statement)
     reads = connection.info.get(_READS)
@@ -74,6 +75,7 @@ def _before_statement(
         if reads is not None:
             reads.add(statement, parameters)
     elif kind == "write":
+        announce_statement(connection, cursor, statement)
         if reads is not None:
             reads.become_writer(connection, statement)
             del connection.info[_READS]

@@ -67,6 +67,9 @@ class EngineWatch(Watch):
         super().__init__(endpoint_of(engine.url), dialect.name, self._connect_probe, is_async=dialect.is_async)
         self.engines = WeakSet([engine])
         """A strong reference, also to a pool, would keep the connections of an engine that the program has dropped."""
+        pool = engine.pool
+        self._may_use_dialect = isinstance(pool, sa.QueuePool) and pool.checkedin() + pool.checkedout() > 0
+        """Whether a login has passed the dialect, or may have before this watch. Those of an `async_creator` do not."""
         event.listen(engine, "do_connect", self._log_in)
         event.listen(engine, "checkout", self._on_checkout, insert=True)
         event.listen(engine, "checkin", self._on_checkin)
@@ -96,6 +99,7 @@ class EngineWatch(Watch):
         return connection
 
     def _log_in(self, dialect: Any, entry: ConnectionPoolEntry | None, arguments: Any, options: Any) -> Any:
+        self._may_use_dialect = True
         if not self.is_worker:
             return None
         # SQLAlchemy calls no listener after one that connects, and the program may have added its own later.
@@ -156,6 +160,8 @@ class EngineWatch(Watch):
         The program's `do_connect` listeners run here, as they may supply a fresh token. Outside of a greenlet,
         SQLAlchemy refuses to await anything for them or for an `async_creator`.
         """
+        if not self._may_use_dialect:
+            raise LoginNeedsLoopError
         try:
             self._empty_pool().connect()
         except _PreparedLogin as login:

@@ -32,6 +32,7 @@ SessionState: TypeAlias = Literal["running", "idle", "reading", "copying", "writ
 """A wait for a lock counts as running. In the last three states, the server waits for its client within a statement."""
 Orphan: TypeAlias = tuple[int, int]
 """A session and its transaction."""
+_Question: TypeAlias = tuple[Set[int], Set[Orphan]]
 Connect: TypeAlias = Callable[["Probe"], AbstractContextManager[Any]]
 """Prepares a login, outside of any event loop. Its result opens a connection of PEP 249 that keeps no transaction
 open, and calls `note_login` as early as it can."""
@@ -74,7 +75,7 @@ class Probe:
         self.logins: set[PendingLogin] = set()
         self._connection: WatchedConnection | None = None
         self._is_closed = False
-        self._questions: SimpleQueue[tuple[Set[int], Set[Orphan]] | None] = SimpleQueue()
+        self._questions: SimpleQueue[_Question | None] = SimpleQueue()
         threading.Thread(target=self._run, name=STANDBY_THREAD_NAME, daemon=True).start()
 
     @property
@@ -102,17 +103,17 @@ class Probe:
         stop_tracing()
         try:
             with stopped_at_exit(self.close):
+                question = self._questions.get()  # Asking clears the outcome, so an error must come later.
                 login = self._connect(self)
                 if self._is_async:
-                    asyncio.run(greenlet_spawn(self._serve, login))
+                    asyncio.run(greenlet_spawn(self._serve, login, question))
                 else:
-                    self._serve(login)
+                    self._serve(login, question)
         except Exception as error:  # Each driver has errors of its own, and the next probe starts anew.
             self.outcome = error
         self.has_first_outcome.set()
 
-    def _serve(self, login: AbstractContextManager[Any]) -> None:
-        question = self._questions.get()
+    def _serve(self, login: AbstractContextManager[Any], question: _Question | None) -> None:
         with login as connection:
             assert self._connection is not None
             for setting in self._statements.PROBE_SETTINGS:

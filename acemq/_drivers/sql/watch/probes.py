@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Iterator, Set
-from math import inf
 
 from acemq._drivers.sql.errors import error_code, error_text
 
@@ -17,7 +16,7 @@ FROZEN_ROUNDS = 7
 """A session is ended when it was an orphan in so many rounds in a row. After an outage, its process thus has time to
 send a heartbeat."""
 _FAILURES_OF_REFUSAL = 4
-_DENIED_PAUSE_TICKS = 600
+_BARRED_TICKS = 600
 _POSTGRES_DENIED = "42501"
 
 
@@ -122,12 +121,13 @@ class ServerProbes:
     def _note_failure(self, error: Exception, now: int) -> None:
         self.failures += 1
         if isinstance(error, LoginNeedsLoopError):
-            self.barred_until = inf
-            log.info("the database %s is not watched: its engine awaits code of the program to log in", self._endpoint)
+            if self.barred_until is None:
+                log.info("the database %s is not watched: its login awaits code of the program", self._endpoint)
+            self.barred_until = now + _BARRED_TICKS
         elif error_code(error) == _POSTGRES_DENIED:
             if self.barred_until is None:
                 self._warn(error, "Let its user read pg_stat_activity and pg_locks, and take advisory locks")
-            self.barred_until = now + _DENIED_PAUSE_TICKS
+            self.barred_until = now + _BARRED_TICKS
         elif self.failures == _FAILURES_OF_REFUSAL and self._connections:
             self._warn(error, "Let it accept one more connection")
 

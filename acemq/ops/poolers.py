@@ -1,0 +1,45 @@
+"""Finds the poolers before databases. Behind one, acemq cannot free the locks of a frozen worker."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterable
+from contextlib import nullcontext, suppress
+from datetime import timedelta
+
+from sqlalchemy import Engine
+from sqlalchemy.ext.asyncio import AsyncEngine
+
+from acemq._drivers.sql.address import endpoint_of
+from acemq._drivers.sql.database import drop_idle, run_transaction
+from acemq._drivers.sql.isolation import is_behind_pooler
+from acemq.ops.doctor import DoctorCheck
+from acemq.stores.sql.source import EngineSource
+
+
+async def check_poolers(databases: Iterable[AsyncEngine | Engine | str], within: timedelta) -> list[DoctorCheck]:
+    """Return a check for each database that is behind a pooler. It is `ok`, as a client cannot read the setting."""
+    found = await asyncio.gather(*(_check(each, within) for each in dict.fromkeys(databases)))
+    return [each for each in dict.fromkeys(found) if each is not None]
+
+
+async def _check(database: AsyncEngine | Engine | str, within: timedelta) -> DoctorCheck | None:
+    with suppress(Exception):  # A machine that checks the broker may have no access to the database.
+        engine = EngineSource(database, None, None, lenient=True, listen=False).engine
+        if engine.dialect.name != "sqlite" and await _has_pooler(engine, within):
+            is_postgresql = engine.dialect.name == "postgresql"
+            setting = "PgBouncer's `idle_transaction_timeout`" if is_postgresql else "the server's `wait_timeout`"
+            detail = (
+                f"{endpoint_of(engine.url)} is a pooler, so a frozen worker keeps its locks until {setting}; "
+                "set that a little above the longest pause within your transactions"
+            )
+            return DoctorCheck("pooler", "ok", detail)
+    return None
+
+
+async def _has_pooler(engine: AsyncEngine | Engine, within: timedelta) -> bool:
+    try:
+        async with asyncio.timeout(within.total_seconds()):
+            return await run_transaction(engine, nullcontext, is_behind_pooler)
+    finally:
+        await drop_idle(engine)
