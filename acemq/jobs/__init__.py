@@ -6,6 +6,7 @@ from acemq.jobs.admin.queues import Breakers, Queues
 from acemq.jobs.admin.readers import Audit, JobReader, WorkerReader
 from acemq.jobs.admin.schedules import Schedules
 from acemq.jobs.admin.steps import JobStep
+from acemq.jobs.admin.timeline import TimelineEntry
 from acemq.jobs.blocking import BlockingJobs
 from acemq.jobs.context import CancelReason, JobContext, Middleware, current_job
 from acemq.jobs.cron import Cron
@@ -107,6 +108,7 @@ __all__ = [
     "Schedules",
     "Scope",
     "Task",
+    "TimelineEntry",
     "Until",
     "Worker",
     "WorkerDrainResult",

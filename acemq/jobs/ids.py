@@ -6,7 +6,9 @@ import os
 import threading
 import time
 from datetime import datetime
-from hashlib import sha256
+from hashlib import blake2b, sha256
+
+import msgspec
 
 _lock = threading.Lock()
 _last = 0
@@ -42,3 +44,7 @@ def new_job_ids(count: int) -> list[str]:
     head = f"{when[:8]}-{when[8:12]}-7{when[12:]}-{0x8000 | random >> 50:x}-"
     first = random % (2**48 - count)
     return [head + number.to_bytes(6).hex() for number in range(first, first + count)]
+
+
+def digest(*parts: object, size: int = 12) -> str:
+    return blake2b(msgspec.json.encode(parts, enc_hook=repr), digest_size=size).hexdigest()

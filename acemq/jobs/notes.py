@@ -5,6 +5,7 @@ Both are plain JSON, so that programs without the job's codec can read them.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from datetime import datetime, timedelta
 from operator import attrgetter
 from typing import Literal, TypeAlias
@@ -32,6 +33,16 @@ NoteKind: TypeAlias = Literal[
 """
 
 
+class Stamp(msgspec.Struct, frozen=True, omit_defaults=True):
+    """Places a record in the timeline. No replay depends on it, and releases up to 0.4 have written none."""
+
+    at: datetime
+    position: int
+    """The number of entries that the job had before. Unlike the clocks of several workers, it gives the order."""
+    children: tuple[str, ...] = ()
+    """The ids of the first jobs that the step has enqueued in its own transaction."""
+
+
 class Note(msgspec.Struct, frozen=True, omit_defaults=True):
     number: int
     """Orders the notes of a job. A replay gives the outcomes to its branches in this order."""
@@ -49,6 +60,11 @@ class Note(msgspec.Struct, frozen=True, omit_defaults=True):
     """The version of the task that has made the note."""
     follows_timeout: bool = False
     """The call has come after a timeout that has no note."""
+    stamp: Stamp | None = None
+    shows_text: bool = False
+    """Operators may see the text of the error, as the worker does not have `error_text=False`."""
+    is_repair: bool = False
+    """An operator has made the note, in order to repeat a failed step."""
 
 
 class FiredTimers(msgspec.Struct, omit_defaults=True):
@@ -77,6 +93,8 @@ class StepRetry(msgspec.Struct, frozen=True):
     """The retries after `until` follow at this interval, without notes of their own."""
     overdue: timedelta = timedelta()
     """The earlier retries have waited so long for other steps. That does not count towards `max_age`."""
+    text: str = ""
+    """The beginning of the error's text."""
 
     def next_after(self, time: datetime) -> datetime:
         if self.period is None or time < self.until:
@@ -94,11 +112,25 @@ class WaitEnd(msgspec.Struct, frozen=True, omit_defaults=True):
     """Id, reason and error of the first awaited job that is dead."""
 
 
-def notes_of(entries: Entries) -> list[Note]:
+def notes_of(entries: Entries, *, with_repaired: bool = False) -> list[Note]:
+    """Return the notes that count, in their order. `with_repaired` adds those that an operator has withdrawn."""
     lists = (entry.payload for name, entry in entries.items() if name.startswith(NOTES))
     notes = [note for each in lists for note in msgspec.json.decode(each, type=list[Note])]
-    withdrawn = {int(note.name) for note in notes if note.kind == "withdrawn"}
+    withdrawals = (note for note in notes if note.kind == "withdrawn")
+    withdrawn = {int(note.name) for note in withdrawals if not (with_repaired and note.is_repair)}
     return sorted((note for note in notes if note.number not in withdrawn), key=attrgetter("number"))
+
+
+def plan_repetition(notes: Sequence[Note], failures: Sequence[Note]) -> tuple[set[str], list[Note]]:
+    """Return the names to excuse and the notes to withdraw, so that the steps of these failures run again."""
+    first = min(note.number for note in failures)
+    # A later call may have waited for the end of such a step, as behind a semaphore.
+    later = {note.name for note in notes if note.number > first and note.kind != "timers"}
+    # The timeouts that have passed beside those steps must not end their next attempts.
+    calls = {(note.name, note.visit) for note in failures}
+    began = next(note.number for note in notes if (note.name, note.visit) in calls)
+    timers = [note for note in notes if note.kind == "timers" and note.number > began]
+    return later, [*timers, *failures]
 
 
 def end_of_wait(wait: str, entries: Entries) -> WaitEnd:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect
 import typing
 from collections.abc import Awaitable, Callable, Coroutine
+from contextlib import suppress
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from functools import lru_cache, partial, reduce
@@ -20,6 +21,7 @@ from acemq.core.codec.changes import are_equal, find_changes, warn_of_changes, w
 from acemq.core.codec.class_parts import is_record
 from acemq.errors import DecodeError, EncodeError, FatalError, HandlerTypeError, UnreadableResultError
 from acemq.jobs.arguments import from_stored, to_stored
+from acemq.jobs.notes import Stamp
 from acemq.jobs.snooze import JobSnooze
 from acemq.jobs.values import MAX_RESULT_BYTES, EncodedResult
 
@@ -33,7 +35,7 @@ class ResultCodec:
 
     A result is stored as `{"result": …}`, as not every codec writes a bare value. It may have one more field: `type`
     is one of the standard types, `subclass` is the annotation and the name of the class that extends it, and `unfit` is
-    an annotation that would change the value, with the reason.
+    an annotation that would change the value, with the reason. The result of a step also has a `stamp`.
     """
 
     def __init__(self, kind: Any, codecs: Codecs) -> None:
@@ -47,23 +49,25 @@ class ResultCodec:
         else:
             self._reader = _reader_of(kind, codecs)
 
-    def encode(self, value: object, what: str) -> EncodedResult:
+    def encode(self, value: object, what: str, stamp: Stamp | None = None) -> EncodedResult:
         """Encode a value, also one that does not fit. `decode` refuses that until the annotation is corrected.
 
         Raises `FatalError`: a retry would repeat the work, and fail in the same way.
         """
         if self._kind is Any and type(value) in _STANDARD_TYPES.values():
             warn_of_lost_zone(what, value, None, (datetime, "result"))
-            return self._write({"result": value, "type": type(value).__name__}, what)
-        encoded = self._write({"result": value}, what)
+            return self._write({"result": value, "type": type(value).__name__}, what, stamp)
+        encoded = self._write({"result": value}, what, stamp)
         try:
             decoded = self.decode(encoded, what)
         except UnreadableResultError:
             return encoded
         change = self._change(value, decoded, what)
-        if change is not None and (named := self._as_subclass(value, decoded, what)) is not None:
+        if change is None:
+            return encoded
+        if (named := self._as_subclass(value, decoded, what, stamp)) is not None:
             return named
-        return encoded if change is None else self._write({"result": value, "unfit": [repr(self._kind), change]}, what)
+        return self._write({"result": value, "unfit": [repr(self._kind), change]}, what, stamp)
 
     def decode(self, encoded: EncodedResult, what: str) -> Any:
         """Return the value of a stored result, or raise `UnreadableResultError`."""
@@ -99,14 +103,14 @@ class ResultCodec:
             ) from error
         return read
 
-    def _as_subclass(self, value: object, decoded: object, what: str) -> EncodedResult | None:
+    def _as_subclass(self, value: object, decoded: object, what: str, stamp: Stamp | None) -> EncodedResult | None:
         """Encode an object of a subclass with the name of its class. `None`: that does not bring it back.
 
         A refusal would come after the work is done, so the result keeps its class if it can.
         """
         if type(value) is type(decoded) or not isinstance(value, type(decoded)):
             return None
-        named = self._write({"result": value, "subclass": [repr(self._kind), class_name(type(value))]}, what)
+        named = self._write({"result": value, "subclass": [repr(self._kind), class_name(type(value))]}, what, stamp)
         try:
             read = self.decode(named, what)
         except UnreadableResultError:
@@ -142,8 +146,21 @@ class ResultCodec:
         warn_of_changes(what, changes)
         return None
 
-    def _write(self, fields: dict[str, object], what: str) -> EncodedResult:
+    def _write(self, fields: dict[str, object], what: str, stamp: Stamp | None) -> EncodedResult:
+        if stamp is not None and _passes_over_stamps(self._codecs):
+            with suppress(FatalError):  # A result of nearly the largest size goes without its stamp.
+                return write_fields({**fields, "stamp": msgspec.json.encode(stamp).decode()}, self._codecs, what)
         return write_fields(fields, self._codecs, what)
+
+
+@lru_cache(maxsize=_READER_CACHE_SIZE)
+def _passes_over_stamps(codecs: Codecs) -> bool:
+    """Whether a reader that does not know the field ignores it. A program's own codec may refuse it."""
+    try:
+        _reader_of(str, codecs).read(*codecs.write({"result": "a", "stamp": "b"}))
+    except (EncodeError, DecodeError):
+        return False
+    return True
 
 
 def write_fields(fields: dict[str, object], codecs: Codecs, what: str, verb: str = "return") -> EncodedResult:

@@ -11,6 +11,7 @@ import msgspec
 from acemq.core.codec import JsonCodec
 from acemq.errors import EncodeError
 from acemq.jobs import Cursor, JobFilter, JobRecord, Jobs, JobState, JobView, Place
+from acemq.jobs.step_failures import is_step_retrying
 from acemq.jobs.stores.rules import PAGE_LIMIT
 
 MAX_LOOKED_AT = 2_000
@@ -55,11 +56,14 @@ EVERY_JOB = JobQuery()
 
 
 def failed_attempts(job: JobRecord) -> int:
-    return job.attempt - (job.state is JobState.RUNNING)
+    """A step counts its own attempts, so its job knows only of the last one."""
+    return max(job.attempt - (job.state is JobState.RUNNING), int(is_step_retrying(job)))
 
 
 def is_retrying(job: JobRecord) -> bool:
-    """Whether a job waits for its next attempt after a failed one, or is in it."""
+    """Whether a job or its step waits for the next attempt after a failed one, or is in it."""
+    if is_step_retrying(job):
+        return True
     return not job.finished_at and failed_attempts(job) > 0 and job.view not in (JobView.SUSPENDED, JobView.BUSY)
 
 

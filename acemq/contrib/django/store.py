@@ -35,6 +35,7 @@ _OF_DATABASES = JobStoreCapabilities(
     debounce=True,
     signals=True,
     workflows=True,
+    repairs=True,
     groups=True,
 )
 

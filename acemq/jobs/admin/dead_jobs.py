@@ -14,6 +14,8 @@ from acemq.core.clock import Duration
 from acemq.errors import ConfigurationError
 from acemq.jobs.admin.queues import with_arguments
 from acemq.jobs.admin.readers import ALL, EXACT_COUNT, PAGE_SIZE, JobReader, check_filter, read_page
+from acemq.jobs.admin.step_repeats import StepRepeat, check_steps
+from acemq.jobs.admin.timeline import TimelineEntry
 from acemq.jobs.limits import (
     actor_of,
     check_id,
@@ -96,12 +98,38 @@ class DeadJobs:
         inspected: bool = False,
         delay: Duration | None = None,
         priority: int | None = None,
+        repeat_step: str | Sequence[str] | None = None,
     ) -> Acted:
         """Let a dead job run again, with all its attempts. It keeps its id and its history.
 
         A job whose work may be half done is skipped as `needs_inspection`. Check its effects, then pass `inspected`.
+
+        `repeat_step` names failed steps that are to run again although the workflow has gone on after them. Nothing is
+        undone, so look at `steps_after` first: one of those may be a refund.
         """
-        return await self.requeue_many([job_id], by=by, inspected=inspected, delay=delay, priority=priority)
+        if repeat_step is None:
+            return await self.requeue_many([job_id], by=by, inspected=inspected, delay=delay, priority=priority)
+        how = check_requeue(inspected, delay, priority, None)
+        actor = actor_of(by)
+        if (repeat := await self._plan_repeat(job_id, repeat_step)) is None:
+            return Acted(skipped={"gone": 1})
+        return await self._runtime.store.requeue([job_id], replace(how, repair=repeat.repair()), actor)
+
+    async def steps_after(self, job_id: str, step: str | Sequence[str]) -> list[TimelineEntry]:
+        """Return the steps and waits that have followed a failed step of a dead job, without their results.
+
+        Steps without a time are included, as they may have followed it. Raises `ConfigurationError` if the job is not
+        dead, or if `repeat_step` cannot name this step.
+        """
+        if (repeat := await self._plan_repeat(job_id, step)) is None:
+            raise ConfigurationError(f"there is no dead job {job_id!r}; give the whole id of one")
+        return repeat.later
+
+    async def _plan_repeat(self, job_id: str, steps: str | Sequence[str]) -> StepRepeat | None:
+        names = check_steps(steps)
+        if (job := await self.get(job_id)) is None:
+            return None
+        return StepRepeat(job, await self._runtime.store.steps(job_id), names, self._runtime)
 
     async def requeue_many(
         self,

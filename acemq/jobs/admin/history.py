@@ -29,7 +29,10 @@ def history_of(job: JobRecord, attempts: Sequence[AttemptRecord], audit: Sequenc
         whose = run.worker, run.attempt, run.fence
         if run.started_at is not None:
             events.append(JobEvent(run.started_at, "started", *whose))
-        events.append(JobEvent(run.ended_at, run.outcome, *whose, _joined(run.reason, run.text)))
+        if run.outcome == "snoozed" and run.reason is not None:  # The step counts its own attempts.
+            events.append(JobEvent(run.ended_at, "retried", run.worker, None, run.fence, _joined(run.reason, run.text)))
+        else:
+            events.append(JobEvent(run.ended_at, run.outcome, *whose, _joined(run.reason, run.text)))
     events += [JobEvent(act.at, act.action, act.by, detail=act.detail or "") for act in reversed(audit)]
     if job.state in (JobState.RUNNING, JobState.SUCCEEDED) and job.started_at is not None:
         whose = job.worker, job.attempt, job.fence

@@ -11,6 +11,7 @@ from acemq.core.clock import Duration, check_duration
 from acemq.errors import ConfigurationError, UnknownQueueError
 from acemq.jobs.admin.history import JobEvent, history_of
 from acemq.jobs.admin.steps import JobStep, last_progress, steps_of
+from acemq.jobs.admin.timeline import TimelineEntry, read_timeline
 from acemq.jobs.lag import Lag, lag_of
 from acemq.jobs.limits import (
     KEY_LIMIT,
@@ -114,6 +115,15 @@ class JobReader:
         if (job := await self._runtime.get(job_id)) is None:
             return []
         return steps_of(await self._runtime.store.steps(job_id), self._runtime.codecs, is_saga=is_saga(job))
+
+    async def timeline(self, job_id: str, *, revealed_by: str | Actor | None = None) -> list[TimelineEntry]:
+        """Return the steps, waits, signals and children of a job in their order. Empty: it has none, or is unknown.
+
+        If its task has `redact=`, results and the values of signals are `•••`, since they may repeat an argument.
+        `revealed_by` shows them, which the audit records.
+        """
+        job = await (self._runtime.get(job_id) if revealed_by is None else self.reveal(job_id, by=revealed_by))
+        return [] if job is None else await read_timeline(job, self._runtime)
 
     async def waits(self, job_id: str) -> list[JobWait]:
         """Return what a job waits for, the oldest wait first. Empty: it has no open wait, has ended, or is unknown."""

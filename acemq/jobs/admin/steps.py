@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from contextlib import suppress
 from datetime import datetime
 from typing import Any, Literal
 
@@ -12,7 +11,7 @@ import msgspec
 from acemq.core.codec import Codecs, Reader
 from acemq.errors import DecodeError
 from acemq.jobs.arguments import from_stored
-from acemq.jobs.notes import StepRetry, notes_of
+from acemq.jobs.notes import Stamp, StepRetry, notes_of
 from acemq.jobs.saga_log import BEGAN_STEP, log_of
 from acemq.jobs.stores.signals import PREFIX, Entries
 from acemq.jobs.values import EncodedResult, Progress
@@ -37,6 +36,22 @@ class JobStep(msgspec.Struct, frozen=True):
 
 class _Result(msgspec.Struct):
     result: Any = None
+    stamp: str = ""
+
+
+class RecordReader:
+    """Decodes records into JSON types, as the reader may lack the program's classes."""
+
+    def __init__(self, codecs: Codecs) -> None:
+        self._reader: Reader[_Result] = Reader(codecs, _Result)
+
+    def read(self, entry: EncodedResult) -> tuple[Any, Stamp | None]:
+        """Return the value and its stamp. Both are `None` if the codec cannot read the record."""
+        try:
+            record = self._reader.read(*from_stored(entry.payload, entry.content_type))
+        except DecodeError:
+            return None, None
+        return record.result, msgspec.json.decode(record.stamp, type=Stamp) if record.stamp else None
 
 
 def steps_of(entries: Entries, codecs: Codecs, *, is_saga: bool) -> list[JobStep]:
@@ -55,9 +70,9 @@ def steps_of(entries: Entries, codecs: Codecs, *, is_saga: bool) -> list[JobStep
             entry = results.pop(each.name)
             if each.state == "done":
                 results[each.step] = entry
-    reader: Reader[_Result] = Reader(codecs, _Result)
-    steps |= {name: JobStep(name, "done", _plain(entry, reader)) for name, entry in results.items()}
-    return [steps[name] for name in sorted(steps, key=_with_padded_numbers)]
+    reader = RecordReader(codecs)
+    steps |= {name: JobStep(name, "done", reader.read(entry)[0]) for name, entry in results.items()}
+    return [steps[name] for name in sorted(steps, key=with_padded_numbers)]
 
 
 def last_progress(entries: Entries) -> Progress | None:
@@ -65,11 +80,5 @@ def last_progress(entries: Entries) -> Progress | None:
     return msgspec.json.decode(notes[-1].data.payload, type=Progress) if notes else None
 
 
-def _plain(entry: EncodedResult, reader: Reader[_Result]) -> object:
-    with suppress(DecodeError):
-        return reader.read(*from_stored(entry.payload, entry.content_type)).result
-    return None
-
-
-def _with_padded_numbers(name: str) -> str:
+def with_padded_numbers(name: str) -> str:
     return re.sub(r"[0-9]+", lambda number: number[0].zfill(20), name)

@@ -78,6 +78,8 @@ class StoredWait(msgspec.Struct, frozen=True, omit_defaults=True):
     """The number of jobs for which it waits."""
     version: int = 0
     """The version of the task that has begun the wait. Older releases of acemq store none."""
+    position: int | None = None
+    """The number of entries that the job had before, as in a `Stamp`."""
 
     @classmethod
     def of(cls, entry: EncodedResult) -> StoredWait:

@@ -81,6 +81,7 @@ class RunEnd(msgspec.Struct, frozen=True, gc=False):
     """The text in the run's `AttemptRecord`, if it has no failure."""
     replaces: int | None = None
     """The fencing token of an `AttemptRecord` that is to be deleted."""
+    clears_failure: bool = False
 
     @property
     def is_counted(self) -> bool:
@@ -95,12 +96,14 @@ class RunEnd(msgspec.Struct, frozen=True, gc=False):
     def in_series(self) -> SeriesOutcome:
         if self.outcome == "lost":
             return "dead" if self.delay is None else "retried"
+        if self.outcome == "snoozed" and self.failure is not None:
+            return "retried"
         return self.outcome
 
 
 def after_run(job: RunFacts, outcome: Retry | Snooze | GiveBack | Bury) -> RunEnd:
     """Decide whether a job runs again after the outcome that its worker has reported."""
-    failure = outcome.failure if isinstance(outcome, Retry) else None
+    failure = outcome.failure if isinstance(outcome, Retry | Snooze) else None
     match outcome:
         case Bury():
             return RunEnd("dead", outcome.reason, outcome.failure, abandoned=outcome.abandoned)
@@ -114,7 +117,16 @@ def after_run(job: RunFacts, outcome: Retry | Snooze | GiveBack | Bury) -> RunEn
             return RunEnd("retried", outcome.reason, failure, outcome.delay, JobView.RETRYING)
         case Snooze():
             view = JobView.SUSPENDED if outcome.suspends else JobView.BUSY
-            return RunEnd("snoozed", delay=outcome.delay, view=view, note=outcome.note, replaces=outcome.replaces)
+            return RunEnd(
+                "snoozed",
+                outcome.reason,
+                failure,
+                outcome.delay,
+                view,
+                note=outcome.note,
+                replaces=outcome.replaces,
+                clears_failure=outcome.clears_failure,
+            )
         case GiveBack() if job.interruptions >= outcome.most:
             return RunEnd("dead", DeadReason.INTERRUPTED)
         case _:

@@ -192,6 +192,8 @@ class JobStoreCapabilities(msgspec.Struct, frozen=True, kw_only=True):
     """The store has `signal`, and follows all fields of `Snooze`."""
     workflows: bool = False
     """The store has `signals`, and follows `WorkflowStore`."""
+    repairs: bool = False
+    """`requeue` follows `Requeue.repair`."""
     groups: bool = False
     """The groups of a queue take turns in `fetch`. The store has `cap_groups` and `groups`."""
     max_active: int | None = None

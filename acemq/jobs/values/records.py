@@ -244,6 +244,18 @@ class JobEdit(msgspec.Struct, frozen=True, kw_only=True):
     note: str = ""
 
 
+class JobRepair(msgspec.Struct, frozen=True, kw_only=True):
+    """An entry that a dead job gets among its recorded steps, together with its requeue."""
+
+    fence: int
+    """A job that has run since it had this fencing token is skipped as `gone`."""
+    name: str
+    payload: str
+    content_type: str
+    detail: str
+    """The detail of the audit record."""
+
+
 class Requeue(msgspec.Struct, frozen=True, kw_only=True):
     """The options with which dead jobs are requeued."""
 
@@ -253,6 +265,8 @@ class Requeue(msgspec.Struct, frozen=True, kw_only=True):
     priority: int | None = None
     per_second: float | None = None
     """Spreads their due times."""
+    repair: JobRepair | None = None
+    """It is given only with a single job, and only to a store with the capability `repairs`."""
 
 
 class Acted(msgspec.Struct, frozen=True, kw_only=True):

@@ -261,6 +261,13 @@ class Snooze(msgspec.Struct, frozen=True, kw_only=True):
     """Names of steps. If the job has one of them, it is due at once: its signal has come during the run."""
     replaces: int | None = None
     """The fencing token of an earlier run. The store deletes its `AttemptRecord`, which this run only repeats."""
+    failure: FailureText | None = None
+    """A step has failed, and waits for its own retry. The store keeps this in place of `note`, and as the job's last
+    error. Its series counts the run as `retried`."""
+    reason: DeadReason | None = None
+    """The kind of that failure."""
+    clears_failure: bool = False
+    """No step waits for a retry any more, so the store forgets the job's last error."""
 
 
 class Bury(msgspec.Struct, frozen=True, kw_only=True):

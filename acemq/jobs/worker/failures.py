@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import math
+import shlex
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import timedelta
@@ -302,13 +303,15 @@ def describe(task: Task[..., object], reason: str, error: BaseException | str | 
 
 
 def with_failed_steps(death: Bury, steps: Sequence[str]) -> Bury:
-    """Add to the error of a dead workflow what a requeue cannot repair."""
+    """Add to the error of a dead workflow what a plain requeue cannot repair."""
     if death.failure is None:
         return death
+    own = cut(death.failure.text, ERROR_LIMIT // 2)
     others = f" and {len(steps) - 1} more" if len(steps) > 1 else ""
     text = (
-        f"{death.failure.text}; a requeue does not repeat the failed step {steps[0]!r}{others}, as the code has "
-        "gone on since. If that work is still needed, enqueue a new job for it, and check the step's own retry="
+        f"{own}; a requeue does not repeat the failed step {steps[0]!r}{others}, as the code has "
+        f"gone on since. If that work is still needed, requeue with --repeat-step {shlex.quote(steps[0])}, "
+        f"or in Python with repeat_step={steps[0]!r}"
     )
     return replace(death, failure=replace(death.failure, text=cut(text, ERROR_LIMIT)))
 

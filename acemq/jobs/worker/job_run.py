@@ -14,6 +14,8 @@ from functools import partial
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, cast
 
+from msgspec.structs import replace
+
 from acemq import _guards
 from acemq._guards import STARTED_WORK, StartedWork
 from acemq._util.aio import shield_from_anyio, shielded, start_eagerly
@@ -26,6 +28,7 @@ from acemq.core.time_limit import OUTSIDE_TIME_LIMIT
 from acemq.errors import FatalError, LeaseLostError, StoreError
 from acemq.jobs.context import CURRENT_JOB, CancelReason, JobContext
 from acemq.jobs.signals import describe_unread
+from acemq.jobs.step_failures import in_step
 from acemq.jobs.store_calls import try_again
 from acemq.jobs.task import Task
 from acemq.jobs.values import (
@@ -114,6 +117,8 @@ class JobRun:
     given_up: tuple[GivenUp, ...] = ()
     failed_steps: Sequence[str] = ()
     """The steps whose failures are final, if the handler has raised an error."""
+    raised_in: str | None = None
+    """The step whose error has ended the handler."""
     taken_signals: set[str] | None = None
     """The entries of the signals that the job has read, if it has waits."""
     first_entries: dict[str, EncodedResult] | None = None
@@ -299,6 +304,10 @@ class JobRun:
         outcome = decide(self.job.job, result, self.task, self.attempt, self.cancelled)
         if isinstance(outcome, Retry) and any(each.is_in(result) for each in self.given_up):
             outcome = Bury(job=outcome.job, reason=outcome.reason, failure=outcome.failure)
+        # A final failure has a note in the timeline already.
+        is_unrecorded = self.raised_in not in self.failed_steps
+        if self.raised_in and is_unrecorded and isinstance(outcome, Retry | Bury) and outcome.failure:
+            outcome = replace(outcome, failure=in_step(outcome.failure, self.raised_in))
         if self.failed_steps and isinstance(outcome, Bury):
             return with_failed_steps(outcome, self.failed_steps)
         return outcome

@@ -90,13 +90,15 @@ class JobReporter:
     def _measure(self, run: JobRun, outcome: JobOutcome) -> None:
         if isinstance(outcome, Succeed) and outcome.duplicate_of:
             word = "duplicate"
+        elif isinstance(outcome, Snooze) and outcome.failure is not None:
+            word = "retried"
         else:
             word = _OUTCOMES[type(outcome)]
         if self._telemetry.metering and run.has_begun:
             self._telemetry.ended(run.job.queue, run.job.task, word, run.ended_at - run.began_at)
         if run.claim is not None:
             self._count("idempotency", task=run.job.task, answer=run.claim.answer)
-        self._end_span(run, word, has_failed=isinstance(outcome, Retry | Bury))
+        self._end_span(run, word, has_failed=word == "retried" or isinstance(outcome, Bury))
 
     def awaits_build(self, run: JobRun, cause: FailureText, time_left: timedelta | None) -> None:
         limit = "" if time_left is None else f", for {time_left.total_seconds():.0f} s at most"

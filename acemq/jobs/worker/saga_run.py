@@ -272,7 +272,7 @@ class SagaJobRun:
         # A step that has reached a wait has repeated all that came before it. A snooze or a retry has not.
         has_repeated = wait.suspends and not self._workflow.waits.has_step_to_retry
         if is_in_doubt := is_in_doubt and not has_repeated:
-            wait = replace(wait, note=_about(step.name, f"{_UNKNOWN}it has put the job off"))
+            wait = _within(replace(wait, note="it has put the job off"), step.name, _UNKNOWN)
         if not (why := self._why_stop(deadline, await self._was_cancelled())):
             left = wait.delay if deadline is None else max(deadline - self._clock.now(), timedelta())
             return replace(wait, delay=min(wait.delay, left))
@@ -440,7 +440,7 @@ class SagaJobRun:
             return error
         await self._finish_running_steps(ends_at)
         if (wait := workflow.turns.take_snooze()) is not None:
-            return replace(wait, note=cut(_about(name, wait.note), ERROR_LIMIT))
+            return _within(wait, name)
         if not isinstance(result, Ack) or result.verdict is Verdict.ACCEPT:
             await workflow.check_records_are_known()
             return (None if isinstance(result, Ack) else result,)
@@ -499,6 +499,14 @@ class _Copies(Mapping[str, object]):
 def _about(step: str, text: str = "") -> str:
     """Return the text of a run that has ended within a step. The next run reads from it where it stands."""
     return f"{IN_STEP}{step!r} {text}"
+
+
+def _within(wait: Snooze, step: str, state: str = "") -> Snooze:
+    """Name the step in the note, and in the failure that a store may keep in its place."""
+    failure = wait.failure
+    if failure is not None:
+        failure = _with_text(failure, _about(step, state or "waits after: ") + failure.text)
+    return replace(wait, note=cut(_about(step, state + wait.note), ERROR_LIMIT), failure=failure)
 
 
 def _doubt_after(run: AttemptRecord | None, step: StepDefinition) -> tuple[bool, bool]:

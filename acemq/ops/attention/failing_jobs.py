@@ -87,7 +87,7 @@ async def failing_entries(
     errors: dict[Route, str] = {}
     queues = {each.match.queue for each in _mostly_failing(judged)}
     for route in (route for route in last if route[0] in queues):
-        runs = [run for run in await store.attempts(last[route].id) if run.counted]
+        runs = [run for run in await store.attempts(last[route].id) if run.counted or run.reason]
         error_type, text = (runs[-1].error_type, runs[-1].text) if runs else (None, None)
         errors[route] = error_line(error_type, text) or "its worker was lost"
         if (route[1], None) in listed or (route[1], error_type or "") in listed:

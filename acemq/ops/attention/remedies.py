@@ -115,7 +115,7 @@ async def for_job(jobs: Jobs, job: JobRecord) -> list[Remedy]:
     if is_stalled(runs) or BuildWait.after(runs):
         advice = "Deploy a build that fits this job, or roll back. It then goes on by itself."
     elif is_retrying(job):
-        errors = (error_line(run.error_type, run.text) for run in reversed(runs) if run.counted)
+        errors = (error_line(run.error_type, run.text) for run in reversed(runs) if run.counted or run.reason)
         cause = quoted(next(errors, "") or "its worker was lost")
         advice = f"Repair the task or what it calls. The job is tried again by itself, after: {cause}"
     else:

@@ -34,6 +34,7 @@ from acemq.jobs.values import (
     BreakerState,
     CancelResult,
     DeadReason,
+    EncodedResult,
     JobEdit,
     JobRecord,
     JobState,
@@ -203,6 +204,8 @@ class Controls:
         affected: list[str] = []
         data.check_room(sum(1 for job_id in set(ids) if job_id in data.dead))
         rows = [data.dead[job_id] for job_id in dict.fromkeys(ids) if job_id in data.dead]
+        if how.repair is not None:
+            rows = [row for row in rows if row.fence == how.repair.fence]
         skipped["gone"] = len(ids) - len(rows)
         # Each job comes after its dependencies.
         rows.sort(key=lambda row: (row.created_at, row.id) if row.after else ())
@@ -218,11 +221,15 @@ class Controls:
                     later = len(affected) / how.per_second if how.per_second else 0
                     self._requeue(row, how, now, now + how.delay + timedelta(seconds=later), actor)
                     affected.append(row.id)
-        return audited(partial(self._write_audit, actor, "requeue", now=now), Place.DEAD, ids, affected, skipped)
+        write = partial(self._write_audit, actor, "requeue", now=now, detail=how.repair.detail if how.repair else "")
+        return audited(write, Place.DEAD, ids, affected, skipped)
 
     def _requeue(self, row: JobRow, how: Requeue, now: datetime, due: datetime, actor: Actor) -> None:
         data = self._data
         del data.dead[row.id]
+        if (repair := how.repair) is not None:
+            entry = EncodedResult(repair.payload, repair.content_type)
+            row.recorded_steps = {repair.name: entry} | (row.recorded_steps or {})
         row.attempt = row.interruptions = 0
         row.due_at = row.eligible_since = due
         row.waiting = JobView.DELAYED if due > now else None

@@ -143,7 +143,7 @@ class JobData:
             assert end.reason is not None
             self.bury(row, end.reason, now, failure, abandoned=end.abandoned)
             return
-        if end.reason is not None:
+        if end.reason is not None or end.clears_failure:
             self.note_failure(row, end.reason, failure)
         row.attempt -= not end.is_counted
         row.interruptions += end.is_interruption
@@ -192,7 +192,7 @@ class JobData:
         self.order.ended(row, now)
         self._drop_oldest(self.dead, self._max_dead)
 
-    def note_failure(self, row: JobRow, reason: DeadReason, failure: FailureText | None) -> None:
+    def note_failure(self, row: JobRow, reason: DeadReason | None, failure: FailureText | None) -> None:
         row.reason = reason
         row.error_type = None if failure is None else storable(failure.error_type)
         row.last_error = None if failure is None else storable(failure.text)

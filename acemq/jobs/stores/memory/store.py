@@ -43,6 +43,7 @@ class MemoryJobStore(MemorySchedules, WorkerOperations, MemoryReading, MemorySig
             debounce=True,
             signals=True,
             workflows=True,
+            repairs=True,
             groups=True,
             max_active=max_active,
         )

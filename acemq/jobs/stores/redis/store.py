@@ -105,6 +105,7 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
             debounce=True,
             signals=True,
             workflows=True,
+            repairs=True,
             groups=True,
             max_active=max_active,
         )

@@ -56,13 +56,15 @@ def edit_dead(tx: JobTransaction, edit: JobEdit, actor: Actor) -> JobRecord:
 
 def requeue(tx: JobTransaction, ids: Sequence[str], how: Requeue, actor: Actor) -> Acted:
     d = tx.tables.dead
-    names = ("id", "queue", "task", "node", "rank_key", "reason", "abandoned", "retry_after_crash", "headers")
+    names = ("id", "fence", "queue", "task", "node", "rank_key", "reason", "abandoned", "retry_after_crash", "headers")
     columns = [
         d.c[name] for name in (*names, "dedupe_key", "dedupe_until", "created_at", "lock_key", "after_end", "awaited")
     ]
     rows: dict[str, Row] = {}
     for chunk in chunks(sorted_ids(ids)):
         rows |= {row["id"]: row for row in tx.lock(sa.select(*columns).where(tx.by_id(d, chunk)).order_by(d.c.id))}
+    if (repair := how.repair) is not None:
+        rows = {job_id: row for job_id, row in rows.items() if row["fence"] == repair.fence}
     found = [rows[job_id] for job_id in dict.fromkeys(ids) if job_id in rows]
     # Dependencies come first.
     found.sort(key=lambda row: () if row["after_end"] is None else (row["created_at"], row["id"]))
@@ -73,8 +75,12 @@ def requeue(tx: JobTransaction, ids: Sequence[str], how: Requeue, actor: Actor) 
     free_keys(tx, list({row["id"] for row in hopeful}.difference(affected)))
     waits.renew_waits(tx, {job_id: dependencies[job_id] for job_id in affected})
     _requeue(tx, chosen, how, actor)
+    if repair is not None:
+        entry = {"name": repair.name, "payload": repair.payload, "content_type": repair.content_type}
+        tx.insert_missing(tx.tables.steps, [{"job_id": job_id, **entry} for job_id in affected])
     skipped["gone"] = len(ids) - len(rows)
-    return audited(partial(write_audit, tx, actor, "requeue"), Place.DEAD, ids, affected, skipped)
+    write = partial(write_audit, tx, actor, "requeue", detail=repair.detail if repair else "")
+    return audited(write, Place.DEAD, ids, affected, skipped)
 
 
 def _choose(

@@ -94,16 +94,16 @@ class Ends:
             assert end.reason is not None
             self.bury(row, end.reason, failure, abandoned=end.abandoned)
             return
-        self.pend(
-            row,
-            due,
-            _WAITING_OF[end.view],
-            attempt=row["attempt"] - (not end.is_counted),
-            interruptions=row["interruptions"] + end.is_interruption,
-            eligible_since=due if end.view is JobView.SUSPENDED else None,
-            last_reason=end.reason and str(end.reason),
-            last_error=failure and storable(failure.text),
-        )
+        changes: Values = {
+            "attempt": row["attempt"] - (not end.is_counted),
+            "interruptions": row["interruptions"] + end.is_interruption,
+        }
+        if end.view is JobView.SUSPENDED:
+            changes["eligible_since"] = due
+        if failure is not None or end.clears_failure:  # Otherwise the last failure stays.
+            changes["last_reason"] = end.reason and str(end.reason)
+            changes["last_error"] = failure and storable(failure.text)
+        self.pend(row, due, _WAITING_OF[end.view], **changes)
 
     def archive(self, row: Row, outcome: Literal["succeeded", "duplicate"], note: str | None) -> None:
         self._archived[outcome, note].append(row)
@@ -139,8 +139,7 @@ class Ends:
         self._tx.wakes.add(row["queue"])
         same = {"id": row["id"], "attempt": row["attempt"], "interruptions": row["interruptions"]}
         nothing = dict.fromkeys(("worker", "fetch_id", "lease_until", "started_at"))
-        given = {name: value for name, value in changes.items() if value is not None}  # the last failure stays
-        values = {**same, **nothing, "state": PENDING, "due_at": due, "waiting": waiting, **given}
+        values = {**same, **nothing, "state": PENDING, "due_at": due, "waiting": waiting, **changes}
         self._pending[tuple(values)].append(values)
 
     def write(self) -> None:

@@ -149,6 +149,7 @@ class DbJobStore(SqlOperatorCalls[Runner]):
             debounce=True,
             signals=True,
             workflows=True,
+            repairs=True,
             groups=True,
         )
 

@@ -12,10 +12,12 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq.errors import FatalError
+from acemq.jobs.child_records import enqueued_by
 from acemq.jobs.enqueueing import IDS_OF_STEP
+from acemq.jobs.ids import digest
 from acemq.jobs.stores.signals import ENQUEUED, as_entry
 from acemq.jobs.values import NewJob
-from acemq.jobs.worker.workflow.earlier_calls import EarlierCalls, EnqueuedCall, digest
+from acemq.jobs.worker.workflow.earlier_calls import EarlierCalls, EnqueuedCall
 from acemq.jobs.worker.workflow.journal import Journal
 
 if TYPE_CHECKING:
@@ -73,7 +75,7 @@ class ChildIds:
             return jobs
         if asyncio.get_running_loop() is not loop:
             return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(self._with_ids(jobs), loop))
-        prefix = f"{ENQUEUED}{digest(self._step)} "
+        prefix = enqueued_by(self._step)
         if self._earlier is None:
             found = (entry for name, entry in self._journal.entries.items() if name.startswith(prefix))
             calls = (call for entry in found for call in msgspec.json.decode(entry.payload, type=list[EnqueuedCall]))

@@ -17,9 +17,10 @@ from acemq.errors import (
     StoreFullError,
     UnreadableResultError,
 )
+from acemq.jobs.child_records import CHILD_RESULT
 from acemq.jobs.deaths import error_line
 from acemq.jobs.enqueueing import Enqueuer, JobHandle
-from acemq.jobs.ids import derived_job_id
+from acemq.jobs.ids import derived_job_id, digest
 from acemq.jobs.limits import JOB_RETRY, TIMEOUT
 from acemq.jobs.notes import WaitEnd
 from acemq.jobs.results import ResultCodec
@@ -27,7 +28,6 @@ from acemq.jobs.stores import JobStateReader, JobStore, SignalReceiver
 from acemq.jobs.stores.signals import PREFIX, WAKE_TASK, as_entry, receipt_of, signal_entry, signals_for
 from acemq.jobs.task import Task, TaskOptions
 from acemq.jobs.values import EncodedResult, JobRecord, JobState, Signal
-from acemq.jobs.worker.workflow.earlier_calls import digest
 from acemq.jobs.worker.workflow.journal import Journal
 
 if TYPE_CHECKING:
@@ -37,7 +37,6 @@ if TYPE_CHECKING:
 LONGEST_INTERVAL = timedelta(hours=12)
 """How often a waiting job collects the ends so far. The retention must not delete an early child before that."""
 _SHORTEST_INTERVAL = timedelta(seconds=5)
-_RESULT = f"{PREFIX}result "
 _NO_RESULT = EncodedResult("", "none")
 
 
@@ -59,7 +58,9 @@ class AwaitedJobs:
         return None if task is None else task.defaults.keep_result
 
     def _left(self) -> list[str]:
-        return list(dict.fromkeys(each.id for each in self._handles if _RESULT + each.id not in self._journal.entries))
+        return list(
+            dict.fromkeys(each.id for each in self._handles if CHILD_RESULT + each.id not in self._journal.entries)
+        )
 
     @property
     def ended_at(self) -> datetime | None:
@@ -97,18 +98,18 @@ class AwaitedJobs:
     async def _copy_results(self, ids: Sequence[str]) -> None:
         if ids:
             kept = await self._journal.ask(lambda store: store.results(ids))
-            await self._journal.write_all({_RESULT + job_id: each.value for job_id, each in kept.items()})
+            await self._journal.write_all({CHILD_RESULT + job_id: each.value for job_id, each in kept.items()})
 
     async def _record_successes(self, jobs: Sequence[JobRecord], now: datetime) -> None:
         await self._copy_results([job.id for job in jobs])  # They may have ended since the first read.
-        without = [job for job in jobs if _RESULT + job.id not in self._journal.entries]
+        without = [job for job in jobs if CHILD_RESULT + job.id not in self._journal.entries]
         for job in without:
             if (keep := self._keep_of(job.task)) and job.finished_at and job.finished_at + keep <= now:
                 raise UnreadableResultError(
                     f"wait {self._wait!r}: the result of job {job.id} is no longer kept; "
                     f"give task {job.task!r} a longer keep_result="
                 )
-        await self._journal.write_all({_RESULT + job.id: _NO_RESULT for job in without})
+        await self._journal.write_all({CHILD_RESULT + job.id: _NO_RESULT for job in without})
 
     async def ask_for_wake(self) -> str:
         """Store the job that will wake this one, unless it exists. Returns the name of its signal."""
@@ -134,7 +135,7 @@ class AwaitedJobs:
         return [self._result_of(handle) for handle in self._handles]
 
     def _result_of(self, handle: JobHandle) -> object:
-        if (entry := self._journal.entries[_RESULT + handle.id]) == _NO_RESULT:
+        if (entry := self._journal.entries[CHILD_RESULT + handle.id]) == _NO_RESULT:
             return None
         task = self._worker.runtime.tasks.get(handle.task)
         codec = (task and task.result_codec) or ResultCodec(Any, self._worker.runtime.codecs)

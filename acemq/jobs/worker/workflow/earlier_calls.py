@@ -12,7 +12,6 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import is_dataclass
 from functools import partial
-from hashlib import blake2b
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 import msgspec
@@ -21,6 +20,7 @@ from acemq.errors import DecodeError, EncodeError
 from acemq.jobs.arguments import is_default, read_untyped
 from acemq.jobs.builds import version_of
 from acemq.jobs.headers import is_reserved
+from acemq.jobs.ids import digest
 from acemq.jobs.task import Task
 from acemq.jobs.values import JobRecord, NewJob
 from acemq.jobs.worker.workflow.journal import Journal
@@ -244,7 +244,3 @@ def _has_default(value: object, field: str) -> bool:
     """A dataclass that was decoded without a field is also encoded without it, so such a field must not count."""
     kind = type(value)
     return is_dataclass(kind) and hasattr(kind, field) and is_default(getattr(value, field), getattr(kind, field))
-
-
-def digest(*parts: object, size: int = 12) -> str:
-    return blake2b(msgspec.json.encode(parts, enc_hook=repr), digest_size=size).hexdigest()

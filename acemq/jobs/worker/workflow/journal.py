@@ -15,7 +15,7 @@ import msgspec
 
 from acemq.core.clock import Timer, sleep
 from acemq.errors import JobStoppedError, LeaseLostError, StoreUnavailableError
-from acemq.jobs.notes import Note, NoteKind, notes_of
+from acemq.jobs.notes import Note, NoteKind, Stamp, notes_of
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.signals import FINAL, NOTES, Entries, as_entry, is_progress
 from acemq.jobs.values import MAX_RESULT_BYTES, AttemptRecord, EncodedResult
@@ -29,7 +29,9 @@ log = logging.getLogger("acemq")
 T = TypeVar("T")
 
 MAX_WRITES_AT_ONCE = 100
+MAX_CHILDREN_IN_STAMP = 100
 _RETRY_SECONDS = 1.0
+_KINDS_IN_TIMELINE = ("failed", "cancelled", "retry")
 _KINDS_OF_PATH = ("called", "seen", "failed", "cancelled", "timers")
 _NO_DATA = EncodedResult("", "")
 
@@ -40,6 +42,7 @@ class _Details(TypedDict, total=False):
     seconds: int
     entry: str
     follows_timeout: bool
+    shows_text: bool
 
 
 class Journal:
@@ -114,6 +117,13 @@ class Journal:
         notes = self._notes.get(name, ())
         return any(note.kind == "excused" and note.saga_step == self.saga_step for note in notes[-1:])
 
+    def is_excused_by_repair(self, name: str) -> bool:
+        return any(note.is_repair for note in self.notes(name, "excused"))
+
+    @property
+    def has_step_retries(self) -> bool:
+        return any(note.kind == "retry" for notes in self._notes.values() for note in notes)
+
     def failed_steps(self) -> list[str]:
         """Return the names of the steps that have a recorded failure and no result."""
         return [name for name in self._notes if name not in self.entries and self.notes(name, "failed")]
@@ -131,6 +141,10 @@ class Journal:
         return await self.ask(lambda store: store.now())
 
     # Writing
+
+    def stamp(self, children: Sequence[str] = ()) -> Stamp:
+        """Return the stamp for a record that is made now. Any thread may call this."""
+        return Stamp(self._worker.clock.now(), len(self.entries), tuple(children[:MAX_CHILDREN_IN_STAMP]))
 
     async def write(self, name: str, entry: EncodedResult) -> None:
         if not await self.ask(lambda store: store.record_step(self.job, name, entry)):
@@ -164,7 +178,10 @@ class Journal:
     def note(self, kind: NoteKind, name: str, data: EncodedResult = _NO_DATA, **details: Unpack[_Details]) -> Note:
         self._last_number += 1
         version = self._run.task.defaults.version
-        note = Note(self._last_number, kind, name, data, saga_step=self.saga_step, version=version, **details)
+        stamp = self.stamp() if kind in _KINDS_IN_TIMELINE else None
+        note = Note(
+            self._last_number, kind, name, data, saga_step=self.saga_step, version=version, stamp=stamp, **details
+        )
         self._notes[name].append(note)
         self._new_notes.append(note)
         return note

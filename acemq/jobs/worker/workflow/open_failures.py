@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from acemq.core.reasons import flatten_errors
-from acemq.jobs.notes import Note
+from acemq.jobs.notes import Note, plan_repetition
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.replay import WorkflowCall
 
@@ -28,7 +28,7 @@ class StepFailure(NamedTuple):
     """The number of the newest branch at that time."""
 
     def is_visible_to(self, later: WorkflowCall) -> bool:
-        if _stems_from(later.handled, self.error):
+        if stems_from(later.handled, self.error):
             return True
         if later.branch is None or self.call.branch is None:
             return not later.is_from_pool
@@ -37,7 +37,7 @@ class StepFailure(NamedTuple):
 
     def has_ended_its_branch(self, escaped: BaseException) -> bool:
         if (branch := self.call.branch) is None or not branch.task.done():
-            return self.call.is_from_pool or _stems_from(escaped, self.error)
+            return self.call.is_from_pool or stems_from(escaped, self.error)
         return branch.task.cancelled() or branch.task.exception() is not None
 
 
@@ -73,14 +73,10 @@ class OpenFailures:
         uncaught = {each.note for each in self._failures if each.has_ended_its_branch(escaped)}
         if not (stored := [note for note in notes if note in uncaught]):
             return
-        # A later call may have waited for the end of such a step, as behind a semaphore.
-        for name in sorted({note.name for note in notes if note.number > stored[0].number and note.kind != "timers"}):
+        excused, withdrawn = plan_repetition(notes, stored)
+        for name in sorted(excused):
             self._journal.note("excused", name)
-        # The timeouts that have passed beside those steps must not end their next attempts.
-        calls = {(note.name, note.visit) for note in stored}
-        began = next(note.number for note in notes if (note.name, note.visit) in calls)
-        timers = [note for note in notes if note.kind == "timers" and note.number > began]
-        for note in (*timers, *stored):
+        for note in withdrawn:
             self._journal.withdraw(note)
         await self._journal.flush()
 
@@ -95,7 +91,7 @@ def _under_way(failed: WorkflowCall, error: BaseException, later: WorkflowCall) 
     """An error is under way while a block handles it, or while another task or thread holds it."""
     branches = list(later.branch.lineage()) if later.branch else []
     for handled in (later.handled, *(each.handled for each in branches)):
-        if _stems_from(handled, error):
+        if stems_from(handled, error):
             return handled
     if (task := failed.task) is None:
         return error if failed.is_from_pool else None
@@ -104,7 +100,7 @@ def _under_way(failed: WorkflowCall, error: BaseException, later: WorkflowCall) 
     return None if task in (later.task, *(each.task for each in branches)) else error
 
 
-def _stems_from(error: BaseException | None, origin: BaseException) -> bool:
+def stems_from(error: BaseException | None, origin: BaseException) -> bool:
     """Whether an error is the other one, wraps it, or has it in its group."""
     errors = () if error is None else (error, *flatten_errors(error))
     return any(origin is link for each in errors for link in (each, each.__cause__, each.__context__))

@@ -6,6 +6,7 @@ import asyncio
 import copy
 import inspect
 import logging
+from collections import deque
 from collections.abc import Callable, Generator
 from concurrent.futures import Future
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
@@ -26,7 +27,9 @@ from acemq.core.reasons import is_unanswered
 from acemq.core.retry import RetryPolicy
 from acemq.errors import AcemqError, FatalError, HandlerTypeError, JobError, JobStoppedError, UnreadableResultError
 from acemq.jobs.context import WaitRequest
+from acemq.jobs.limits import cut
 from acemq.jobs.notes import Note, StepRetry
+from acemq.jobs.step_failures import as_retried
 from acemq.jobs.stores.signals import StoredWait, as_entry
 from acemq.jobs.values import Retry
 from acemq.jobs.worker.context import WorkerContext
@@ -35,7 +38,7 @@ from acemq.jobs.worker.workflow.branches import Suspended
 from acemq.jobs.worker.workflow.child_ids import ChildIds
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.names import Names
-from acemq.jobs.worker.workflow.open_failures import StepFailure, errors_under_way
+from acemq.jobs.worker.workflow.open_failures import StepFailure, errors_under_way, stems_from
 from acemq.jobs.worker.workflow.replay import WorkflowCall
 from acemq.jobs.worker.workflow.step_codec import StepCodec
 from acemq.jobs.worker.workflow.step_errors import ErrorCodec
@@ -49,6 +52,9 @@ log = logging.getLogger("acemq")
 
 MAX_EQUAL_RETRY_NOTES = 20
 """Each run reads all notes, so endless retries get only so many once their pause has stopped growing."""
+MAX_RETRY_TEXT_CHARACTERS = 200
+MAX_KEPT_ERRORS = 16
+"""An error keeps the variables of its step in memory."""
 RUNNING_STEP: ContextVar[Step | None] = ContextVar("acemq_running_step", default=None)
 
 
@@ -81,6 +87,7 @@ class Step(WorkflowCall, GuardedStep):
     """The failures of those steps that are not final yet."""
     failed_at: datetime | None = None
     """The time of its last failure in this run, if it is to run again."""
+    planned_retry: Retry | None = None
     is_running: bool = False
     was_cut_short: bool = False
     """The cancellation of the run has ended it without a result."""
@@ -103,6 +110,8 @@ class Steps:
         self.guards: _guards.StepGuards | None = None
         if run.task.arguments.dependencies is not None:
             self.guards = _guards.StepGuards(run, self, journal.entries, worker)
+        self.errors: deque[tuple[str, BaseException]] = deque(maxlen=MAX_KEPT_ERRORS)
+        """The latest errors that have left a step in this run, each with the name of that step."""
         self._next_return: asyncio.Future[None] | None = None
         self._threads: set[asyncio.Future[object]] = set()
         self._waits: set[asyncio.Future[None]] = set()
@@ -223,7 +232,7 @@ class Steps:
             return
         if retries := await self._retries_of(step):
             pause = StoredWait(retries[-1].failed_at, await self._next_attempt(step, retries[-1]))
-            wait = Wait(WaitRequest(step.name), "", pause)
+            wait = Wait(WaitRequest(step.name), "", pause, retry=step.planned_retry)
             if step.failed_at is not None and self.guards and self._run.dependencies:
                 wait.needs_rollback = True
                 wait.needs_new_run = self.guards.may_have_left_work(step)
@@ -244,7 +253,8 @@ class Steps:
         try:
             with self.enqueueing_once(step.name), self.guards.watching(step) if self.guards else nullcontext():
                 yield
-        except BaseException:
+        except BaseException as error:
+            self.errors.append((step.name, error))
             step.was_cut_short = self._run.cancelled is not None and step.name not in self._journal.entries
             raise
         finally:
@@ -327,6 +337,10 @@ class Steps:
 
     # Failures
 
+    def origin_of(self, escaped: BaseException) -> str | None:
+        """Return the name of the step whose error has ended the handler."""
+        return next((name for name, error in self.errors.copy() if stems_from(escaped, error)), None)
+
     def _add_failure(self, step: Step, error: BaseException) -> None:
         if step.outer is None:
             self._keep_open(step, self._note_failure(step, error), error)
@@ -352,7 +366,9 @@ class Steps:
             return self._turns.replay.note("cancelled", step)
         data = self._errors_of(step).encode(error)
         self._turns.timers.note_fired()
-        return self._journal.note("failed", step.name, data, visit=step.visit, error_type=type(error).__qualname__)
+        kind = type(error).__qualname__
+        shows_text = self._worker.runtime.report.error_text
+        return self._journal.note("failed", step.name, data, visit=step.visit, error_type=kind, shows_text=shows_text)
 
     def _keep_open(self, step: Step, note: Note, error: BaseException) -> None:
         if step.outer is None and not self._turns.is_over_for_caller:
@@ -394,9 +410,11 @@ class Steps:
             overdue = await self._time_overdue(earlier[-1]) if earlier and policy.max_age else timedelta()
             if policy.max_age is None or not earlier or now - earlier[0].failed_at - overdue < policy.max_age:
                 step.failed_at = now
+                step.planned_retry = replace(retry, failure=as_retried(retry.failure, step.name))
+                text = cut(retry.failure.text, MAX_RETRY_TEXT_CHARACTERS)
                 period = _period_of(policy, len(earlier) + 1, retry.delay)
                 planned = StepRetry(
-                    self._journal.job.fence, now, now + retry.delay, is_unanswered(error), period, overdue
+                    self._journal.job.fence, now, now + retry.delay, is_unanswered(error), period, overdue, text
                 )
                 if not _only_repeats(planned, earlier):
                     self._journal.note("retry", step.name, as_entry(planned), error_type=type(error).__qualname__)
@@ -443,7 +461,7 @@ class Steps:
             return value
         if flush:
             await self._journal.flush()
-        await self._journal.write(name, encoded := codec.encode(value))
+        await self._journal.write(name, encoded := codec.encode(value, self._journal.stamp()))
         # After the write: once a wrong annotation is corrected, the requeued job does not repeat the step.
         return codec.decode(encoded)
 

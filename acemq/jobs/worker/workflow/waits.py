@@ -48,7 +48,7 @@ from acemq.jobs.stores.signals import (
     signals_for,
     visit_of,
 )
-from acemq.jobs.values import MAX_RESULT_BYTES, Acted, Actor, Signal, Snooze
+from acemq.jobs.values import MAX_RESULT_BYTES, Acted, Actor, Retry, Signal, Snooze
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.workflow.child_jobs import AwaitedJobs
 from acemq.jobs.worker.workflow.inbox import Inbox
@@ -82,6 +82,8 @@ class Wait:
     """A failed attempt may have left writes in the handler's dependencies. A suspension must not commit them."""
     needs_new_run: bool = False
     """Nothing proves that it has left none, so the next attempt needs new dependencies."""
+    retry: Retry | None = None
+    """The failure that this pause follows, if the step has had it in this run."""
 
     @property
     def until(self) -> datetime | None:
@@ -247,7 +249,11 @@ class Waits:
         """Return a recorded wait that this run has not come to. The new one may stand in its place."""
         if new.stored is not None:
             return None
-        others = {name: self._entries[name] for name in self._names.not_reached() if name.startswith(BEGAN)}
+        others = {
+            name: self._entries[name]
+            for name in self._names.not_reached()
+            if name.startswith(BEGAN) and not self._journal.is_excused_by_repair(name_of_wait(name))
+        }
         saga_step = new.request.saga_step
         return next(
             (name_of_wait(key) for key, wait in begun_waits(others).items() if wait.saga_step == saga_step), None
@@ -266,6 +272,7 @@ class Waits:
             signals={} if wait.is_single else types,
             jobs=None if request.jobs is None else len(request.jobs),
             version=self._run.task.defaults.version,
+            position=len(self._entries),
         )
 
     def _is_late(self, wait: Wait) -> bool:
@@ -338,12 +345,17 @@ class Waits:
                 "deploy a version with the recorded wait, and record with job.step() each value that decides on a wait"
             )
         self._run.problem = problems[-1] if problems else ""
+        # A failure takes the place of the note, by which the overview finds a problem.
+        retry = None if problems else next((wait.retry for wait in begun if wait.retry), None)
         return Snooze(
             job=self._journal.job,
             delay=min(delays),
             note=cut("; ".join([*problems, *map(str, begun)]), ERROR_LIMIT),
             suspends=True,
             unless=tuple(map(self._next_entry, sorted(signals))),
+            failure=retry.failure if retry else None,
+            reason=retry.reason if retry else None,
+            clears_failure=not self.has_step_to_retry and self._journal.has_step_retries,
         )
 
     async def _audit_stall(self) -> None:

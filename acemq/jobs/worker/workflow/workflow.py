@@ -186,6 +186,7 @@ class Workflow:
             return error
         finally:
             self.turns.failures.clear()
+            self.steps.errors.clear()
 
     async def _conclude(self, result: object) -> object:
         if (fault := self.turns.fault) is not None:
@@ -204,6 +205,7 @@ class Workflow:
             await self.waits.renew_after(result)
             await self.turns.reopen_failures(result)
             self._run.failed_steps = self.journal.failed_steps()
+            self._run.raised_in = self.steps.origin_of(result)
             return result
         if self.needs_rollback:
             await self.journal.flush()

@@ -171,9 +171,12 @@ local function act_on_ended(request, action, act)
 end
 
 function steps.requeue(request)
-  local how = request.how
+  local how, repair = request.how, request.how.repair
+  request.detail = repair and repair.detail
   return act_on_ended(request, 'requeue', function(job, before)
-    if needs_inspection(job) and not how.inspected then
+    if repair and repair.fence ~= job.fence then
+      return 'gone'
+    elseif needs_inspection(job) and not how.inspected then
       return 'needs_inspection'
     elseif Order.has_dead_dependency(job) then
       return 'dependency'
@@ -187,6 +190,9 @@ function steps.requeue(request)
     job.requeued_by, job.priority = request.actor.by, how.priority or job.priority
     Order.refresh(job)
     Job.activate(job)
+    if repair then
+      add_step(job, repair.name, { payload = repair.payload, content_type = repair.content_type })
+    end
     check_room(request.max_active)
   end)
 end

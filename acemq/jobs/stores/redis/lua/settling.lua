@@ -111,7 +111,14 @@ function outcomes.Snooze(job, snooze)
     return end_as_dead(job, 'expired')
   end
   forget_attempt(job, snooze.replaces)
-  end_run(job, 'snoozed', { retry_at = due_at }, { text = snooze.note ~= '' and snooze.note or nil })
+  if snooze.failure then
+    end_run(job, 'retried', { outcome = 'snoozed', reason = snooze.reason, retry_at = due_at }, snooze.failure)
+  else
+    end_run(job, 'snoozed', { retry_at = due_at }, { text = snooze.note ~= '' and snooze.note or nil })
+  end
+  if snooze.failure or snooze.clears_failure then
+    Job.note_failure(job, snooze.reason, snooze.failure)
+  end
   job.attempt = job.attempt - 1
   Job.pend(job, due_at, 'busy')
 end

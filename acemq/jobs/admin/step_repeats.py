@@ -1,0 +1,96 @@
+"""Lets a dead workflow repeat a step whose failure is final, because its code has gone on after it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from msgspec.structs import replace
+
+from acemq.errors import CapabilityError, ConfigurationError
+from acemq.jobs.admin.timeline import NO_POSITION, Timeline, TimelineEntry
+from acemq.jobs.limits import cut
+from acemq.jobs.notes import Note, NoteKind, notes_of, plan_repetition
+from acemq.jobs.runtime import JobRuntime
+from acemq.jobs.saga_log import is_saga
+from acemq.jobs.stores.signals import BEGAN, NOTES, Entries, as_entry
+from acemq.jobs.values import JobRecord, JobRepair
+
+MAX_LISTED_CHARACTERS = 300
+
+
+class StepRepeat:
+    """The plan to repeat some steps of one dead job. Raises `ConfigurationError` if one has no final failure."""
+
+    def __init__(self, job: JobRecord, entries: Entries, steps: Sequence[str], runtime: JobRuntime) -> None:
+        if not runtime.store.capabilities.repairs:
+            raise CapabilityError(f"the {runtime.store.name} job store", "repairs", "repeat_step=")
+        if is_saga(job):
+            raise ConfigurationError(f"job {job.id} is a saga, which repeats no failed step; requeue it without one")
+        # If a step has failed again after its repeat, the same request must work once more.
+        failures = final_failures(entries, with_repaired=True)
+        for step in steps:
+            if step not in failures:
+                problem = f"has done step {step!r}" if step in entries else f"has no recorded failure of step {step!r}"
+                advice = f"name one of {_listed(list(failures))}" if failures else "a plain requeue is enough"
+                raise ConfigurationError(f"job {job.id} {problem}; {advice}")
+        self._job = job
+        self._steps = steps
+        self._notes = notes_of(entries, with_repaired=True)
+        self._failures = [failures[step] for step in steps]
+        self.later = self._later_entries(Timeline(job, entries, (), runtime), failures)
+        """The steps and waits that have followed the first of the failures, or may have, as they have no stamp."""
+
+    def _later_entries(self, timeline: Timeline, failures: Mapping[str, Note]) -> list[TimelineEntry]:
+        first = min(self._failures, key=lambda note: note.number)
+        since = first.stamp.position if first.stamp else NO_POSITION
+        # Parallel branches may share a position, but their notes have the order.
+        earlier = [note for note in self._notes if note.number < first.number]
+        ended_before = {note.name for note in earlier if note.kind == "seen"}
+        ended_before.update(name for name, note in failures.items() if note.number < first.number)
+        return [
+            replace(entry, result=None)
+            for position, entry, _ in timeline.steps_and_waits()
+            if (position >= since or position == NO_POSITION)
+            and _recorded_name(entry) not in ended_before
+            and _recorded_name(entry) not in self._steps
+        ]
+
+    def repair(self) -> JobRepair:
+        """Withdraw the failures. The later records stay, but the next run need not come to them."""
+        excused, withdrawn = plan_repetition(self._notes, self._failures)
+        excused.update(map(_recorded_name, self.later))
+        changes: list[tuple[NoteKind, str]] = [("excused", name) for name in sorted(excused)]
+        changes += [("withdrawn", str(note.number)) for note in withdrawn]
+        first = self._notes[-1].number + 1
+        entry = as_entry(
+            [Note(number, kind, name, is_repair=True) for number, (kind, name) in enumerate(changes, first)]
+        )
+        return JobRepair(
+            fence=self._job.fence,
+            name=f"{NOTES}{first}",
+            payload=entry.payload,
+            content_type=entry.content_type,
+            detail=f"repeats step {_listed(self._steps)}",
+        )
+
+
+def final_failures(entries: Entries, *, with_repaired: bool = False) -> dict[str, Note]:
+    """Return the last recorded failure of each step that has no result."""
+    notes = notes_of(entries, with_repaired=with_repaired)
+    failures = (note for note in notes if note.kind in ("failed", "cancelled"))
+    return {note.name: note for note in failures if note.name not in entries and note.saga_step is None}
+
+
+def check_steps(steps: str | Sequence[str]) -> list[str]:
+    names: list[object] = list(steps) if isinstance(steps, list | tuple) else [steps]
+    if not names or not all(isinstance(each, str) and each for each in names):
+        raise ConfigurationError(f"repeat_step={steps!r} must be the name of a step, or a list of such names")
+    return list(dict.fromkeys(map(str, names)))
+
+
+def _recorded_name(entry: TimelineEntry) -> str:
+    return BEGAN + entry.name if entry.kind == "wait" else entry.name
+
+
+def _listed(steps: Sequence[str]) -> str:
+    return cut(", ".join(map(repr, steps)), MAX_LISTED_CHARACTERS)

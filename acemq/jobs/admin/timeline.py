@@ -1,0 +1,293 @@
+"""A workflow as a timeline, put together from its records and its failed runs."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from datetime import UTC, datetime
+from typing import Any, Literal, NamedTuple
+
+import msgspec
+from msgspec.structs import replace
+
+from acemq.jobs.admin.steps import RecordReader, with_padded_numbers
+from acemq.jobs.child_records import CHILD_RESULT, enqueued_by, unpack_handles
+from acemq.jobs.deaths import error_line
+from acemq.jobs.enqueueing import JobHandle
+from acemq.jobs.notes import Note, Stamp, StepRetry, end_of_wait, name_of_wait, notes_of
+from acemq.jobs.records import REDACTED
+from acemq.jobs.runtime import JobRuntime
+from acemq.jobs.saga_log import BEGAN_STEP, LogEntry, is_saga, log_of
+from acemq.jobs.signals import unread_signals
+from acemq.jobs.step_failures import failed_step_of, is_step_retrying, without_mark
+from acemq.jobs.stores.signals import (
+    ENDED,
+    ENQUEUED,
+    PREFIX,
+    RENEWED,
+    TIMED_OUT,
+    Entries,
+    StoredWait,
+    begun_waits,
+    is_open,
+    name_and_number,
+    receipt_of,
+    signals_for,
+)
+from acemq.jobs.values import AttemptRecord, JobRecord, JobView
+
+MAX_READ_CHILDREN = 50
+"""Each child costs a read of the store, and a workflow may have thousands."""
+NO_POSITION = -1
+"""The position of a record without a stamp. It comes before all others."""
+_NO_TIME = datetime.min.replace(tzinfo=UTC)
+
+
+class TimelineEntry(msgspec.Struct, frozen=True):
+    """A step, wait, signal or child of a workflow."""
+
+    kind: Literal["step", "wait", "signal", "child"]
+    name: str
+    """A child has the name of its task, or its id if the task is not known."""
+    state: str
+    """A step is `done`, `retrying`, `failed` or `cancelled`, and in a saga also `stopped` or `unresolved`.
+
+    A wait is `waiting`, `ended`, `timed out`, `failed` or `cancelled`, and a signal is `received`. A child has the
+    state of its job, or is `retrying`, `deleted` or `not read`.
+    """
+    at: datetime | None = None
+    """The end of a step's last attempt, the beginning of a wait, the arrival of a signal, or the enqueue of a child.
+
+    It is `None` for a step that 0.4 or earlier has recorded, or whose record the codec of this `Jobs` cannot read.
+    """
+    attempts: int | None = None
+    """The attempts of a step or child. A crash is not counted for a step, and a store keeps only 50 runs of a job."""
+    error: str | None = None
+    """The last error, also if a later attempt has succeeded."""
+    traceback: str | None = None
+    until: datetime | None = None
+    """The next attempt of a step that is retrying, or the limit of a wait that goes on."""
+    result: object = None
+    """The result of a step or the value of a signal, in JSON types."""
+    job_id: str | None = None
+    """The id of a child."""
+
+
+class PlacedEntry(NamedTuple):
+    position: int
+    entry: TimelineEntry
+    children: Sequence[TimelineEntry] = ()
+
+
+class _Failure(NamedTuple):
+    """A failed attempt of a step."""
+
+    state: str
+    at: datetime | None
+    error: str
+    position: int
+    fence: int | None = None
+    traceback: str | None = None
+    retry_at: datetime | None = None
+
+
+async def read_timeline(job: JobRecord, runtime: JobRuntime) -> list[TimelineEntry]:
+    """Return the timeline. Its values are redacted if the arguments of this record are."""
+    store = runtime.store
+    entries = await Timeline(job, await store.steps(job.id), await store.attempts(job.id), runtime).read()
+    if job.payload == REDACTED:
+        return [each if each.result is None else replace(each, result=REDACTED) for each in entries]
+    return entries
+
+
+class Timeline:
+    def __init__(self, job: JobRecord, entries: Entries, runs: Sequence[AttemptRecord], runtime: JobRuntime) -> None:
+        self._job = job
+        self._entries = entries
+        self._runtime = runtime
+        self._reader = RecordReader(runtime.codecs)
+        self._failures = self._failures_by_step(runs)
+        self._enqueued = _enqueued_ids(entries)
+
+    async def read(self) -> list[TimelineEntry]:
+        """Return all entries in their order. Children follow the step that has enqueued them."""
+        entries = [each for placed in self._with_signals() for each in (placed.entry, *placed.children)]
+        listed = {each.job_id for each in entries}
+        awaited = (name.removeprefix(CHILD_RESULT) for name in self._entries if name.startswith(CHILD_RESULT))
+        entries += [self._child(job_id, job_id, None) for job_id in sorted(awaited) if job_id not in listed]
+        jobs = {job_id: await self._runtime.store.get(job_id) for job_id in self._children_to_read(entries)}
+        return [_with_job(each, jobs[each.job_id]) if each.job_id in jobs else each for each in entries]
+
+    def steps_and_waits(self) -> list[PlacedEntry]:
+        steps = list(self._recorded_steps())
+        without_result = self._failures.keys() - {each.entry.name for each in steps}
+        steps += map(self._failing_step, sorted(without_result, key=with_padded_numbers))
+        waits = [self._wait(key, wait) for key, wait in sorted(begun_waits(self._entries).items())]
+        return sorted([*steps, *waits], key=lambda each: (each.position, each.entry.at or _NO_TIME))
+
+    # Failures
+
+    def _failures_by_step(self, runs: Sequence[AttemptRecord]) -> dict[str, list[_Failure]]:
+        """Return the failed attempts of each step, the oldest first."""
+        found: defaultdict[str, list[_Failure]] = defaultdict(list)
+        for note in notes_of(self._entries, with_repaired=True):
+            if note.kind in ("retry", "failed", "cancelled"):
+                found[note.name].append(self._noted_failure(note))
+        for run in runs:
+            if (step := failed_step_of(run, is_saga=is_saga(self._job))) is not None:
+                self._add_run(found[step], run)
+        return {step: sorted(each, key=lambda failure: failure.at or _NO_TIME) for step, each in found.items()}
+
+    def _noted_failure(self, note: Note) -> _Failure:
+        at, position = _time_and_position(note.stamp)
+        if note.kind == "retry":
+            retry = msgspec.json.decode(note.data.payload, type=StepRetry)
+            error = error_line(note.error_type, retry.text)
+            retry_at = retry.until if retry.period is None else None
+            return _Failure("retrying", retry.failed_at, error, position, retry.fence, retry_at=retry_at)
+        packed = self._reader.read(note.data)[0] if note.shows_text else None
+        text = msgspec.json.decode(packed)["text"] if packed else None
+        return _Failure(note.kind, at, error_line(note.error_type, text), position)
+
+    def _add_run(self, failures: list[_Failure], run: AttemptRecord) -> None:
+        error = error_line(run.error_type, without_mark(run.text or ""))
+        noted = [number for number, each in enumerate(failures) if each.fence == run.fence]
+        if noted and not run.counted:  # The note of a retry and its run tell of the same attempt.
+            failures[noted[-1]] = failures[noted[-1]]._replace(error=error, traceback=run.traceback)
+        else:
+            last = len(self._entries)
+            failures.append(_Failure("retrying", run.ended_at, error, last, None, run.traceback, run.retry_at))
+
+    # Steps
+
+    def _recorded_steps(self) -> Iterator[PlacedEntry]:
+        names = {name for name in self._entries if not name.startswith(PREFIX)}
+        if is_saga(self._job):
+            log = log_of(names)
+            yield from self._saga_steps(log)
+            names -= {BEGAN_STEP, *(each.name for each in log)}
+        for name in sorted(names, key=with_padded_numbers):
+            yield self._done_step(name, record=name, enqueuer=name)
+
+    def _saga_steps(self, log: Sequence[LogEntry]) -> Iterator[PlacedEntry]:
+        done = set[str]()
+        for each in log:
+            name = f"{each.step}/undo" if each.step in done else each.step
+            placed = self._done_step(name, record=each.name, enqueuer=f"acemq.saga {name}")
+            if each.state == "done":
+                done.add(each.step)
+            elif each.state != "undone":
+                cause = msgspec.convert(placed.entry.result or {}, dict[str, str])
+                error = error_line(cause.get("error_type"), cause.get("text")) or None
+                placed = placed._replace(entry=replace(placed.entry, state=each.state, result=None, error=error))
+            yield placed
+
+    def _done_step(self, name: str, *, record: str, enqueuer: str) -> PlacedEntry:
+        result, stamp = self._reader.read(self._entries[record])
+        at, position = _time_and_position(stamp)
+        failures = self._failures.get(name, ())
+        attempts = len(failures) + 1 if stamp else None
+        error = failures[-1].error if failures else None
+        tasks = {job_id: job_id for job_id in self._enqueued.get(enqueued_by(enqueuer), ())}
+        if stamp is not None:
+            tasks |= {job_id: job_id for job_id in stamp.children}
+        if returned := unpack_handles(result, self._runtime):
+            handles = [returned] if isinstance(returned, JobHandle) else returned
+            if not all(each.was_new for each in handles):  # The id that was recorded for a duplicate names no job.
+                tasks.clear()
+            tasks |= {each.id: each.task for each in handles}
+            result = None
+        entry = TimelineEntry("step", name, "done", at, attempts, error or None, result=result)
+        return PlacedEntry(position, entry, [self._child(job_id, task, at) for job_id, task in tasks.items()])
+
+    def _failing_step(self, name: str) -> PlacedEntry:
+        failures = self._failures[name]
+        last = failures[-1]
+        entry = TimelineEntry("step", name, last.state, last.at, len(failures), last.error or None, last.traceback)
+        if last.state == "retrying":
+            entry = replace(entry, state="failed") if self._job.finished_at else replace(entry, until=last.retry_at)
+        children = [self._child(job_id, job_id, None) for job_id in self._enqueued.get(enqueued_by(name), ())]
+        return PlacedEntry(last.position, entry, children)
+
+    # Waits and signals
+
+    def _wait(self, key: str, wait: StoredWait) -> PlacedEntry:
+        entries = self._entries
+        entry = TimelineEntry("wait", name_of_wait(key), "ended", wait.since)
+        if ENDED + key in entries:
+            end = end_of_wait(key, entries)
+            if end.dead_job is not None:
+                job_id, reason, error = end.dead_job
+                entry = replace(entry, state="failed", error=f"job {job_id} is dead: {error or reason}")
+            elif end.has_timed_out:
+                entry = replace(entry, state="timed out")
+        elif RENEWED + key in entries or TIMED_OUT in signals_for(key, entries):
+            entry = replace(entry, state="timed out")
+        elif not is_open(key, entries):
+            entry = replace(entry, state="cancelled")
+        elif not self._job.finished_at:  # A job that ends does not record how its last waits have ended.
+            entry = replace(entry, state="waiting", until=wait.until)
+        return PlacedEntry(NO_POSITION if wait.position is None else wait.position, entry)
+
+    def _with_signals(self) -> list[PlacedEntry]:
+        """Put each signal before the first entry with a later time, and no later than the wait that has taken it."""
+        placed = self.steps_and_waits()
+        waits = (key for key in begun_waits(self._entries) if ENDED + key in self._entries)
+        readers = {end_of_wait(key, self._entries).signal: name_of_wait(key) for key in waits}
+        before: defaultdict[int, list[PlacedEntry]] = defaultdict(list)
+        for record in unread_signals(self._entries):
+            name, _ = name_and_number(record)
+            at = receipt_of(record, self._entries).at
+            value, _ = self._reader.read(self._entries[record])
+            entry = TimelineEntry("signal", name, "received", None if at == _NO_TIME else at, result=value)
+            before[_place_of_signal(placed, at, readers.get(record))].append(PlacedEntry(NO_POSITION, entry))
+        for number in sorted(before, reverse=True):
+            placed[number:number] = before[number]
+        return placed
+
+    # Children
+
+    def _child(self, job_id: str, task: str, at: datetime | None) -> TimelineEntry:
+        state = "succeeded" if CHILD_RESULT + job_id in self._entries else "not read"
+        return TimelineEntry("child", task, state, at, job_id=job_id)
+
+    def _children_to_read(self, entries: Sequence[TimelineEntry]) -> list[str]:
+        """Those come first whose success the workflow has not recorded."""
+        unfinished_first = sorted(entries, key=lambda each: each.state == "succeeded")
+        return [each.job_id for each in unfinished_first if each.job_id is not None][:MAX_READ_CHILDREN]
+
+
+def _time_and_position(stamp: Stamp | None) -> tuple[datetime | None, int]:
+    return (None, NO_POSITION) if stamp is None else (stamp.at, stamp.position)
+
+
+def _place_of_signal(placed: Sequence[PlacedEntry], at: datetime, reader: str | None) -> int:
+    for number, (_, entry, _) in enumerate(placed):
+        if entry.at is not None and entry.at > at:
+            return number
+        if entry.kind == "wait" and entry.name == reader:
+            return number + 1
+    return len(placed)
+
+
+def _enqueued_ids(entries: Entries) -> dict[str, list[str]]:
+    """Return the ids of the calls that each step has recorded, by the `enqueued_by` of that step."""
+    found: defaultdict[str, list[str]] = defaultdict(list)
+    for name in sorted(name for name in entries if name.startswith(ENQUEUED)):
+        calls: list[list[Any]] = msgspec.json.decode(entries[name].payload) or []
+        found[f"{name.rpartition(' ')[0]} "] += [call[0] for call in calls]
+    return found
+
+
+def _with_job(child: TimelineEntry, job: JobRecord | None) -> TimelineEntry:
+    if job is None:
+        return child if child.state == "succeeded" else replace(child, state="deleted")
+    is_retrying = job.view is JobView.RETRYING or is_step_retrying(job)
+    return replace(
+        child,
+        name=job.task,
+        state="retrying" if is_retrying else str(job.state),
+        at=job.created_at,
+        attempts=job.attempt or None,
+        error=error_line(job.error_type, job.last_error) or None,
+    )

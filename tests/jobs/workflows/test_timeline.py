@@ -1,0 +1,293 @@
+"""What an operator sees of a workflow, and how a failed step is repeated."""
+
+import asyncio
+import json
+from contextlib import suppress
+from datetime import timedelta
+
+import pytest
+
+from acemq import ConfigurationError, JobContext, RetryPolicy, Saga
+from acemq.jobs.values import MAX_RESULT_BYTES
+from acemq.ops.job_search import is_retrying
+from tests.jobs.databases import new_database
+from tests.jobs.workflows.kills import open_world
+
+HOUR = timedelta(hours=1)
+NONE = RetryPolicy.none()
+
+
+@pytest.fixture
+async def world(request):
+    kind = getattr(request, "param", "memory")
+    async with open_world(None if kind == "memory" else new_database(request, kind)) as world:
+        yield world
+
+
+on_each_store = pytest.mark.parametrize("world", ["memory", "sqlite", "postgresql", "mariadb", "redis"], indirect=True)
+
+
+@pytest.fixture
+def down():
+    return {"ship"}
+
+
+@pytest.fixture
+def step(world, down):
+    async def call(name) -> str:
+        if name in down:
+            raise ConnectionError("the carrier is away")
+        return await world.do(name)
+
+    return lambda job, name, **options: job.step(name, call, name, **options)
+
+
+async def outline(jobs, handle):
+    return [(each.kind, each.name, each.state, each.attempts) for each in await jobs.read.timeline(handle.id)]
+
+
+@on_each_store
+async def test_a_timeline_has_steps_waits_signals_and_children_in_their_order(world, jobs, start, step, down):
+    parcel = jobs.task("parcel")(world.do)
+
+    async def handler(job: JobContext):
+        await step(job, "validate")
+        await job.wait_for("approval", str)
+        children = await job.step("start", jobs.enqueue_many, [parcel.call("a")])
+        await job.wait_for_jobs("parcels", children)
+        await step(job, "charge")
+        await step(job, "ship")
+
+    began = world.clock.now()
+    handle = await start(handler, retry=RetryPolicy.fixed(9, HOUR))
+    await world.advance(HOUR)
+    await jobs.signal(handle.id, "approval", "amy")
+    await world.advance(1.5 * HOUR)
+    assert await outline(jobs, handle) == [
+        ("step", "validate", "done", 1),
+        ("wait", "approval", "ended", None),
+        ("signal", "approval", "received", None),
+        ("step", "start", "done", 1),
+        ("child", "parcel", "succeeded", 1),
+        ("wait", "parcels", "ended", None),
+        ("step", "charge", "done", 1),
+        ("step", "ship", "retrying", 2),
+    ]
+    down.clear()
+    await world.result(handle)
+    validate, _, signal, _, child, *_, ship = await jobs.read.timeline(handle.id)
+    assert (validate.at, validate.result, signal.at, signal.result) == (began, "validate", began + HOUR, "amy")
+    assert (await jobs.get(child.job_id)).arguments == {"what": "a"}
+    assert (ship.state, ship.attempts, ship.error) == ("done", 3, "ConnectionError: the carrier is away")
+
+
+@on_each_store
+async def test_a_step_with_its_own_retries_is_a_failure_until_it_succeeds(world, jobs, start, step, down):
+    async def handler(job: JobContext):
+        await step(job, "ship", retry=RetryPolicy.fixed(9, HOUR))
+        await job.wait_for("delivered", None)
+
+    since = world.clock.now() - HOUR
+    handle = await start(handler, retry=NONE)
+    await world.advance(2.5 * HOUR)
+    job, (ship,) = await handle.get(), await jobs.read.timeline(handle.id)
+    assert (is_retrying(job), job.last_error) == (True, "the carrier is away (step 'ship' is retried)")
+    assert (ship.state, ship.attempts, ship.error) == ("retrying", 3, "ConnectionError: the carrier is away")
+    assert ("raise ConnectionError" in ship.traceback, ship.until) == (True, job.due_at)
+    assert [each.outcome for each in await jobs.read.series(since=since, step=60)] == ["retried"] * 3
+    down.clear()
+    await world.advance(HOUR)
+    assert not is_retrying(await handle.get())
+    assert await outline(jobs, handle) == [("step", "ship", "done", 4), ("wait", "delivered", "waiting", None)]
+
+
+async def test_a_timeline_names_the_step_that_has_used_up_the_time_limit(sim):
+    @sim.jobs.task("t", timeout=5, retry=NONE)
+    async def handler(job: JobContext):
+        await job.step("hang", asyncio.Event().wait)
+
+    handle = await handler.enqueue()
+    await sim.jobs.work("default")
+    await sim.advance(9)
+    assert await outline(sim.jobs, handle) == [("step", "hang", "failed", 1)]
+
+
+async def test_the_timeline_of_a_saga_has_its_undo_functions(world, jobs):
+    async def refund(order, result): ...
+
+    async def ship(order):
+        raise ValueError("no such street")
+
+    saga = Saga("s", str).step("withdraw", world.do).undo(refund).step("ship", ship)
+    await world.run(handle := await jobs.saga(saga, retry=RetryPolicy.fixed(3, 1)).enqueue("a"))
+    assert [each[1:] for each in await outline(jobs, handle)] == [
+        ("withdraw", "done", 1),
+        ("ship", "failed", 3),
+        ("withdraw/undo", "done", 1),
+    ]
+    with pytest.raises(ConfigurationError, match="is a saga"):
+        await jobs.dead.requeue(handle.id, by="amy", repeat_step="ship")
+
+
+async def test_a_timeline_hides_what_the_program_hides():
+    async with open_world(error_text=False) as world:
+
+        @world.jobs.task("t", redact=["card"])
+        async def handler(job: JobContext, card: str):
+            await job.step("charge", world.do, card)
+            with suppress(ValueError):
+                await job.step("check", int, card, retry=RetryPolicy.fixed(2, 1))
+            await job.sleep("nap", 1)
+
+        await world.run(handle := await handler.enqueue("secret"))
+        charge, check, _ = timeline = await world.jobs.read.timeline(handle.id)
+        assert (charge.result, check.error, "secret" in str(timeline)) == ("•••", "ValueError", False)
+        assert (await world.jobs.read.timeline(handle.id, revealed_by="amy"))[0].result == "secret"
+        assert [each.action for each in (await world.jobs.audit.page()).rows] == ["reveal"]
+
+
+async def test_a_result_of_the_largest_size_goes_without_its_time(world, jobs, start):
+    async def handler(job: JobContext):
+        await job.step("large", str, "a" * (MAX_RESULT_BYTES - len('{"result":""}')))
+
+    await world.result(handle := await start(handler))
+    assert [(each.state, each.at) for each in await jobs.read.timeline(handle.id)] == [("done", None)]
+
+
+async def test_a_codec_that_refuses_unknown_fields_still_records_steps():
+    class StrictCodec:
+        content_type = "application/x-strict"
+
+        def can_decode(self, content_type):
+            return content_type == self.content_type
+
+        def encode(self, value):
+            return json.dumps(value).encode()
+
+        def decode(self, body, into):
+            return into(**json.loads(body))
+
+    async with open_world(codec=StrictCodec()) as world:
+
+        @world.jobs.task("t", keep_result=60)
+        async def handler(job: JobContext) -> str:
+            return await job.step("a", world.do, "a")
+
+        assert await world.result(await handler.enqueue()) == "a"
+
+
+# Repeating a step
+
+
+@on_each_store
+async def test_a_requeue_repeats_the_step_that_it_names(world, jobs, start, step, down, caplog):
+    async def handler(job: JobContext):
+        await step(job, "charge")
+        try:
+            await step(job, "ship", retry=RetryPolicy.fixed(2, 1))
+        except ConnectionError:
+            await step(job, "alert")
+            await job.sleep("grace", 1)
+            await step(job, "refund")
+            raise
+        await job.sleep("transit", 1)
+        await step(job, "thank")
+
+    handle = await start(handler)
+    assert "requeue with --repeat-step ship" in (await world.run(handle)).last_error
+    assert [each.name for each in await jobs.dead.steps_after(handle.id, "ship")] == ["alert", "grace", "refund"]
+    down.clear()
+    assert (await jobs.dead.requeue(handle.id, by="amy", repeat_step="ship")).affected == 1
+    assert (await jobs.dead.requeue(handle.id, by="bob", repeat_step="ship")).skipped == {"gone": 1}
+    await world.result(handle, HOUR)
+    assert world.calls == ["charge", "alert", "refund", "ship", "thank"]
+    assert [(each.by, each.detail) for each in (await jobs.audit.page()).rows] == [("amy", "repeats step 'ship'")]
+    assert ("step", "ship", "done", 3) in await outline(jobs, handle)
+    assert "goes on before" not in caplog.text
+
+
+@pytest.fixture
+def reporting(step):
+    async def handler(job: JobContext):
+        await step(job, "charge")
+        try:
+            await step(job, "ship")
+        except ConnectionError:
+            await step(job, "alert")
+            raise
+
+    return handler
+
+
+async def test_a_step_that_is_repeated_too_early_can_be_repeated_again(world, jobs, start, reporting, down):
+    await world.run(handle := await start(reporting, retry=NONE))
+    await jobs.dead.requeue(handle.id, by="amy", repeat_step="ship")
+    assert (await world.run(handle)).state == "dead"
+    down.clear()
+    await jobs.dead.requeue(handle.id, by="amy", repeat_step="ship")
+    await world.result(handle)
+    assert world.calls == ["charge", "alert", "ship"]
+
+
+@on_each_store
+async def test_no_step_is_repeated_if_the_job_has_run_since_it_was_read(world, jobs, start, reporting):
+    async def requeue_after_a_colleague(*call):
+        del world.link.requeue
+        await jobs.dead.requeue(handle.id, by="bob")
+        await world.run(handle)
+        return await world.link.store.requeue(*call)
+
+    await world.run(handle := await start(reporting, retry=NONE))
+    world.link.requeue = requeue_after_a_colleague
+    assert (await jobs.dead.requeue(handle.id, by="amy", repeat_step="ship")).skipped == {"gone": 1}
+
+
+@pytest.mark.parametrize("in_branches", [False, True])
+async def test_several_failed_steps_are_repeated_together(world, jobs, start, step, down, in_branches):
+    async def attempt(job, name):
+        with suppress(ConnectionError):
+            return await step(job, name, retry=NONE)
+
+    async def handler(job: JobContext):
+        calls = (attempt(job, name) for name in "abcd")
+        results = await asyncio.gather(*calls) if in_branches else [await each for each in calls]
+        await step(job, "report")
+        assert all(results)
+        await job.sleep("nap", 1)
+
+    down.update("bd")
+    await world.run(handle := await start(handler, retry=NONE))
+    down.clear()
+    await jobs.dead.requeue(handle.id, by="amy", repeat_step=["b", "d"])
+    await world.result(handle, HOUR)
+    assert world.calls == ["a", "c", "report", "b", "d"]
+
+
+async def test_a_step_that_its_handler_has_timed_out_is_repeated(world, jobs, start, step, down):
+    async def ship():
+        await asyncio.sleep(9 if down else 0.5)
+        await world.do("ship")
+
+    async def handler(job: JobContext):
+        try:
+            await asyncio.wait_for(job.step("ship", ship), 1)
+        except TimeoutError:
+            await step(job, "alert")
+            raise
+
+    await world.run(handle := await start(handler, retry=NONE))
+    down.clear()
+    await jobs.dead.requeue(handle.id, by="amy", repeat_step="ship")
+    await world.result(handle, HOUR)
+    assert world.calls == ["alert", "ship"]
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [("charge", "has done step 'charge'"), ("shop", "name one of 'ship'"), (7, "name of a step"), ([], "name of a")],
+)
+async def test_only_a_failed_step_can_be_repeated(world, jobs, start, reporting, name, text):
+    await world.run(handle := await start(reporting, retry=NONE))
+    with pytest.raises(ConfigurationError, match=text):
+        await jobs.dead.requeue(handle.id, by="amy", repeat_step=name)
+    assert (await handle.get()).state == "dead"
