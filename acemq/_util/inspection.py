@@ -99,6 +99,17 @@ def is_async(call: Any) -> bool:
     return inspect.iscoroutinefunction(call) or inspect.iscoroutinefunction(getattr(call, "__call__", None))  # noqa: B004
 
 
+def as_one_partial(call: Any) -> functools.partial[Any]:
+    """Merge nested partials. Python does that by itself only as long as nothing has read their `__dict__`."""
+    args: tuple[object, ...] = ()
+    keywords: dict[str, object] = {}
+    while isinstance(call, functools.partial):
+        args = (*call.args, *args)
+        keywords = call.keywords | keywords
+        call = call.func
+    return functools.partial(call, *args, **keywords)
+
+
 def check_plain_function(option: str, function: object, task: str) -> None:
     """Refuse anything but a plain function for a callback that acemq does not await.
 

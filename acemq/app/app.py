@@ -33,7 +33,7 @@ from acemq.core.transport import ApplyMode
 from acemq.errors import ConfigurationError, LoopError
 from acemq.mq import AceMQ
 from acemq.patterns.bus.subscriptions import group_queue, group_topology
-from acemq.patterns.once import OnceDecorator, marked_as_once
+from acemq.patterns.once import OnceDecorator
 from acemq.patterns.request_reply import ResponderDecorator, check_responder
 from acemq.stores import RETENTION, OutboxStore, queue_and_id
 
@@ -155,7 +155,9 @@ class App:
         key: Callable[[Message[Any]], str] = queue_and_id,
         retention: Duration = RETENTION,
     ) -> OnceDecorator:
-        """Decorate a handler whose effects happen once, below the decorator of its queue. See `AceMQ.once`.
+        """Decorate a handler, step or task whose effects happen once. See `AceMQ.once` and `Jobs.once`.
+
+        Write it below the decorator of a queue or task. `key`, `retention` and the inbox concern only messages.
 
         The claim is made in the `AsyncSession` that the handler or its dependencies ask for with `Depends`, or else in
         that of its `UnitOfWork`. A write of any other session in that database is refused. A dependency that takes the
@@ -171,27 +173,10 @@ class App:
         program = self._program
         if inbox is None:
             inbox = program.database_for("once()", ", or give once() session= and inbox=").inbox
-        from acemq.app.once import work_source  # SQLAlchemy is optional.
-        from acemq.jobs.registration import refusal_of_once
-        from acemq.jobs.task import Task
-        from acemq.patterns.once.handler import once_handler
+        from acemq.app.once import decorate, work_source  # SQLAlchemy is optional.
 
         database = work_source(program, inbox, session, outbox)
-        once = functools.partial(once_handler, database=database, key=key, retention=retention)
-
-        def decorate(handler: Callable[..., Any]) -> Callable[..., Any]:
-            if isinstance(handler, Task):
-                raise refusal_of_once(handler.name)
-            if any(each.handler is handler for each in program.handlers):
-                raise ConfigurationError(
-                    f"{callable_name(handler)!r} is a handler already, and would run without once(); "
-                    "put @app.once() below the decorator of its queue"
-                )
-            program.once_handlers.append(once(handler))
-            program.add_inbox(inbox)
-            return marked_as_once(handler, once)
-
-        return cast("OnceDecorator", decorate)
+        return cast("OnceDecorator", functools.partial(decorate, program, database, key=key, retention=retention))
 
     def ordered(self, name: str, payload: Payload[T]) -> AppOrdered[T]:
         """Add an ordered queue. Describe it as that of `AceMQ.ordered`. Its `consume()` decorates the handler."""

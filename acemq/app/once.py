@@ -1,7 +1,9 @@
-"""Finds the transactions and the outbox for the arguments of `App.once`."""
+"""`App.once`: finds the transactions and the outbox for its arguments, and decorates the function."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 from sqlalchemy import Engine
@@ -9,10 +11,45 @@ from sqlalchemy import Engine
 from acemq._drivers import django
 from acemq.app.outbox import AppOutbox, outbox_on
 from acemq.app.program import Program
-from acemq.errors import ConfigurationError
+from acemq.core.clock import Duration
+from acemq.core.message import Message, callable_name
+from acemq.errors import ConfigurationError, HandlerTypeError
+from acemq.jobs.worker.once.function import OnceInJobs
 from acemq.patterns.once.database import BindOutbox, OnceDatabase
+from acemq.patterns.once.handler import once_handler
 from acemq.patterns.once.work import WorkSource
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
+
+
+def decorate(
+    program: Program,
+    database: WorkSource,
+    function: Callable[..., Any],
+    *,
+    key: Callable[[Message[Any]], str],
+    retention: Duration,
+) -> Callable[..., Any]:
+    """Mark a function for consumers and workers. Raises `HandlerTypeError` if it fits neither."""
+    in_jobs = OnceInJobs(function, database)
+    if any(each.handler is function for each in program.handlers):
+        raise ConfigurationError(
+            f"{callable_name(function)!r} is a handler already, and would run without once(); "
+            "put @app.once() below the decorator of its queue"
+        )
+    for_messages = partial(once_handler, database=database, key=key, retention=retention)
+    try:
+        program.once_handlers.append(for_messages(function))
+        program.add_inbox(database.inbox)
+    except HandlerTypeError as as_handler:  # If a consumer gets the function all the same, it raises this again.
+        if not callable(function):
+            raise
+        try:
+            in_jobs.function()
+        except HandlerTypeError as in_job:
+            if str(in_job) != str(as_handler):
+                raise HandlerTypeError(f"{as_handler}. If it is a step or task: {in_job}") from None
+            raise as_handler from None
+    return in_jobs.marked(for_messages)
 
 
 def work_source(

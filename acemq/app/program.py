@@ -200,7 +200,8 @@ class Program:
         """Refuse to start with missing tables, or with a session on another database. Then set pools apart."""
         used: list[object] = [each.store for each in self.outboxes]
         if consume:
-            used += self.inboxes
+            if self.handlers or self.services or self.start_hooks or not self.jobs:  # Steps and tasks need no inbox.
+                used += self.inboxes
             checks = [each.check_session(_CHECK_SECONDS) for each in self.once_handlers]
             for refusal in await asyncio.gather(*checks, return_exceptions=True):
                 if refusal is not None:

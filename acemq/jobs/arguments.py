@@ -16,6 +16,7 @@ from acemq._util.annotations import Annotations
 from acemq._util.inspection import signature_of
 from acemq.core.codec import Codecs, Reader
 from acemq.core.codec.changes import find_changes, warn_of_changes
+from acemq.core.consuming import wrapper_of
 from acemq.core.dependencies import Injection, dependencies_among, is_success
 from acemq.core.message import callable_name
 from acemq.errors import (
@@ -198,10 +199,11 @@ def _parameters(task: str, function: Callable[..., Any]) -> tuple[list[inspect.P
 def _annotations(
     task: str, function: Callable[..., Any], parameters: Iterable[inspect.Parameter], marked: set[str]
 ) -> Mapping[str, Any]:
+    has_dependencies = bool(marked) or wrapper_of(function) is not None
     function = inspect.unwrap(function)
     target = function if inspect.isroutine(function) else getattr(function, "__call__", function)  # noqa: B004
     try:
-        if marked:  # The classes of marked parameters may be imported for type checkers only.
+        if has_dependencies:  # Their classes may be imported for type checkers only.
             written = {each.name: each.annotation for each in parameters if each.name not in marked}
             return Annotations(function).hints(written, include_extras=True)
         return typing.get_type_hints(target, include_extras=True)

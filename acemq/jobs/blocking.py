@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterable
-from typing import ParamSpec, Self, TypeVar, overload
+from collections.abc import Awaitable, Callable, Coroutine, Iterable
+from typing import Any, ParamSpec, Self, TypeVar, overload
 
 from acemq._util.aio import Portal
 from acemq._util.aio.daemons import is_in_last_finalizer
+from acemq._util.aio.no_loop import run_at_once
 from acemq._util.checks import check_kind
 from acemq.core.clock import Duration
 from acemq.errors import ConfigurationError
 from acemq.jobs.enqueueing import JobHandle
 from acemq.jobs.jobs import Jobs, runtime_of
 from acemq.jobs.limits import check_batch
+from acemq.jobs.once import transaction_on
+from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.task import Call, ConfiguredTask
 from acemq.jobs.values import CancelResult, JobRecord
 
@@ -47,13 +50,13 @@ class BlockingJobs:
         check_kind("task", task, ConfiguredTask)
         call = task.call(*args, **kwargs)
         enqueuer = task._enqueuer.with_context_read()  # pyright: ignore[reportPrivateUsage]
-        return self.run(lambda _: enqueuer.enqueue(call))
+        return self._write(enqueuer.runtime, lambda _: enqueuer.enqueue(call))
 
     def enqueue_many(self, calls: Iterable[Call]) -> list[JobHandle]:
         """Store calls in one transaction, all or none. At most 10,000."""
         given = check_batch(calls)  # The iterable may read a database, so it is read in the caller's thread.
         enqueuer = self._jobs._enqueuer.with_context_read()  # pyright: ignore[reportPrivateUsage]
-        return self.run(lambda _: enqueuer.enqueue_many(given))
+        return self._write(self._runtime, lambda _: enqueuer.enqueue_many(given))
 
     def get(self, job_id: str) -> JobRecord | None:
         """Return a job as the store has it."""
@@ -67,7 +70,7 @@ class BlockingJobs:
         self, job_id: str, name: str, value: object = None, *, id: str | None = None, by: str | None = None
     ) -> bool:
         """Send a value to a wait of a job, as `Jobs.signal` does."""
-        return self.run(lambda jobs: jobs.signal(job_id, name, value, id=id, by=by))
+        return self._write(self._runtime, lambda jobs: jobs.signal(job_id, name, value, id=id, by=by))
 
     def wait(self, handle: JobHandle, timeout: Duration | None = None) -> JobRecord:
         """Return the job once it has succeeded or is dead. Raises `TimeoutError`."""
@@ -93,6 +96,11 @@ class BlockingJobs:
         store_loop = self._runtime.store_loop
         if has_opened and store_loop.has_background and not store_loop.is_in_program_loop:
             self._call(self._jobs.close)
+
+    def _write(self, runtime: JobRuntime, work: Callable[[Jobs], Coroutine[Any, Any, T]]) -> T:
+        """The transaction of a plain step or task under `once` belongs to this thread, so the call stays here."""
+        joined = transaction_on(runtime.store_loop)
+        return self.run(work) if joined is None or joined.is_async else run_at_once(work(self._jobs))
 
     def _call(self, work: Callable[[], Awaitable[T]]) -> T:
         with self._runtime.store_loop.loop_for_thread() as loop:

@@ -23,6 +23,7 @@ from acemq.core.telemetry.logs import RUNNING_JOB
 from acemq.errors import ConfigurationError, FatalError, JobRefusedError, JobStoppedError
 from acemq.jobs.ids import new_job_id
 from acemq.jobs.limits import BATCH_LIMIT, NOTE_LIMIT, check_text, cut
+from acemq.jobs.once import once_of
 from acemq.jobs.values import GROUP_HEADER, STEP_NAME_LIMIT, FencedId, FetchedJob, Progress
 
 if TYPE_CHECKING:
@@ -484,12 +485,16 @@ class _UnrecordedSteps:
 
     async def run(self, name: str, call: Callable[[], Any], retry: RetryPolicy | None) -> Any:
         with self._as_current():
-            value = call()
+            value = self._call(call)
             return await value if inspect.isawaitable(value) else value
 
     def run_sync(self, name: str, call: Callable[[], Any], retry: RetryPolicy | None) -> Any:
         with self._as_current():
-            return call()
+            return self._call(call)
+
+    def _call(self, call: Callable[[], Any]) -> Any:
+        once = once_of(call)
+        return call() if once is None else once.call_directly(call, self._job)
 
     async def wait(self, request: WaitRequest) -> Any:
         self.wait_sync(request)

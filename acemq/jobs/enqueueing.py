@@ -30,6 +30,7 @@ from acemq.jobs.deaths import error_line
 from acemq.jobs.headers import check_headers, has_expiry
 from acemq.jobs.ids import new_job_ids
 from acemq.jobs.limits import check_batch, check_id
+from acemq.jobs.once import ONCE_TRANSACTION, transaction_on
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.store_calls import try_again
 from acemq.jobs.stores import JobStateReader, JobStore, TransactionalJobWriter, WorkflowStore
@@ -192,14 +193,20 @@ class Enqueuer:
         return await self.enqueue_all(given) if given else []
 
     async def enqueue_all(self, calls: Sequence[Call]) -> list[JobHandle]:
-        if (watcher := DIRECT_CALL_WATCHER.get()) is not None:
+        joined = None
+        watcher = DIRECT_CALL_WATCHER.get()
+        if watcher is not None and (joined := transaction_on(self.runtime.store_loop)) is None:
             for call in calls:
                 if call.options.dedupe is None:
                     watcher.before_enqueue(call.task, can_join=self.runtime.store.capabilities.transactional)
         with self._span(calls[0]):
             jobs = self._jobs(calls)
             ordered = sorted(jobs, key=attrgetter("id"))  # differs if a call waits for a later one
-            stored = await self._insert(await self.runtime.opened(), ordered)
+            if joined is None:
+                stored = await self._insert(await self.runtime.opened(), ordered)
+            else:
+                writer = self._transactional("once()")
+                stored = await joined.write(lambda within: writer.insert_in_sync(within, ordered))
             if ordered != jobs:
                 by_id = {job.id: each for job, each in zip(ordered, stored, strict=True)}
                 stored = [by_id[job.id] for job in jobs]
@@ -253,6 +260,8 @@ class Enqueuer:
         return jobs
 
     def _handles(self, jobs: Sequence[NewJob], stored: Sequence[Inserted]) -> list[JobHandle]:
+        if (transaction := ONCE_TRANSACTION.get()) is not None and transaction.store is self.runtime.store_loop:
+            transaction.children += (each.id for each in stored)
         if self._telemetry.metering:
             for job, each in zip(jobs, stored, strict=True):
                 self._telemetry.enqueued(job.queue, job.task, is_new=each.was_new)

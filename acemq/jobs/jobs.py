@@ -53,6 +53,7 @@ from acemq.jobs.limits import (
     max_age_of,
     optional_span,
 )
+from acemq.jobs.once import transaction_on
 from acemq.jobs.records import readable
 from acemq.jobs.registration import check_death_hook, check_policy, register_task
 from acemq.jobs.runtime import JobRuntime
@@ -61,7 +62,7 @@ from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.signals import new_signal, transactional
 from acemq.jobs.stores import JobStore, SignalReceiver
 from acemq.jobs.stores.half_done import SAGA_PREFIX
-from acemq.jobs.stores.registry import job_store_at
+from acemq.jobs.stores.registry import job_store_at, needing_sql
 from acemq.jobs.task import Call, ConfiguredTask, JobIdempotency, Register, Task, TaskOptions
 from acemq.jobs.values import (
     Actor,
@@ -84,6 +85,7 @@ from acemq.patterns.saga import Saga
 
 if TYPE_CHECKING:
     from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
+    from acemq.patterns.once import OnceDecorator
 
 
 S = TypeVar("S")
@@ -303,6 +305,25 @@ class Jobs:
 
         return cast("Register", partial(register_task, self._enqueuer, name, options, on_death))
 
+    def once(self) -> OnceDecorator:
+        """Decorate a step, a task, or a step or undo function of a saga, so that it commits together with its record.
+
+        The function asks for its session with `Depends`, and each attempt gets its own dependencies. In Django it is a
+        plain function, and runs within `atomic()`. Its writes, outbox messages, enqueued jobs and signals commit with
+        the record, unless another worker has the job. It must not commit, wait, or run a step. The jobs must be in the
+        same database. `App.once` does the same, and can also give a `UnitOfWork`.
+
+        A deadlock repeats the function up to four times, and a lost connection once, without using an attempt. If the
+        answer to the commit is lost, the stored record decides. A call of another service can still happen twice.
+
+        Write it below `@jobs.task(…)`. Give `job.step` the function itself or a `partial`: a call within a lambda or
+        another function is a direct call, which has no transaction of its own. So is a step that is given its session.
+        """
+        with needing_sql("once()"):
+            from acemq.jobs.worker.once.function import once_on
+
+        return cast("OnceDecorator", once_on(self._runtime.own_store))
+
     def saga(self, saga: Saga[S], **options: Unpack[SagaOptions]) -> Task[[S], Awaitable[Any]]:
         """Make a task `saga.{name}` that runs a saga for one subject, and continues it after a crash.
 
@@ -313,7 +334,7 @@ class Jobs:
         An outcome is unknown if an attempt timed out or was interrupted, and no later one has returned or raised a
         fatal error of another kind. An error is a timeout if its class or a base has `Timeout` in its name, except
         `ConnectTimeout` and the like. It is also unknown if a cancel or a timeout ends the wait of a step that has an
-        undo function.
+        undo function. The outcome of a step with `once` is always known: it is committed, or has not happened.
 
         Each call gets a copy of the subject. A step without its own timeout has that of `Jobs`. An undo function with
         its own `attempts=` makes them in one run, with its `delay=` between them. A step can return `JobSnooze(delay)`
@@ -394,6 +415,9 @@ class Jobs:
         Raises `NotWaitingError` if it comes too late, and `JobRefusedError` if it does not fit the type of the wait.
         """
         signal = new_signal(self._runtime, job_id, name, value, id, by)
+        if (joined := transaction_on(self._runtime.store_loop)) is not None:
+            store = transactional(self._runtime.store, "once()")
+            return await joined.write(lambda within: store.signal_in_sync(within, signal))
         if (watcher := self._runtime.watcher) is not None:
             watcher.before_signal(can_join=self._runtime.store.capabilities.transactional, has_id=id is not None)
         return await cast("SignalReceiver", await self._runtime.opened()).signal(signal)

@@ -7,15 +7,16 @@ from functools import partial
 from typing import Any
 
 from acemq._util.checks import check_count
-from acemq.core.consuming import wrapper_of
 from acemq.core.message import callable_name
 from acemq.core.retry import RetryPolicy, check_retry
 from acemq.errors import ConfigurationError, JobRefusedError, TaskDefinitionError
 from acemq.jobs.enqueueing import Enqueuer
 from acemq.jobs.ids import new_job_id
 from acemq.jobs.limits import optional_span
+from acemq.jobs.once import once_of
 from acemq.jobs.task import Call, ConfiguredTask, Task, TaskOptions
 from acemq.jobs.values import JobRecord
+from acemq.jobs.worker.once.task import OnceTask
 
 
 def register_task(
@@ -30,28 +31,21 @@ def register_task(
     names = (name, *options.aliases)
     if isinstance(function, Task):
         raise TaskDefinitionError(f"{function!r} is a task already; for a second name, use aliases=")
-    if wrapper_of(function) is not None:
-        raise refusal_of_once(name)
     if taken := [each for each in names if each in runtime.tasks]:
         other = runtime.tasks[taken[0]]
         raise TaskDefinitionError(
             f"task {taken[0]!r} exists already, for {callable_name(other.function)!r}; choose another name"
         )
-    task: Task[..., Any] = Task(name, function, options, enqueuer)
+    if (once := once_of(function)) is None:
+        task: Task[..., Any] = Task(name, function, options, enqueuer)
+    else:
+        task = OnceTask(name, function, once, options, enqueuer)
     runtime.tasks.update(dict.fromkeys(names, task))
     if options.rate is not None:
         runtime.rates.update(dict.fromkeys(names, options.rate))
     if on_death is not None:
         runtime.death_hooks.update(dict.fromkeys(names, partial(_call_after_death, on_death)))
     return task
-
-
-def refusal_of_once(task: str) -> TaskDefinitionError:
-    return TaskDefinitionError(
-        f"task {task!r} has once(), but a job has no message to claim. To commit its writes together with its end, "
-        "call current_job().finish_in(session), or in Django set atomic=True. "
-        "To skip a second job for the same work, give the task idempotency="
-    )
 
 
 def check_death_hook(hook: ConfiguredTask[[str], Any], enqueuer: Enqueuer) -> None:

@@ -15,6 +15,7 @@ from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError, HandlerTypeError, TaskDefinitionError
 from acemq.jobs.context import JobContext, run_of
 from acemq.jobs.limits import JOB_RETRY, LONGEST_DELAY, check_function, check_text
+from acemq.jobs.once import once_of
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.saga_log import SAGA_STEP_NAME_LIMIT
 from acemq.jobs.task import ConfiguredTask, JobIdempotency, Task
@@ -60,10 +61,9 @@ class SagaHandler:
         if len(self._steps) > MAX_SAGA_STEPS:
             raise TaskDefinitionError(f"saga {saga.name!r} has more than {MAX_SAGA_STEPS} steps; split it")
         for step in self._steps:  # A wrong undo function would otherwise show only when a saga is half done.
-            _refuse_dependencies(step)
-            check_function("do", step.do, "subject")
+            self._check_function(step, "do", step.do, "subject")
             if step.undo is not None:
-                check_function("undo", step.undo, "subject", "result")
+                self._check_function(step, "undo", step.undo, "subject", "result")
         self._codecs = {step.name: self._codec_of(step) for step in self._steps}
 
         async def run_saga(job: JobContext, subject: object) -> object:
@@ -77,6 +77,23 @@ class SagaHandler:
             "return": self._codecs[self._steps[-1].name].kind,
         }
         self.function = run_saga
+
+    def _check_function(self, step: StepDefinition, role: str, function: Callable[..., Any], *parameters: str) -> None:
+        if (once := once_of(function)) is not None:
+            once.for_task(function, self._runtime.own_store)
+            try:
+                signature_of(function).bind(*parameters, **dict.fromkeys(once.supplied))
+            except TypeError:
+                raise TaskDefinitionError(
+                    f"step {step.name!r}: {role} must take ({', '.join(parameters)}), and then only its dependencies"
+                ) from None
+        elif marked := dependencies_among(function, signature_of(function)):
+            raise TaskDefinitionError(
+                f"step {step.name!r}: a saga does not supply the dependency {min(marked)!r} without once(); "
+                "add @app.once(), open it inside the function, or bind it with functools.partial"
+            )
+        else:
+            check_function(role, function, *parameters)
 
     def _codec_of(self, step: StepDefinition) -> StepCodec:
         check_text("step name", step.name, SAGA_STEP_NAME_LIMIT)
@@ -103,16 +120,6 @@ class SagaHandler:
             task.defaults, retry=_WITHOUT_LIMIT, max_age=None, timeout=run_timeout, classify=None, is_saga=True
         )
         task.fatal = task.fatal[:1]
-
-
-def _refuse_dependencies(step: StepDefinition) -> None:
-    functions: list[Callable[..., object] | None] = [step.do, step.undo]
-    for function in filter(None, functions):
-        if marked := dependencies_among(function, signature_of(function)):
-            raise TaskDefinitionError(
-                f"step {step.name!r}: a saga does not supply the dependency {min(marked)!r}; "
-                "open it inside the function, or bind it with functools.partial"
-            )
 
 
 def _longest_seconds(step: StepDefinition, call_timeout: timedelta) -> float:

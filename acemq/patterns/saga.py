@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import AbstractContextManager, nullcontext, suppress
 from datetime import timedelta
-from typing import Any, Generic, Literal, TypeVar
+from typing import Any, Generic, Literal, TypeVar, overload
 
 import msgspec
 from msgspec.structs import replace
@@ -78,8 +78,17 @@ class Saga(Generic[S]):
         self._steps: tuple[StepDefinition, ...] = ()
         self._runtime: Runtime | None = None
 
-    def step(self, name: str, do: Callable[[S], Awaitable[R]], *, timeout: Duration | None = None) -> SagaStep[S, R]:
-        """Add a step. Its undo function gets what `do` returns. An `Ack` other than `accept` is no success."""
+    @overload
+    def step(
+        self, name: str, do: Callable[[S], Awaitable[R]], *, timeout: Duration | None = None
+    ) -> SagaStep[S, R]: ...
+    @overload
+    def step(self, name: str, do: Callable[[S], R], *, timeout: Duration | None = None) -> SagaStep[S, R]: ...
+    def step(self, name: str, do: Callable[[S], Any], *, timeout: Duration | None = None) -> SagaStep[S, Any]:
+        """Add a step. Its undo function gets what `do` returns. An `Ack` other than `accept` is no success.
+
+        Steps and undo functions are `async`, unless they have `once`.
+        """
         _check_name("step", name)
         if any(step.name == name for step in self._steps):
             raise ConfigurationError(f"saga {self.name!r} has a step {name!r} already")
@@ -101,6 +110,11 @@ class Saga(Generic[S]):
         Setting `stop` cancels the running step, and the result says so. If the task is cancelled, the steps are still
         undone before this raises `CancelledError`.
         """
+        for step in self._steps:
+            if wrapper_of(step.do) or wrapper_of(step.undo):
+                raise ConfigurationError(
+                    f"step {step.name!r} has once(), which commits with the record of a job; run it with jobs.saga()"
+                )
         return await _SagaRun(self.name, steps_of(self), self._runtime, subject, stop).run()
 
     def _with(self, made: _Made, steps: tuple[StepDefinition, ...]) -> _Made:
@@ -115,7 +129,7 @@ class SagaStep(Saga[S], Generic[S, R]):
 
     def undo(
         self,
-        call: Callable[[S, R], Awaitable[object]],
+        call: Callable[[S, R], object],
         *,
         attempts: int | None = None,
         delay: Duration = timedelta(seconds=1),
@@ -174,10 +188,7 @@ def _check_function(what: str, name: str, call: Any) -> None:
     if not callable(call):
         raise ConfigurationError(f"{what} {name!r}: {call!r} is not a function")
     if wrapper_of(call) is not None:
-        raise ConfigurationError(
-            f"{what} {name!r} has once(), but a saga has no message to claim; make the function safe to repeat, "
-            "in a job with current_job().step_key"
-        )
+        return  # A job waits for the end of its transaction, so it may be a plain function.
     gives = without_alias(resolve_annotations(call).get("return", Any))
     # A function without annotations may return an awaitable. That shows when it runs.
     if not is_async(call) and gives is not Any and not hasattr(gives, "__await__"):

@@ -5,16 +5,17 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import cached_property, partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
+from acemq._util.aio.no_loop import run_at_once
 from acemq.core.clock import MovableClock
 from acemq.errors import CapabilityError, JobRefusedError, NotWaitingError
 from acemq.jobs.store_loop import StoreLoop
 from acemq.jobs.stores.rules import check_new_jobs
 from acemq.jobs.stores.signals import accept
-from acemq.jobs.values import Inserted, JobState, NewJob, Signal, Succeed
+from acemq.jobs.values import EncodedResult, FencedId, Inserted, JobState, NewJob, Signal, Succeed
 from acemq.testing.stepped_worker import HarnessStore
 
 if TYPE_CHECKING:
@@ -27,8 +28,14 @@ if TYPE_CHECKING:
 _ADVICE = "Give these jobs a test database: JobsHarness(jobs, clock=h.clock, store=DbJobStore(engine, clock=h.clock))"
 
 
+class _Step(NamedTuple):
+    job: FencedId
+    name: str
+    result: EncodedResult
+
+
 class StandInStore(HarnessStore):
-    """A store whose writes in a SQLAlchemy transaction take effect after the commit. The database gets no statement."""
+    """A store whose writes in a SQLAlchemy transaction take effect after the commit. The database gets no write."""
 
     def __init__(self, clock: MovableClock, *, transactional: bool) -> None:
         super().__init__(clock=clock)
@@ -47,16 +54,25 @@ class StandInStore(HarnessStore):
         return self._transactions.join_sync(within, partial(self._stage_jobs, jobs))
 
     async def finish_in(self, within: AsyncTransaction, done: Succeed) -> bool:
-        return await self._transactions.join(within, partial(self._stage_end, done))
+        return await self._transactions.join(within, partial(self._stage_fenced, done))
 
     def finish_in_sync(self, within: SyncTransaction, done: Succeed) -> bool:
-        return self._transactions.join_sync(within, partial(self._stage_end, done))
+        return self._transactions.join_sync(within, partial(self._stage_fenced, done))
 
     async def signal_in(self, within: AsyncTransaction, signal: Signal) -> bool:
         return await self._transactions.join(within, partial(self._stage_signal, signal))
 
     def signal_in_sync(self, within: SyncTransaction, signal: Signal) -> bool:
         return self._transactions.join_sync(within, partial(self._stage_signal, signal))
+
+    def prepare_in_sync(self, within: SyncTransaction) -> None:
+        self._transactions.join_sync(within, _prepare)
+
+    def record_step_in_sync(self, within: SyncTransaction, job: FencedId, name: str, result: EncodedResult) -> bool:
+        return self._transactions.join_sync(within, partial(self._stage_fenced, _Step(job, name, result)))
+
+    async def committed_step(self, job_id: str, name: str) -> EncodedResult | None:
+        return (await self.steps(job_id)).get(name)
 
     def _stage_jobs(self, jobs: Sequence[NewJob], connection: Connection, committer: Committer) -> list[Inserted]:
         check_new_jobs(jobs, self.capabilities.max_payload)
@@ -92,13 +108,13 @@ class StandInStore(HarnessStore):
         writes.append((self._committed, signal))
         return accepted.counts
 
-    def _stage_end(self, done: Succeed, connection: Connection, committer: Committer) -> bool:
+    def _stage_fenced(self, done: Succeed | _Step, connection: Connection, committer: Committer) -> bool:
         if self._data.active.running(done.job) is None:
             return False
         _staged_in(connection, committer).writes.append((self._committed, done))
         return True
 
-    def _committed(self, write: NewJob | Signal | Succeed) -> None:
+    def _committed(self, write: NewJob | Signal | Succeed | _Step) -> None:
         """A commit may happen in any thread."""
         stay = StoreLoop.of(self).stay
         if stay is None or (stay.ready is not None and stay.ready.is_current()):
@@ -106,14 +122,24 @@ class StandInStore(HarnessStore):
         else:
             stay.loop.call_soon_threadsafe(self._write, write)
 
-    def _write(self, write: NewJob | Signal | Succeed) -> None:
+    def _write(self, write: NewJob | Signal | Succeed | _Step) -> None:
         if isinstance(write, NewJob):
             self._insert((write,))
         elif isinstance(write, Signal):
             with suppress(NotWaitingError, JobRefusedError):  # the job has moved on, and the commit has happened
                 self._signal(write)
+        elif isinstance(write, _Step):
+            run_at_once(self.record_step(*write))
         else:
             self._settle(write, self._data.now())
+
+
+def _prepare(connection: Connection, _: Committer) -> None:
+    """Let transactions on a SQLite file take turns from their beginning, as they do with the real store."""
+    if connection.dialect.name == "sqlite":
+        from sqlalchemy import select
+
+        connection.execute(select(1).with_for_update())
 
 
 def _staged_in(connection: Connection, committer: Committer) -> StagedWrites:

@@ -16,8 +16,6 @@ from tests.combinations.ways import JOB_WAYS, PAGE, TABLE, WAYS, Order, id_of
 REASONS = {
     ("batch", "idempotency="): "claims one message at a time",
     ("request", "retry="): "the requester gets the error at once",
-    ("task", "once"): "a job has no message to claim.*finish_in",
-    ("saga step", "once"): "a saga has no message to claim",
     ("saga step", "Depends"): "does not supply the dependency",
     ("saga step", "plain def"): "a thread cannot be cancelled",
 }
@@ -27,6 +25,9 @@ QUICK = RetryPolicy.fixed(7, 0.001)
 
 async def with_once(service):
     calls = []
+    is_job = service.way in JOB_WAYS
+    if is_job:
+        service.jobs = service.app.jobs()
 
     @service.app.once()
     async def handle(payload: service.payload, session: AsyncSession = Depends(service.session)) -> None:
@@ -41,10 +42,10 @@ async def with_once(service):
         if service.way == "request":  # Its sender repeats a request that has failed.
             await service.send("a")
             await service.until(lambda: calls)
-        for count, id in enumerate("aab", 1):
+        for count, id in enumerate("ab" if is_job else "aab", 1):  # Each enqueue is a new job.
             await service.send(id)
             await service.until_accepted(count)
-        assert sum(each.counters.duplicates for each in service.consumers) == 1
+        assert is_job or sum(each.counters.duplicates for each in service.consumers) == 1
     assert calls == ["a", "a", "b"]
     assert service.booked == ["a", "b"]
 

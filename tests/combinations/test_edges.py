@@ -16,10 +16,12 @@ from acemq import (
     RetryPolicy,
     UnitOfWork,
 )
-from tests.combinations.ways import TABLE, WAYS, Order
+from tests.combinations.ways import JOB_WAYS, TABLE, WAYS, Order
 from tests.waiting import NEVER
 
-WITH_BOTH = [way for way in WAYS if "no" not in (TABLE[way, "once"], TABLE[way, "idempotency="])]
+WITH_BOTH = [
+    way for way in WAYS if "no" not in (TABLE[way, "once"], TABLE[way, "idempotency="]) and way not in JOB_WAYS
+]
 
 
 async def ignore(order: Order) -> None: ...
@@ -40,7 +42,7 @@ def test_once_is_refused_for_a_function_with_a_result(service):
 @pytest.mark.parametrize("way", ["task"])
 def test_once_is_refused_above_a_task(service):
     service.declare(ignore)
-    with pytest.raises(ConfigurationError, match="a job has no message to claim"):
+    with pytest.raises(ConfigurationError, match="is a task already"):
         service.app.once()(service.target)
 
 

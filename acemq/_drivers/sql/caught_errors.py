@@ -135,3 +135,11 @@ def _raise_if_ended(connection: Connection, error: DBAPIError | None) -> None:
         f"nothing is committed: the database rolled back the transaction for an error ({kind}) that "
         "the handler caught. Let that error pass, or run its statement within begin_nested()"
     ) from error
+
+
+def check_not_rolled_back(connection: Connection) -> None:
+    """Raise now what the commit of a watched transaction would. A further statement would hide that cause."""
+    if not connection.invalidated and _CAUGHT in connection.info:
+        transaction, error = connection.info[_CAUGHT]
+        if transaction is connection.get_transaction():
+            _raise_if_ended(connection, error)

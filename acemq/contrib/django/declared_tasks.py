@@ -21,14 +21,13 @@ from acemq.contrib.django.task_copies import call_options_of
 from acemq.contrib.django.task_deaths import TaskDeaths
 from acemq.contrib.django.task_results import stored_result
 from acemq.contrib.django.tasks_api import InvalidTask, Task, TaskResult, TaskResultDoesNotExist
-from acemq.core.consuming import wrapper_of
 from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError, DecodeError, JobRefusedError
 from acemq.jobs import ConfiguredTask
 from acemq.jobs import Task as JobTask
 from acemq.jobs.jobs import runtime_of
 from acemq.jobs.limits import LONGEST_DELAY, check_function
-from acemq.jobs.registration import refusal_of_once
+from acemq.jobs.once import once_of
 from acemq.jobs.task import warn_of_steps_in_process
 
 if TYPE_CHECKING:
@@ -74,15 +73,14 @@ class DeclaredTasks:
         return declared
 
     def _declare(self, task: Task) -> Declared:
-        if wrapper_of(task.func) is not None:
-            raise refusal_of_once(task.module_path)
+        once = once_of(task.func)
         own = dict(getattr(task.func, "acemq_options", {}))
         project = self._project
         name = own.pop("name", task.module_path.lstrip("_"))
         is_atomic = own.pop("atomic", False)
         options = {**self._defaults, **own}
         on_death = options.pop("on_death", None)
-        if is_atomic or is_async(task.func):
+        if is_atomic or once or is_async(task.func):
             options["process"] = own.get("process", False)  # the backend's default is for tasks that can have it
         try:
             if task.module_path.endswith("<lambda>"):
@@ -90,11 +88,14 @@ class DeclaredTasks:
             check_kind("atomic", is_atomic, bool)
             if is_atomic and (is_async(task.func) or options["process"]):
                 raise ConfigurationError(f"atomic=True needs a plain function without process=True; {_OWN_ATOMIC}")
+            if once and options["process"]:
+                raise ConfigurationError("it has once(), but a child cannot end its job; remove process=True")
             if on_death is not None:
                 check_plain_function("on_death", on_death, "takes a TaskResult, and may enqueue a task")
                 check_function("on_death", on_death, "result")
             kind = AsyncTaskCall if is_async(task.func) else TaskCall
             call = kind(project.alias, task, project.store.alias if is_atomic else None)
+            call.once = once and once.for_task(task.func, runtime_of(project.jobs).own_store)
             job_task = project.jobs.task(name, queue=task.queue_name, priority=int(task.priority), **options)(call)
         except (ConfigurationError, JobRefusedError) as error:
             raise InvalidTask(f"{task.module_path}: {error}") from error
@@ -103,7 +104,11 @@ class DeclaredTasks:
         call.job_task = job_task
         if job_task.result_codec is not None:
             runtime_of(project.jobs).omits_none.update((name, *job_task.defaults.aliases))
-        declared = Declared(task, job_task, signature_of(task.func, follow_wrapped=False), is_atomic, call, on_death)
+        signature = signature_of(task.func, follow_wrapped=once is not None)
+        if once:
+            arguments = [each for each in signature.parameters.values() if each.name not in once.supplied]
+            signature = signature.replace(parameters=arguments)
+        declared = Declared(task, job_task, signature, is_atomic, call, on_death)
         job_task.check_arguments = declared.check_arguments
         self.by_name.update(dict.fromkeys((name, *job_task.defaults.aliases), declared))
         self._by_path[task.module_path] = declared

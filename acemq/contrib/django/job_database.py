@@ -27,13 +27,13 @@ from acemq.jobs.stores.sql import followups, inserting, reading, schema, settlin
 from acemq.jobs.stores.sql.errors import kind_of
 from acemq.jobs.stores.sql.layout import TableLayout
 from acemq.jobs.stores.sql.notifications import channel_of
-from acemq.jobs.stores.sql.results import read_results
+from acemq.jobs.stores.sql.results import NewStep, read_results, record_new_step
 from acemq.jobs.stores.sql.rows import PENDING, to_microseconds, to_time
 from acemq.jobs.stores.sql.single_insert import SingleInsert
 from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.tables import JobTables, shared_tables
 from acemq.jobs.stores.sql.transaction import JobTransaction
-from acemq.jobs.values import Inserted, JobState, NewJob, Signal, Succeed
+from acemq.jobs.values import EncodedResult, FencedId, Inserted, JobState, NewJob, Signal, Succeed
 
 R = TypeVar("R")
 
@@ -99,10 +99,17 @@ class DjangoJobDatabase:
             transaction.set_rollback(True, self.alias)  # a step may change settings of the planner
         return result
 
+    def join(self, work: Callable[[JobTransaction], R]) -> R:
+        """Run a step in the open transaction, which cannot commit if the step fails."""
+        with self._writing() as tx:
+            return work(tx)
+
+    def record_step(self, job: FencedId, name: str, result: EncodedResult) -> bool:
+        return self.join(partial(record_new_step, step=NewStep(job, name, result)))
+
     def finish(self, done: Succeed) -> bool:
         """Record a success in the open transaction. `False`: the run has lost its job."""
-        with self._writing() as tx:
-            return settling.finish(tx, done)
+        return self.join(partial(settling.finish, done=done))
 
     def signal(self, signal: Signal) -> bool:
         """Store a signal in the open transaction, or commit it."""

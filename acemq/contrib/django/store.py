@@ -20,8 +20,19 @@ from acemq.jobs.stores import (
     TransactionalJobWriter,
     TransactionalSignals,
 )
+from acemq.jobs.stores.port import OpenBlock
 from acemq.jobs.stores.registry import job_store_at, needing_sql
-from acemq.jobs.values import Heartbeat, HeartbeatResult, Inserted, JobStoreCapabilities, NewJob, Signal, Succeed
+from acemq.jobs.values import (
+    EncodedResult,
+    FencedId,
+    Heartbeat,
+    HeartbeatResult,
+    Inserted,
+    JobStoreCapabilities,
+    NewJob,
+    Signal,
+    Succeed,
+)
 
 if TYPE_CHECKING:
     from acemq.contrib.django.job_database import DjangoJobDatabase
@@ -134,7 +145,7 @@ class DjangoJobStore:
             watch_alias(self.alias)
 
     def insert_in_sync(self, within: object, jobs: Sequence[NewJob]) -> list[Inserted]:
-        if self.is_in_database and within is self.database:
+        if self._is_own(within):
             return self.database.insert(jobs, _OF_DATABASES.max_payload)
         return self._writer.insert_in_sync(cast("Any", within), jobs)
 
@@ -142,7 +153,7 @@ class DjangoJobStore:
         return await self._writer.insert_in(within, jobs)
 
     def signal_in_sync(self, within: object, signal: Signal) -> bool:
-        if self.is_in_database and within is self.database:
+        if self._is_own(within):
             return self.database.signal(signal)
         return cast("TransactionalSignals", self._store).signal_in_sync(cast("Any", within), signal)
 
@@ -150,9 +161,37 @@ class DjangoJobStore:
         return await self._writer.finish_in(within, done)
 
     def finish_in_sync(self, within: Any, done: Succeed) -> bool:
-        if isinstance(within, JobAtomic):
+        if isinstance(within, JobAtomic) or self._is_own(within):
             return self.database.finish(done)
         return self._writer.finish_in_sync(within, done)
+
+    def _is_own(self, within: object) -> bool:
+        return self.is_in_database and (within is self.database or within is connections[self.alias])
+
+    # Steps and tasks under `once`, and steps within `atomic()`
+
+    @property
+    def django_alias(self) -> str | None:
+        return self.alias if self.other is None else None
+
+    def work_source(self) -> object:
+        from acemq.contrib.django.message_stores import DjangoInbox  # These modules need SQLAlchemy.
+        from acemq.patterns.once.django_work import DjangoWorkSource
+
+        return DjangoWorkSource(self.alias, cast("Any", DjangoInbox(self.alias)))
+
+    def prepare_in_sync(self, within: object) -> None:
+        self.database.join(lambda _: None)
+
+    def record_step_in_sync(self, within: object, job: FencedId, name: str, result: EncodedResult) -> bool:
+        return self.database.record_step(job, name, result)
+
+    def open_block(self) -> OpenBlock | None:
+        if not (self.is_in_database and connections[self.alias].in_atomic_block):
+            return None
+        from acemq.contrib.django.open_block import AtomicBlock  # That module needs SQLAlchemy.
+
+        return AtomicBlock(self.database, is_in_test=self.is_on_connection_of_test)
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith("_"):

@@ -7,7 +7,7 @@ import logging
 from collections.abc import Callable
 from functools import partial
 from importlib import import_module
-from typing import Any, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from asgiref.sync import sync_to_async
 from django.conf import settings
@@ -27,6 +27,10 @@ from acemq.jobs.values import FencedId
 from acemq.jobs.worker.children.soft_timeouts import call_interruptibly
 from acemq.jobs.worker.failures import decide, is_unreadable
 from acemq.jobs.worker.job_run import JobRun
+from acemq.jobs.worker.once.task import run_as_task
+
+if TYPE_CHECKING:
+    from acemq.jobs.worker.once.claim import JobFunction
 
 log = logging.getLogger("acemq")
 
@@ -41,6 +45,7 @@ def as_json(value: object) -> Any:
 
 class _Call:
     job_task: JobTask[..., Any]
+    once: JobFunction | None = None
 
     def __init__(self, alias: str, task: Task, atomic_in: str | None) -> None:
         """`atomic_in`: the database in whose transaction the function runs and its job ends."""
@@ -97,13 +102,21 @@ class TaskCall(_Call):
         call = partial(call_interruptibly, self._task.func, *self._arguments(result, args), **kwargs)
         committed: list[object] = []
         try:
-            value = self._checked(call()) if self._atomic_in is None else self._call_atomic(job, call, committed)
+            if self.once is not None:
+                value = run_as_task(self.once, partial(self._call_checked, call))
+            elif self._atomic_in is not None:
+                value = self._call_atomic(job, call, committed)
+            else:
+                value = self._checked(call())
         except BaseException as error:
             # This call is in the `except` block, because receivers read `sys.exc_info()`.
             self._finished(job, result, committed[0] if committed else error)
             raise
         self._finished(job, result, value)
         return value
+
+    def _call_checked(self, call: Callable[..., object], /, **dependencies: object) -> object:
+        return self._checked(call(**dependencies))
 
     def _call_atomic(self, job: JobContext, call: Callable[[], object], committed: list[object]) -> object:
         """`committed` gets the value at the commit. After that, a failing `on_commit` function changes nothing."""

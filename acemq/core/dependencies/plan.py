@@ -107,7 +107,9 @@ class Planner:
                 continue
             kinds = annotations.members(parameter.annotation)
             position: int | None
-            if (dependency := dependency_of(parameter, annotations)) is not None:
+            dependency = dependency_of(parameter, annotations)
+            # `unit: UnitOfWork = Depends()` asks for a supplied value, in a form that a typed caller can leave out.
+            if dependency is not None and not any(dependency.dependency is each for each in self._supplied):
                 position = self._add(dependency, parameter, path)
                 self._calls[position - len(self._supplied)].kinds.extend(kinds)
             else:

@@ -12,9 +12,9 @@ loop at a time, but may close it and open it in another.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Protocol, runtime_checkable
+from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
 from acemq.jobs.values import (
     Acted,
@@ -316,6 +316,51 @@ class TransactionalJobWriter(Protocol):
     def insert_in_sync(self, within: SyncTransaction, jobs: Sequence[NewJob]) -> list[Inserted]: ...
     async def finish_in(self, within: AsyncSession | AsyncConnection, done: Succeed) -> bool: ...
     def finish_in_sync(self, within: Session | Connection, done: Succeed) -> bool: ...
+
+
+class TransactionalSteps(Protocol):
+    """Optional methods of a `TransactionalJobWriter`. Without them, no step or task can have `once`."""
+
+    def prepare_in_sync(self, within: SyncTransaction) -> None:
+        """Raise if the transaction is on another database. If that has one writer at a time, wait for the turn."""
+        ...
+
+    def record_step_in_sync(self, within: SyncTransaction, job: FencedId, name: str, result: EncodedResult) -> bool:
+        """Lock the job, and add a record. Returns `False` if the run has lost its job. Raises if the record exists."""
+        ...
+
+    async def committed_step(self, job_id: str, name: str) -> EncodedResult | None:
+        """Return a record, after the end of any transaction that may still commit it."""
+        ...
+
+
+class OpenBlock(Protocol):
+    """A transaction that a handler has opened on the database of the jobs."""
+
+    holds_store: bool
+    """Whether the store's own writes would wait for it, or be rolled back with it."""
+
+    def record_step(
+        self, job: FencedId, name: str, result: EncodedResult, *, earlier: Mapping[str, EncodedResult]
+    ) -> bool:
+        """Add a record, and those of `earlier` that are missing. Returns `False` if the run has lost its job."""
+        ...
+
+    def on_commit(self, call: Callable[[], None]) -> None: ...
+
+
+class FrameworkJobStore(Protocol):
+    """The members of the store of `acemq.contrib.django`, whose framework has a connection for each thread."""
+
+    @property
+    def django_alias(self) -> str | None:
+        """The database of the jobs. It is `None` if they are elsewhere."""
+
+    def open_block(self) -> OpenBlock | None:
+        """Return the open transaction of the caller's thread."""
+
+    def work_source(self) -> Any:
+        """Return the transactions for `Jobs.once`."""
 
 
 class RenewableJobStore(Protocol):

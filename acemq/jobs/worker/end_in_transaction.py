@@ -11,6 +11,7 @@ from msgspec import UNSET
 from acemq import _guards
 from acemq._util.inspection import has_sqlalchemy
 from acemq.errors import CapabilityError, FatalError
+from acemq.jobs.once import ONCE_TRANSACTION
 from acemq.jobs.stores import TransactionalJobWriter
 from acemq.jobs.values import Succeed
 from acemq.jobs.worker.children.context import refuse_finish_in
@@ -64,6 +65,8 @@ class EndInTransaction:
         store = self._worker.store
         if self._run.task.defaults.process:
             refuse_finish_in(self._run.task.name)
+        if ONCE_TRANSACTION.get() is not None:
+            raise FatalError(f"{call}() is inside once(), which writes the record by itself; remove the call")
         if self._run.task.defaults.is_saga:
             raise FatalError(f"{call}() would end the job in the middle of its saga; commit without it")
         if not store.capabilities.transactional:

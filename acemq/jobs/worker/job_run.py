@@ -51,6 +51,7 @@ from acemq.jobs.worker.dependency_results import read_dependency_results
 from acemq.jobs.worker.end_in_transaction import EndInTransaction
 from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned, GivenUp, decide, is_sure_retry, with_failed_steps
 from acemq.jobs.worker.idempotency_claim import ClaimOfJob
+from acemq.jobs.worker.once.records import TaskRecord
 from acemq.jobs.worker.plain_context import PlainContext
 from acemq.jobs.worker.versions import take_over
 from acemq.jobs.worker.workflow.branches import HANDLER_CALL, Branches, Suspended, is_suspension, note_branch
@@ -389,6 +390,8 @@ class JobRun:
             value = await self._call_in_thread(run)
         if (finish := self.finish_in_session) and finish.is_undecided and not self.is_finishing and is_success(value):
             raise FatalError("the session of finish_in was closed without a commit, so its work is lost; commit it")
+        if self.transaction is not None and isinstance(self.transaction, TaskRecord):
+            return value  # The result is committed, and its rows may have expired since.
         if task.result_codec is not None and not (
             isinstance(value, Ack | BaseException | JobOutcome) or self.is_suspended
         ):
@@ -546,6 +549,10 @@ class JobRun:
     @property
     def worker(self) -> str:
         return self._worker.id
+
+    @property
+    def worker_context(self) -> WorkerContext:
+        return self._worker
 
     @property
     def lease_left(self) -> float:

@@ -13,7 +13,7 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator, Mappi
 from contextlib import asynccontextmanager, nullcontext
 from datetime import datetime, timedelta
 from functools import partial
-from typing import Any, TypeAlias
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 import msgspec
 from msgspec.structs import replace
@@ -35,6 +35,8 @@ from acemq.jobs.context import within_step
 from acemq.jobs.deaths import error_line
 from acemq.jobs.headers import timeout_of
 from acemq.jobs.limits import ERROR_LIMIT, cut
+from acemq.jobs.notes import Stamp
+from acemq.jobs.once import once_of
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.saga_log import BEGAN_STEP, IN_STEP, LogEntry, SagaStepState, has_begun, log_of
 from acemq.jobs.stores.half_done import HALF_DONE_FAULT
@@ -44,9 +46,13 @@ from acemq.jobs.task import Task
 from acemq.jobs.values import AttemptRecord, Bury, DeadReason, EncodedResult, FailureText, JobOutcome, Retry, Snooze
 from acemq.jobs.worker.failures import decide, describe, is_sure_retry
 from acemq.jobs.worker.job_run import JobRun
+from acemq.jobs.worker.once.records import StepRecord
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.step_codec import StepCodec, are_handles
 from acemq.patterns.saga import StepDefinition, error_of
+
+if TYPE_CHECKING:
+    from acemq.jobs.worker.once.claim import JobFunction
 
 SPARE_RUNS = 5
 """Runs of a step beyond its attempts. Only a run that has ended without the step's outcome leads to one."""
@@ -82,6 +88,7 @@ class SagaJobRun:
         self._workflow = run.steps
         self._journal = run.steps.journal
         self._store = runtime.store
+        self._own_store = runtime.own_store
         self._clock = runtime.clock
         self._report = runtime.report
         self._spans = SagaSpans.of(None)
@@ -148,9 +155,12 @@ class SagaJobRun:
             self._journal.note("plan", "", as_entry([each.name for each in self._plan.steps]))
             await self._journal.flush()
 
-    async def _record(self, state: SagaStepState, step: str, value: object = None) -> object:
+    def _next_entry(self, state: SagaStepState, step: str) -> LogEntry:
         attempt = 1 if self._store.capabilities.workflows else self._run.attempt
-        entry = LogEntry(len(self._log) + 1, state, step, attempt)
+        return LogEntry(len(self._log) + 1, state, step, attempt)
+
+    async def _record(self, state: SagaStepState, step: str, value: object = None) -> object:
+        entry = self._next_entry(state, step)
         codec = self._plan.codecs[step] if state == "done" else self._plan.note_codec
         value = await self._workflow.steps.record(entry.name, value, codec, flush=True)
         self._log.append(entry)
@@ -289,7 +299,9 @@ class SagaJobRun:
         outcome = await self._decide(error)
         given_up = [each for each in self._run.given_up if each.is_in(error)]
         is_in_doubt = is_in_doubt or any(each.was_unanswered for each in given_up)
-        if contains_error(error, WaitTimeoutError):
+        if once_of(step.do) is not None:
+            is_unknown = is_in_doubt
+        elif contains_error(error, WaitTimeoutError):
             is_unknown = step.undo is not None
         else:  # A fatal error is the step's own answer, which ends the doubt about earlier attempts too.
             is_fatal = isinstance(outcome, Bury) and outcome.reason is DeadReason.FATAL
@@ -416,6 +428,10 @@ class SagaJobRun:
         workflow.turns.begin_call(name, will_retry)
         span = nullcontext() if self._spans is None else self._spans.span(what, step, self._report)
         enqueueing_once = workflow.steps.enqueueing_once(f"acemq.saga {name}")  # A `job.step` may have the same name.
+        entry = self._next_entry("done" if what == "step" else "undone", step)
+        if (once := once_of(function)) is not None:
+            await self._journal.flush()
+            function = partial(self._commit, once.for_task(function, self._own_store), entry, function)
         ends_at = self._time_outside_store() + limit
         try:
             with within_step(name, function, of_saga=True), span, enqueueing_once:
@@ -433,6 +449,8 @@ class SagaJobRun:
                 raise JobStoppedError(self._run.cancelled) from error
             if isinstance(error, asyncio.CancelledError) and (task := asyncio.current_task()) and task.cancelling():
                 raise
+            if entry.name in self._journal.entries:  # Its time has ended, but it has committed with its result.
+                return (None,)
             await self._finish_running_steps(ends_at)
             workflow.turns.take_snooze()
             workflow.names.go_back_to(reached)
@@ -447,6 +465,22 @@ class SagaJobRun:
         if isinstance(snooze := decide(self._job, result, self._plan.rules, 0, None), Snooze):
             return replace(snooze, note=_about(name, "has put the job off"))
         return error_of(result)
+
+    async def _commit(
+        self, function: JobFunction, entry: LogEntry, written: Callable[..., object], *arguments: object
+    ) -> object:
+        """Call a function under `once`, with its entry of the log as the record."""
+
+        def encode(result: object, stamp: Stamp) -> EncodedResult:
+            if entry.state == "undone":
+                return self._plan.note_codec.encode(None, stamp)
+            return self._plan.codecs[entry.step].encode(None if isinstance(result, Ack) else result, stamp)
+
+        call = function.in_transaction(partial(written, *arguments), StepRecord(self._run, entry.name, encode))
+        result = await (call() if function.is_async else self._workflow.steps.commit_in_thread(call))
+        if isinstance(result, BaseException):  # Its work is rolled back, so it must not count as done.
+            raise result
+        return result
 
     async def _finish_running_steps(self, ends_at: timedelta) -> None:
         """A `job.step` that outlasts its function gets the rest of that one's time. It must not run beside an undo."""
@@ -514,6 +548,8 @@ def _doubt_after(run: AttemptRecord | None, step: StepDefinition) -> tuple[bool,
     if run is None:
         return False, False
     text = run.text or ""
+    if once_of(step.do) is not None:  # Without a record it has not happened, unless it has gained `once` since.
+        return text.startswith(_about(step.name, _UNKNOWN)), False
     if run.outcome == "snoozed":
         return text.startswith(_about(step.name, _UNKNOWN)), text.startswith(_about(step.name))
     return not text.startswith(_about(step.name, _FAILED)), False

@@ -12,7 +12,7 @@ from sqlalchemy.orm import Session, scoped_session
 from acemq._drivers.sql.address import endpoint_of
 from acemq._drivers.sql.joining import database_identity, is_same_database, writing_engine
 from acemq.errors import ConfigurationError, HandlerTypeError
-from acemq.patterns.once.function import OnceFunction, Stages
+from acemq.patterns.once.function import MessageFunction, OnceFunction, Stages
 from acemq.patterns.once.session_work import SessionWork
 from acemq.patterns.once.work import check_inbox
 from acemq.patterns.outbox import BoundOutbox
@@ -23,6 +23,8 @@ BindOutbox: TypeAlias = Callable[[AsyncSession], BoundOutbox]
 
 class OnceDatabase:
     """A `WorkSource` with the sessions and stores of a handler."""
+
+    django_alias: str | None = None
 
     def __init__(
         self,
@@ -50,6 +52,7 @@ class OnceDatabase:
 
     def check_function(self, function: OnceFunction) -> None:
         stages = function.stages()
+        takes_message = isinstance(function, MessageFunction)
         if not function.is_async:
             if self.is_session_given or stages.takes_unit or not stages.before.calls:
                 raise HandlerTypeError(
@@ -57,14 +60,15 @@ class OnceDatabase:
                     "function takes `session: Annotated[Session, Depends(get_session)]`, and sends with "
                     "outbox.bind_sync(session). In Django, write App(database=connection)"
                 )
-        elif self._sessions is None:
+        elif self._sessions is None and (takes_message or stages.takes_unit):
             raise ConfigurationError(
                 f"{function.name!r} is `async def`, so once() needs an asynchronous engine; make it with "
                 "create_async_engine(url), or write a plain `def`"
             )
         elif not (stages.takes_unit or stages.before.calls):
+            needed = "two arguments, the payload or Message and its transaction" if takes_message else "its transaction"
             raise HandlerTypeError(
-                f"{function.name!r} must take two arguments, the payload or Message and its transaction. Add a "
+                f"{function.name!r} must take {needed}. Add a "
                 "parameter such as `session: Annotated[AsyncSession, Depends(get_session)]` or `unit: UnitOfWork`: "
                 "once() cannot commit the writes of another kind of session or connection"
             )

@@ -3,22 +3,25 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack, nullcontext, suppress
 from datetime import timedelta
-from typing import Any, Self
+from typing import Any, Self, TypeVar
 
 from django.db import DatabaseError, Error, connections, transaction
 
 from acemq._drivers.django import watches
 from acemq._drivers.sql.borrowed_connection import borrow
+from acemq._drivers.sql.watch.statements import NO_MARK
 from acemq.errors import AcemqError, HandlerTypeError
 from acemq.patterns.once.function import OnceFunction, Stages
 from acemq.patterns.once.other_sessions import OtherSessions
 from acemq.patterns.once.outages import is_connection_lost
-from acemq.patterns.once.work import check_inbox
+from acemq.patterns.once.work import check_inbox, mark_behind_pooler
 from acemq.stores import IdempotencyClaim
 from acemq.stores.sql import DbIdempotencyStore
+
+T = TypeVar("T")
 
 log = logging.getLogger("acemq")
 
@@ -29,6 +32,7 @@ class DjangoWorkSource:
     def __init__(self, alias: str, inbox: DbIdempotencyStore) -> None:
         check_inbox(inbox)
         self._alias, self.inbox = alias, inbox
+        self.django_alias: str | None = alias
         self.files_to_purge: list[DbIdempotencyStore] = []
 
     def check_function(self, function: OnceFunction) -> None:
@@ -59,7 +63,7 @@ class DjangoWork:
         self._block = ExitStack()
         self._is_open = False
         self._is_committed = False
-        self._savepoint: str
+        self._savepoint: str | None = None
 
     async def __aenter__(self) -> Self:
         self.others.__enter__()
@@ -74,18 +78,35 @@ class DjangoWork:
     async def choose(self, values: Sequence[object]) -> DbIdempotencyStore:
         return self.inbox
 
-    async def claim(self, key: str, retention: timedelta) -> IdempotencyClaim:
-        # Within a block that other code has left open, the message would be acknowledged without a commit.
+    async def begin(self, *, may_nest: bool = False) -> None:
+        if not may_nest:
+            self._check_autocommit()
+        watch = watches.get(self._alias)
+        mark = NO_MARK if watch is None else watch.mark_of_claim(watch.state_of(self._database.connection))
+        self._open_block()
+        mark_behind_pooler(borrow(self._database.connection), mark)
+
+    def _check_autocommit(self) -> None:
+        """Within a block that other code has left open, the run would succeed without a commit."""
         if not (self._is_open or self._database.get_autocommit()):
             raise AcemqError(
                 f"database {self._alias!r} is in a transaction already, which once() cannot commit; "
                 "leave AUTOCOMMIT on, and end each atomic() block"
             )
+
+    def _open_block(self) -> None:
+        if not self._is_open:
+            self._block.enter_context(transaction.atomic(self._alias))
+            self._is_open = True
+
+    async def run_sync(self, call: Callable[[Any], T]) -> T:
+        return call(self._database)
+
+    async def claim(self, key: str, retention: timedelta) -> IdempotencyClaim:
+        self._check_autocommit()
         watch = watches.get(self._alias)
         with nullcontext() if watch is None else watch.claiming(watch.state_of(self._database.connection)):
-            if not self._is_open:
-                self._block.enter_context(transaction.atomic(self._alias))
-                self._is_open = True
+            self._open_block()
             claim = self.inbox.claim_within_sync(key, self._database.connection, retention=retention)
         if watch is not None and claim.answer == "in_progress":
             watch.note_held_claim()
@@ -123,16 +144,22 @@ class DjangoWork:
     def check_open(self) -> None:
         """Django itself refuses a commit or a rollback within `atomic()`."""
 
-    async def prepare_commit(self) -> None:
+    async def flush(self) -> None:
         """Django does not notice each caught error that has ended the transaction. The savepoint is then gone, too."""
         if self._database.needs_rollback:
             raise self._rolled_back_error()
+        savepoint, self._savepoint = self._savepoint, None
+        if savepoint is None:
+            return
         try:
-            self._database.savepoint_commit(self._savepoint)
+            self._database.savepoint_commit(savepoint)
         except DatabaseError as error:
             if is_connection_lost(error):
                 raise
             raise self._rolled_back_error() from error
+
+    async def prepare_commit(self) -> None:
+        await self.flush()
         self.is_prepared = True
 
     async def commit(self) -> None:

@@ -26,14 +26,12 @@ from acemq.patterns.once.message_claim import MessageClaim
 from acemq.patterns.once.other_sessions import DJANGO_QUERIES
 from acemq.patterns.once.outages import is_connection_lost, is_undone
 from acemq.patterns.once.place import InThread, OnLoop, Place
+from acemq.patterns.once.run import MAX_RUNS
 from acemq.patterns.once.work import WorkSource
 from acemq.stores import Idempotency, check_claim_key
 from acemq.stores.sql import DbIdempotencyStore
 
 T = TypeVar("T")
-
-_MAX_RUNS = 5
-"""Runs in a row if the database rolls back a handler for the sake of other transactions. The handler did not fail."""
 
 
 class Once(AtomicHandler, Generic[T]):
@@ -105,7 +103,7 @@ class Once(AtomicHandler, Generic[T]):
         by_key = {self._key_of(message): message}
         untouched = _snapshot(message.payload)
         has_lost_database = False
-        for _ in range(_MAX_RUNS):
+        for _ in range(MAX_RUNS):
             try:
                 return await MessageClaim(
                     self._function, self._database, place, message, by_key, self._retention

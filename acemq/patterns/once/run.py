@@ -13,6 +13,9 @@ from acemq.patterns.once.place import Place, Step
 from acemq.patterns.once.unit import UnitOfWork
 from acemq.patterns.once.work import Work
 
+MAX_RUNS = 5
+"""Runs in a row if the database rolls back a function for the sake of other transactions. It did not fail itself."""
+
 
 class Claim(Protocol):
     """What keeps a second run from committing the same work. The methods are in the order of their calls."""

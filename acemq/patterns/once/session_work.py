@@ -12,6 +12,7 @@ from sqlalchemy.exc import UnboundExecutionError
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 
+from acemq._drivers.sql.caught_errors import check_not_rolled_back
 from acemq._drivers.sql.joining import writing_connection, writing_engine
 from acemq._drivers.sql.watch.engines import EngineWatch, watch_of
 from acemq._drivers.sql.watch.statements import CLAIM_MARK, NO_MARK
@@ -21,6 +22,7 @@ from acemq.patterns.once.function import Stages
 from acemq.patterns.once.other_sessions import OtherSessions
 from acemq.patterns.once.transaction import ClaimTransaction
 from acemq.patterns.once.unit import UnitOfWork
+from acemq.patterns.once.work import mark_behind_pooler
 from acemq.stores import IdempotencyClaim
 from acemq.stores.sql import DbIdempotencyStore
 
@@ -74,6 +76,20 @@ class SessionWork:
             await session.__aexit__(None, None, None)  # Unlike `close`, this is not ended by a cancellation.
         else:
             await session.close()  # It has no connection to wait for, so it needs no task of its own.
+
+    async def begin(self, *, may_nest: bool = False) -> None:
+        await self.run_sync(self._connect)
+
+    def _connect(self, session: Session) -> None:
+        if (watch := watch_of(writing_engine(session))) is not None:
+            watch.is_worker = True
+            connection = writing_connection(session)
+            mark_behind_pooler(connection, watch.mark_of_claim(watch.ensure_marked(connection.connection)))
+
+    async def run_sync(self, call: Callable[[Session], T]) -> T:
+        session = self._session
+        assert session is not None
+        return await session.run_sync(call) if isinstance(session, AsyncSession) else call(session)
 
     async def claim(self, key: str, retention: timedelta) -> IdempotencyClaim:
         session = self._session
@@ -140,6 +156,14 @@ class SessionWork:
     def check_open(self) -> None:
         assert self._transaction is not None
         self._transaction.check_open()
+
+    async def flush(self) -> None:
+        await self.run_sync(self._flush)
+
+    def _flush(self, session: Session) -> None:
+        assert self._transaction is not None
+        check_not_rolled_back(self._transaction.connection)
+        session.flush()
 
     async def prepare_commit(self) -> None:
         assert self._transaction is not None

@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from datetime import timedelta
-from typing import Protocol, Self
+from typing import Any, Protocol, Self, TypeVar
 
+from sqlalchemy import Connection, text
+
+from acemq._drivers.sql.watch.statements import MARK_TRANSACTION, ClaimMark
 from acemq.errors import ConfigurationError
 from acemq.patterns.once.function import OnceFunction, Stages
 from acemq.patterns.once.other_sessions import OtherSessions
 from acemq.patterns.once.unit import UnitOfWork
 from acemq.stores import IdempotencyClaim
 from acemq.stores.sql import DbIdempotencyStore
+
+T = TypeVar("T")
 
 
 class Work(Protocol):
@@ -25,6 +30,13 @@ class Work(Protocol):
 
     async def choose(self, values: Sequence[object]) -> DbIdempotencyStore:
         """Choose among the sessions that dependencies have given, and return the inbox of that database."""
+        ...
+
+    async def begin(self, *, may_nest: bool = False) -> None:
+        """Begin the transaction without a key. `may_nest`: it may be a savepoint in an open block of Django."""
+
+    async def run_sync(self, call: Callable[[Any], T]) -> T:
+        """Make a call with the synchronous session, or with Django's connection."""
         ...
 
     async def claim(self, key: str, retention: timedelta) -> IdempotencyClaim:
@@ -44,6 +56,9 @@ class Work(Protocol):
     def check_open(self) -> None:
         """Raise if the handler has ended the transaction."""
 
+    async def flush(self) -> None:
+        """Send the function's pending writes, and raise if an error that it has caught has ended the transaction."""
+
     async def prepare_commit(self) -> None:
         """Raise if the work must not be committed. The dependency of a session ends after this, and may commit."""
 
@@ -60,6 +75,7 @@ class WorkSource(Protocol):
     """The database of a handler."""
 
     inbox: DbIdempotencyStore
+    django_alias: str | None
     files_to_purge: list[DbIdempotencyStore]
 
     def check_function(self, function: OnceFunction) -> None:
@@ -68,6 +84,12 @@ class WorkSource(Protocol):
     def new_work(self, function: OnceFunction, stages: Stages) -> Work:
         """Return the transaction of a run, not yet begun."""
         ...
+
+
+def mark_behind_pooler(connection: Connection, mark: ClaimMark) -> None:
+    """Let other workers end the transaction if this process freezes. The claim of a key does that by itself."""
+    if mark.client and connection.dialect.name == "postgresql":
+        connection.execute(text(f"SELECT {MARK_TRANSACTION}"), {"watch": mark.watch, "client": mark.client})
 
 
 def check_inbox(inbox: object) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 import sqlalchemy as sa
@@ -11,6 +11,7 @@ from msgspec.structs import asdict
 
 from acemq.jobs.stores.signals import is_progress
 from acemq.jobs.stores.sql.rows import RUNNING, Row, sorted_ids
+from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.transaction import JobTransaction, chunks
 from acemq.jobs.values import EncodedResult, FencedId, TaskResult
 
@@ -42,12 +43,55 @@ def record_steps(tx: JobTransaction, steps: Sequence[NewStep], *, skip_locked: b
     # The lock keeps recovery away until the commit, so that the next run reads these steps.
     rows = tx.lock(tx.through_key(running), skip=True) if skip_locked else tx.lock(running)
     runs = {FencedId(row["id"], row["fence"]) for row in rows if row["state"] == RUNNING}
-    new = [{"job_id": job.id, "name": name, **asdict(result)} for job, name, result in steps if job in runs]
-    tx.insert_missing(tx.tables.steps, new)
+    tx.insert_missing(tx.tables.steps, [_row_of(each) for each in steps if each.job in runs])
     have_failed = {row["id"] for row in rows if row["attempt"] > 1 or row["interruptions"]}
     if renewed := have_failed.intersection(job.id for job, name, _ in steps if job in runs and is_progress(name)):
         tx.change(sa.update(j).where(tx.by_id(j, renewed)).values(attempt=1, interruptions=0))
     return [each.job in runs for each in steps]
+
+
+def record_new_step(tx: JobTransaction, step: NewStep) -> bool:
+    """Record a step in its own transaction, which must not commit if another one has recorded it."""
+    j = tx.tables.jobs
+    with latest_rows(tx.connection):
+        rows = tx.lock(_select_run(tx, step.job))
+        if not _has_job(step.job, rows):
+            return False
+        tx.insert(tx.tables.steps, [_row_of(step)])
+        if rows[0]["attempt"] > 1 or rows[0]["interruptions"]:
+            tx.change(sa.update(j).where(j.c.id == step.job.id).values(attempt=1, interruptions=0))
+    return True
+
+
+def record_step_without_lock(tx: JobTransaction, step: NewStep, earlier: Mapping[str, EncodedResult]) -> bool:
+    """Record a step in a transaction that may stay open for long, and must not keep heartbeats from the job."""
+    if not _has_job(step.job, tx.all(_select_run(tx, step.job))):
+        return False
+    tx.insert_missing(tx.tables.steps, [_row_of(NewStep(step.job, *each)) for each in earlier.items()])
+    tx.insert(tx.tables.steps, [_row_of(step)])
+    return True
+
+
+def committed_step(tx: JobTransaction, job_id: str, name: str) -> EncodedResult | None:
+    """The transaction of `record_new_step` has locked the job, so this waits for a commit that is under way."""
+    j = tx.tables.jobs
+    t = tx.tables.steps
+    tx.lock(sa.select(j.c.id).where(j.c.id == job_id))
+    row = tx.first(sa.select(t).where(t.c.job_id == job_id, t.c.name == name))
+    return None if row is None else to_encoded(row)
+
+
+def _select_run(tx: JobTransaction, job: FencedId) -> sa.Executable:
+    j = tx.tables.jobs
+    return sa.select(j.c.fence, j.c.state, j.c.attempt, j.c.interruptions).where(j.c.id == job.id)
+
+
+def _has_job(run: FencedId, rows: Sequence[Row]) -> bool:
+    return any(row["fence"] == run.fence and row["state"] == RUNNING for row in rows)
+
+
+def _row_of(step: NewStep) -> Row:
+    return {"job_id": step.job.id, "name": step.name, **asdict(step.result)}
 
 
 def read_steps(tx: JobTransaction, ids: Sequence[str]) -> Sequence[Row]:

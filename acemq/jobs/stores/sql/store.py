@@ -49,7 +49,9 @@ from acemq.jobs.stores.sql.rates import UsedUpLimits
 from acemq.jobs.stores.sql.results import (
     MAX_SHARED_STEPS,
     NewStep,
+    committed_step,
     read_steps,
+    record_new_step,
     record_steps,
     steps_of_each,
 )
@@ -295,6 +297,15 @@ class DbJobStore(SqlOperatorCalls[Runner]):
         if skip_locked and (fast := self._runner.fast) is not None:
             return await self._runner.run_fast(lambda _: fast.record_steps(steps))
         return await self._runner.run(partial(record_steps, steps=steps, skip_locked=skip_locked))
+
+    def prepare_in_sync(self, within: SyncTransaction) -> None:
+        self._runner.join_sync(within, lambda _: None)
+
+    def record_step_in_sync(self, within: SyncTransaction, job: FencedId, name: str, result: EncodedResult) -> bool:
+        return self._runner.join_sync(within, partial(record_new_step, step=NewStep(job, name, result)))
+
+    async def committed_step(self, job_id: str, name: str) -> EncodedResult | None:
+        return await self._runner.run(partial(committed_step, job_id=job_id, name=name))
 
     async def steps(self, job_id: str) -> dict[str, EncodedResult]:
         return (await self._read_steps([job_id]))[0]

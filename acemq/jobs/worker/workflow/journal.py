@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Iterator, Sequence
 from datetime import datetime
 from functools import partial
 from operator import attrgetter
-from typing import TYPE_CHECKING, TypedDict, TypeVar, Unpack
+from typing import TYPE_CHECKING, NoReturn, TypedDict, TypeVar, Unpack
 
 import msgspec
 
@@ -63,6 +63,10 @@ class Journal:
         self._packed_notes: dict[str, EncodedResult] = {}
         """A write that was cancelled may have arrived, so the next flush must repeat the same entries."""
         self._later: dict[str, EncodedResult] = {}
+        self.held: dict[str, EncodedResult] = {}
+        """These entries are stored before the next one. Their writes could not be made within a handler's block."""
+        self.holders = 0
+        """The number of calls from a block that keeps the store from writing."""
         self._earlier_runs: Sequence[AttemptRecord] | None = () if self.is_read else None
         self._is_lost = False
         self._end_of_read: asyncio.Event | None = None
@@ -147,9 +151,28 @@ class Journal:
         return Stamp(self._worker.clock.now(), len(self.entries), tuple(children[:MAX_CHILDREN_IN_STAMP]))
 
     async def write(self, name: str, entry: EncodedResult) -> None:
+        if self.holders:
+            self.hold(name, entry)
+            return
+        if self.held:
+            await self.write_held()
+        await self._store(name, entry)
+
+    def hold(self, name: str, entry: EncodedResult) -> None:
+        self.entries[name] = self.held[name] = entry
+
+    async def write_held(self) -> None:
+        for name, entry in self.held.copy().items():
+            await self._store(name, entry)
+            self.held.pop(name, None)
+
+    async def _store(self, name: str, entry: EncodedResult) -> None:
         if not await self.ask(lambda store: store.record_step(self.job, name, entry)):
-            self._is_lost = True
+            self.lose_job()
         self.check_not_lost()
+        self.add_stored(name, entry)
+
+    def add_stored(self, name: str, entry: EncodedResult) -> None:
         self.entries[name] = entry
         if is_progress(name) and self._worker.store.capabilities.workflows:
             self._run.has_new_attempts = True
@@ -207,6 +230,8 @@ class Journal:
     async def flush(self) -> None:
         """Store what the handler has seen. The notes come first and in order, so a crash leaves no gap."""
         async with self._flushing:
+            if self.held and not self.holders:
+                await self.write_held()
             later = self._later.copy()
             self._packed_notes |= {f"{NOTES}{each[0].number}": as_entry(each) for each in _in_parts(self._new_notes)}
             self._new_notes = []
@@ -273,6 +298,11 @@ class Journal:
         if self._calls:
             self._called_seconds += now - self._calling_since
         self._calling_since = now
+
+    def lose_job(self) -> NoReturn:
+        """The store has refused a write of this run."""
+        self._is_lost = True
+        raise self._run.lease_lost_error()
 
     def check_not_lost(self) -> None:
         if self._is_lost or self._run.is_over:

@@ -25,15 +25,27 @@ from acemq._util.aio import shield_from_anyio, wait_until_done
 from acemq._util.inspection import is_async
 from acemq.core.reasons import is_unanswered
 from acemq.core.retry import RetryPolicy
-from acemq.errors import AcemqError, FatalError, HandlerTypeError, JobError, JobStoppedError, UnreadableResultError
+from acemq.errors import (
+    AcemqError,
+    ConfigurationError,
+    FatalError,
+    HandlerTypeError,
+    JobError,
+    JobStoppedError,
+    UnreadableResultError,
+)
 from acemq.jobs.context import WaitRequest
 from acemq.jobs.limits import cut
 from acemq.jobs.notes import Note, StepRetry
+from acemq.jobs.once import once_of
 from acemq.jobs.step_failures import as_retried
+from acemq.jobs.stores.port import OpenBlock
 from acemq.jobs.stores.signals import StoredWait, as_entry
-from acemq.jobs.values import Retry
+from acemq.jobs.values import EncodedResult, Retry
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.failures import GivenUp, decide
+from acemq.jobs.worker.once.records import BlockRecord, StepRecord
+from acemq.jobs.worker.workflow.blocks import Blocks
 from acemq.jobs.worker.workflow.branches import Suspended
 from acemq.jobs.worker.workflow.child_ids import ChildIds
 from acemq.jobs.worker.workflow.journal import Journal
@@ -95,6 +107,9 @@ class Step(WorkflowCall, GuardedStep):
     """It has the step's calls in thread pools, which may outlast a failure."""
     has_siblings: bool = False
     """Whether other code of the handler may run beside it."""
+    block: OpenBlock | None = None
+    """The handler's transaction around it."""
+    entry_in_block: EncodedResult | None = None
     codec: StepCodec = field(init=False)
 
     @property
@@ -112,6 +127,7 @@ class Steps:
             self.guards = _guards.StepGuards(run, self, journal.entries, worker)
         self.errors: deque[tuple[str, BaseException]] = deque(maxlen=MAX_KEPT_ERRORS)
         """The latest errors that have left a step in this run, each with the name of that step."""
+        self.blocks = Blocks(worker, journal)
         self._next_return: asyncio.Future[None] | None = None
         self._threads: set[asyncio.Future[object]] = set()
         self._waits: set[asyncio.Future[None]] = set()
@@ -152,6 +168,8 @@ class Steps:
             step.codec = StepCodec(step.name, step.call, self._worker.runtime)
         except HandlerTypeError as error:
             raise FatalError(f"step {step.name!r} cannot be recorded: {error}") from error
+        if step.name not in self._journal.entries:
+            self._apply_once(step)
         if step.retry is not None and step.outer is not None:
             raise FatalError(f"step {step.name!r} is inside step {step.outer.name!r}; give retry= to that one")
         step.visit = self._names.take(step.name, f"step {step.name!r}")
@@ -164,6 +182,17 @@ class Steps:
         if step.outer is None:
             self._turns.add_call(step, is_new=failure is None and step.name not in self._journal.entries)
         return failure
+
+    def _apply_once(self, step: Step) -> None:
+        if (once := once_of(step.call)) is None:
+            return
+        try:
+            function = once.for_step(step.call, self._worker.runtime.own_store)
+        except ConfigurationError as error:
+            raise FatalError(f"step {step.name!r} cannot run: {error}") from error
+        if function is not None:
+            record = BlockRecord(self._run) if step.block else StepRecord(self._run, step.name, step.codec.encode)
+            step.call = function.in_transaction(step.call, record)
 
     def _enter_inner(self, step: Step, outer: Step) -> None:
         step.visit = outer.inner.count(step.name)
@@ -206,9 +235,9 @@ class Steps:
         return CallOutcome(step.codec.decode(entry))
 
     def _errors_of(self, step: Step) -> ErrorCodec:
-        return ErrorCodec(step.name, self._worker.runtime.codecs, self._refuse)
+        return ErrorCodec(step.name, self._worker.runtime.codecs, self.refuse)
 
-    def _refuse(self, error: Exception) -> NoReturn:
+    def refuse(self, error: Exception) -> NoReturn:
         """The handler's own code calls this, in any thread."""
         if self._run.is_over:  # A log handler reads the error.
             raise AttributeError(str(error))
@@ -240,7 +269,12 @@ class Steps:
                     with self._turns.working():
                         await self.guards.prepare_late_retry(step)
             await self._turns.for_end_of(step, wait)
-        await self._turns.for_start(step)
+        if step.block and self.blocks.was_recorded(step.name) and self._turns.fault is None:
+            self._turns.check_open()
+            await self._journal.flush()
+            self._journal.check_may_begin()
+        else:
+            await self._turns.for_start(step)
         if self.guards and (step.has_siblings or self._turns.running):
             self.guards.watch_for_deadlocks()
 
@@ -271,7 +305,7 @@ class Steps:
             _end(self._next_return)
 
     def enqueueing_once(self, step: str) -> AbstractContextManager[None]:
-        return ChildIds(step, self._run.task.defaults.version, self._worker, self._journal, self._refuse).in_force()
+        return ChildIds(step, self._run.task.defaults.version, self._worker, self._journal, self.refuse).in_force()
 
     async def _call(self, step: Step) -> CallOutcome:
         try:
@@ -288,9 +322,7 @@ class Steps:
 
     async def _call_in_thread(self, step: Step) -> Any:
         """Nothing can cancel a thread, so a cancellation waits for it and records its result."""
-        thread = self._worker.threads.start(step.call)
-        self._threads.add(thread)
-        thread.add_done_callback(self._threads.discard)
+        thread = self._start_thread(step.call)
         try:
             await wait_until_done(self._end_of(thread))
         except asyncio.CancelledError:
@@ -303,11 +335,48 @@ class Steps:
         finally:
             del thread  # The thread's error would otherwise keep itself alive, as its traceback has this frame.
 
+    async def commit_in_thread(self, call: Callable[[], object]) -> object:
+        """Make a plain call under `once`. A cancellation waits for the end of its transaction."""
+        thread = self._start_thread(call)
+        thread.add_done_callback(lambda done: done.cancelled() or done.exception())  # A cancelled caller leaves it.
+        await wait_until_done(self._end_of(thread))
+        self._journal.check_not_lost()
+        return thread.result()
+
+    def _start_thread(self, call: Callable[[], object]) -> asyncio.Future[object]:
+        thread = self._worker.threads.start(call)
+        self._threads.add(thread)
+        thread.add_done_callback(self._threads.discard)
+        return thread
+
+    def call_sync(self, step: Step) -> CallOutcome:
+        """Make an attempt in the handler's own thread."""
+        try:
+            with self.within(step):
+                value = step.call()
+            if step.block is not None:
+                self._record_in_block(step, step.block, value)
+        except BaseException as error:
+            return CallOutcome(error=error)
+        return CallOutcome(value)
+
+    def _record_in_block(self, step: Step, block: OpenBlock, value: object) -> None:
+        try:
+            step.entry_in_block = step.codec.encode(value, self._journal.stamp())
+            self.blocks.record(block, step.name, step.entry_in_block)
+        except Exception as error:
+            if self._run.is_over:
+                raise
+            self.refuse(error)  # The handler must not catch this, and commit the step without its record.
+
     async def conclude(self, step: Step, outcome: CallOutcome) -> CallOutcome | None:
         """Record how an attempt has ended. Returns `None` if the step is to run again."""
         if outcome.error is None:
             if self.guards:
                 self.guards.note_success(step)
+            if step.entry_in_block is not None:
+                self.blocks.note_recorded(step.name)
+                return CallOutcome(step.codec.decode(step.entry_in_block))
             return CallOutcome(await self.record(step.name, outcome.value, step.codec))
         for name in step.inner:
             self._names.free(name)
@@ -459,6 +528,8 @@ class Steps:
     async def _write(self, name: str, value: object, codec: StepCodec, *, flush: bool) -> Any:
         if self._run.transaction is not None:  # The step has ended the job, whose row is locked or archived.
             return value
+        if (committed := self._journal.entries.get(name)) is not None:  # The step has `once`.
+            return codec.decode(committed)
         if flush:
             await self._journal.flush()
         await self._journal.write(name, encoded := codec.encode(value, self._journal.stamp()))

@@ -15,6 +15,7 @@ from acemq.core.dependencies import is_success
 from acemq.core.retry import RetryPolicy
 from acemq.errors import FatalError, JobError, JobStoppedError, LeaseLostError
 from acemq.jobs.context import CURRENT_JOB, CancelReason, WaitRequest
+from acemq.jobs.once import ONCE_TRANSACTION
 from acemq.jobs.stores.signals import BEGAN, ENDED
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.workflow.branches import IS_IN_CALL, Branch, Suspended, is_suspension
@@ -86,6 +87,11 @@ class Workflow:
     async def _enter(self, what: str) -> None:
         if self._run.transaction is not None:
             raise FatalError(f"{what} comes after finish_in(), which has ended the job; call that last")
+        if (transaction := ONCE_TRANSACTION.get()) is not None:
+            raise FatalError(
+                f"{what} is inside the transaction of {transaction.name!r}, which has once(); "
+                "give once() to each step that writes, and not to the function around them"
+            )
         self.turns.follow_timers()
         if (work := STARTED_WORK.get()) is not None:
             work.has_steps = True
@@ -124,14 +130,10 @@ class Workflow:
     def run_sync(self, name: str, call: Callable[[], Any], retry: RetryPolicy | None) -> Any:
         if threading.get_ident() == self._worker.loop_thread:
             raise FatalError(f"step {name!r}: step_sync() would block the event loop; use `await job.step(…)`")
-        step = Step(name, is_from_pool=_is_in_pool(), call=call, retry=retry)
+        step = Step(name, is_from_pool=_is_in_pool(), call=call, retry=retry, block=self.steps.blocks.current())
         found = self._in_loop(step, partial(self._before_first_attempt, step))
         while not isinstance(found, CallOutcome):
-            try:
-                with self.steps.within(step):
-                    attempt = CallOutcome(call())
-            except BaseException as error:
-                attempt = CallOutcome(error=error)
+            attempt = self.steps.call_sync(step)
             found = self._in_loop(step, partial(self._after_attempt, step, found, attempt))
         return found.unwrap()
 
@@ -165,10 +167,19 @@ class Workflow:
 
     def _in_loop(self, call: WorkflowCall, work: Callable[[], Awaitable[T]]) -> T:
         self.journal.check_not_lost()  # The event loop of an abandoned run may have ended.
+        if (block := self.steps.blocks.current()) is not None and block.holds_store:
+            work = partial(self._holding_writes, work)
         try:
             return asyncio.run_coroutine_threadsafe(self._guarded(call, work), self._worker.loop).result()
         except futures.CancelledError:  # `except Exception` would take this for the failure of the step.
             raise JobStoppedError(self._run.cancelled or CancelReason.SHUTDOWN) from None
+
+    async def _holding_writes(self, work: Callable[[], Awaitable[T]]) -> T:
+        self.journal.holders += 1
+        try:
+            return await work()
+        finally:
+            self.journal.holders -= 1
 
     # The end of the run
 
@@ -181,6 +192,8 @@ class Workflow:
         self.turns.close()
         await self.steps.finish_running()
         try:
+            if self.journal.held and self._run.transaction is None:
+                await self.journal.write_held()
             return await self._conclude(result)
         except (Exception, JobStoppedError, asyncio.CancelledError) as error:
             return error

@@ -1,0 +1,131 @@
+"""The claim of a step or task: the fence of its job, which is checked when the record is written."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import random
+from collections.abc import Callable
+from contextlib import closing
+from functools import partial
+from typing import Any, NoReturn
+
+from acemq._util.aio.no_loop import run_at_once
+from acemq.core.dependencies import Injection, is_success
+from acemq.errors import ConfigurationError, FatalError
+from acemq.jobs.context import CURRENT_JOB
+from acemq.jobs.once import OnceTransaction
+from acemq.jobs.worker.once.records import Record
+from acemq.patterns.once import UnitOfWork
+from acemq.patterns.once.function import OnceFunction
+from acemq.patterns.once.outages import is_connection_lost, is_locked_out, is_undone
+from acemq.patterns.once.place import InThread, OnLoop, Place
+from acemq.patterns.once.run import MAX_RUNS, OnceRun
+from acemq.patterns.once.work import WorkSource
+
+log = logging.getLogger("acemq")
+
+_PAUSE_SECONDS = 0.05
+"""The longest pause before a repeat. Without one, two runs could meet in the same deadlock again."""
+
+
+class JobFunction(OnceFunction):
+    """A function that runs as a step or task. It repeats a run that has failed through no fault of its own."""
+
+    def __init__(self, function: Callable[..., Any], injection: Injection, database: WorkSource) -> None:
+        super().__init__(function, injection)
+        self.database = database
+
+    def in_transaction(self, call: Callable[..., object], record: Record) -> Callable[[], Any]:
+        """Return a function that makes the call with its dependencies and commits it. It is `async` if this one is."""
+        if self.is_async:
+            return partial(self._run, call, record, OnLoop())
+        return partial(self._run_in_thread, call, record)
+
+    def _run_in_thread(self, call: Callable[..., object], record: Record) -> object:
+        place = InThread(record.worker.loop)
+        with closing(place.task):
+            return run_at_once(self._run(call, record, place))
+
+    async def _run(self, call: Callable[..., object], record: Record, place: Place) -> object:
+        undone_runs = 0
+        has_lost_connection = False
+        while True:
+            claim = FenceClaim(self, call, record, place)
+            try:
+                return await claim.run()
+            except Exception as error:
+                if not record.may_repeat(is_rolled_back=is_undone(error)):
+                    claim.fail(error)
+                if is_undone(error) and undone_runs < MAX_RUNS - 1:
+                    undone_runs += 1
+                elif is_connection_lost(error) and not has_lost_connection:
+                    has_lost_connection = True  # Only once, because the function may be what ends its connections.
+                elif claim.is_taken or not is_locked_out(error):  # On SQLite, a run waits for its turn to write.
+                    claim.fail(error)
+            await place.await_on_loop(asyncio.sleep(random.uniform(0, _PAUSE_SECONDS)))
+
+
+class FenceClaim:
+    """A `Claim` for one run. It locks the job last, as no heartbeat can renew the lease of a locked job."""
+
+    def __init__(self, function: JobFunction, call: Callable[..., object], record: Record, place: Place) -> None:
+        self._function, self._call, self._record, self._place = function, call, record, place
+        self.subject = CURRENT_JOB.get()
+        self.is_taken = False
+        self._stages = function.stages()
+        self._work = function.database.new_work(function, self._stages)
+        self._is_recording = False
+
+    async def run(self) -> object:
+        """Return the function's result. A step's caller reads that from its record instead."""
+        try:
+            result = await OnceRun(self._function, self._stages, self._place, self._work, self).run()
+        except (Exception, asyncio.CancelledError) as error:
+            if not await self._record.is_committed_after_error(self._place) or not isinstance(error, Exception):
+                raise
+            # The text of the error may hold what `error_text` keeps out of logs.
+            log.warning("%r has committed its work in spite of a %s", self._function.name, type(error).__name__)
+            return None
+        finally:
+            self._record.is_active = False
+        if is_success(result):
+            await self._record.note_commit(self._place)
+        return result
+
+    def fail(self, error: Exception) -> NoReturn:
+        """Raise the error of the run. A handler must not take one of acemq's own for the answer of its step."""
+        if not self.is_taken and isinstance(error, ConfigurationError):
+            self._record.refuse(FatalError(f"{self._function.name!r} cannot run under once(): {error}"))
+        if self._is_recording:
+            self._record.refuse(error)
+        raise error
+
+    async def take(self, values: list[Any]) -> int:
+        await self._work.choose(values)
+        await self._work.begin(may_nest=self._record.is_in_block)
+        await self._work.run_sync(self._record.prepare)
+        self.is_taken = True
+        return self._record.run.job.job.fence
+
+    async def call(self, unit: UnitOfWork, dependencies: dict[str, object]) -> object:
+        function = self._function
+        store = self._record.worker.runtime.store_loop
+        with OnceTransaction(function.name, store, self._work.run_sync, is_async=function.is_async) as transaction:
+            self._record.children = transaction.children
+            return await function.result_of(self._call(**dependencies))
+
+    def is_success(self, result: object) -> bool:
+        return is_success(result)
+
+    def may_commit(self, _: object, result: object) -> bool:
+        """A result counts after a cancel. If another run has begun, the record is refused."""
+        if self._record.run.is_over:
+            raise self._record.run.lease_lost_error()
+        return is_success(result)
+
+    async def record(self, result: object) -> None:
+        await self._work.flush()  # An error of the function's last writes is still its own.
+        self._is_recording = True
+        await self._work.run_sync(partial(self._record.write, result))
+        self._is_recording = False

@@ -1,0 +1,133 @@
+"""The last write of a transaction under `once`: the entry of a step, or the end of a task's job."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, NoReturn, cast
+
+from acemq._util.aio import wait_until_done
+from acemq._util.inspection import implements
+from acemq.core.ack import Ack
+from acemq.errors import CapabilityError, LeaseLostError, StoreError
+from acemq.jobs.notes import Stamp
+from acemq.jobs.stores import TransactionalJobWriter
+from acemq.jobs.stores.port import TransactionalSteps
+from acemq.jobs.values import EncodedResult, Succeed
+
+if TYPE_CHECKING:
+    from acemq.jobs.worker.job_run import JobRun
+    from acemq.patterns.once.place import Place
+
+
+class Record:
+    """What the records have in common. The methods are in the order of their calls."""
+
+    is_active = False
+    """Whether the transaction has locked the job, and has not ended."""
+    is_in_block = False
+    """Whether the transaction is a savepoint within one of the handler."""
+
+    def __init__(self, run: JobRun) -> None:
+        self.run = run
+        self.worker = run.worker_context
+        self.children: list[str] = []
+        """The ids of the jobs that the current transaction has enqueued."""
+
+    def prepare(self, within: Any) -> None:
+        """Raise before the function runs if the store cannot write in this transaction."""
+        store = self.worker.store
+        if not implements(store, TransactionalSteps):  # A test may have replaced the store of the declaration.
+            raise CapabilityError(f"the {store.name} job store", "transactions of the caller", "once()")
+        store.prepare_in_sync(within)
+
+    def write(self, result: object, within: Any) -> None:
+        """Raises `LeaseLostError` if another run has the job."""
+
+    async def note_commit(self, place: Place) -> None:
+        """The database has confirmed the commit."""
+
+    async def is_committed_after_error(self, place: Place) -> bool:
+        return False
+
+    def may_repeat(self, *, is_rolled_back: bool) -> bool:
+        """`is_rolled_back`: the error itself says that nothing is committed."""
+        return self.run.cancelled is None and not (self.run.is_over or self.is_in_block)
+
+    def refuse(self, error: Exception) -> NoReturn:
+        """End the run with an error that the handler cannot catch."""
+        if self.run.is_over or isinstance(error, LeaseLostError):
+            raise error
+        self.run.steps.steps.refuse(error)
+
+
+class BlockRecord(Record):
+    """Writes nothing, as each step within an open block is recorded by `blocks.py`."""
+
+    is_in_block = True
+
+
+class StepRecord(Record):
+    def __init__(self, run: JobRun, name: str, encode: Callable[[object, Stamp], EncodedResult]) -> None:
+        super().__init__(run)
+        self._name, self._encode = name, encode
+        self._journal = run.steps.journal
+        self._store = cast("TransactionalSteps", self.worker.store)
+        self._sent: EncodedResult | None = None
+
+    def write(self, result: object, within: Any) -> None:
+        self._sent = self._encode(result, self._journal.stamp(self.children))
+        if not self._store.record_step_in_sync(within, self._journal.job, self._name, self._sent):
+            self._journal.lose_job()
+
+    async def note_commit(self, place: Place) -> None:
+        await place.await_on_loop(self._add(self._sent))
+
+    async def _add(self, entry: EncodedResult | None) -> None:
+        if entry is not None:
+            self._journal.add_stored(self._name, entry)
+
+    async def is_committed_after_error(self, place: Place) -> bool:
+        """Once the record was sent, only the database knows the outcome."""
+        if self._sent is None:
+            return False
+        self._sent = None
+        self._journal.check_not_lost()
+        await place.await_on_loop(self._read_despite_cancellation())
+        return self._name in self._journal.entries
+
+    async def _read_despite_cancellation(self) -> None:
+        reading = self.worker.loop.create_task(self._read(), name="acemq worker reads the record of a step")
+        await wait_until_done(reading)
+        reading.result()
+
+    async def _read(self) -> None:
+        try:
+            entry = await self._journal.ask(lambda _: self._store.committed_step(self._journal.job.id, self._name))
+        except StoreError as error:
+            self.refuse(error)
+        await self._add(entry)
+
+
+class TaskRecord(Record):
+    """After an error in the commit, the settlement decides: it changes nothing in a job that has ended."""
+
+    def write(self, result: object, within: Any) -> None:
+        run = self.run
+        kept = None if isinstance(result, Ack) else run.task.kept(result)
+        done = Succeed(job=run.job.job, completed=run.completed, result=kept)
+        run.is_writing_end = True
+        try:
+            if not cast("TransactionalJobWriter", self.worker.store).finish_in_sync(within, done):
+                raise run.lease_lost_error()
+            self.is_active = True
+            run.transaction = self
+        finally:
+            run.is_writing_end = False
+
+    def may_repeat(self, *, is_rolled_back: bool) -> bool:
+        if is_rolled_back:
+            self.run.transaction = None
+        return self.run.transaction is None and super().may_repeat(is_rolled_back=is_rolled_back)
+
+    def refuse(self, error: Exception) -> NoReturn:
+        raise error

@@ -1,0 +1,59 @@
+"""A task whose function has `once`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial, wraps
+from typing import TYPE_CHECKING, Any, cast
+
+from acemq._util.inspection import as_one_partial, signature_of
+from acemq.errors import TaskDefinitionError
+from acemq.jobs.context import DirectCall, current_job, run_of
+from acemq.jobs.enqueueing import Enqueuer
+from acemq.jobs.task import Task, TaskOptions
+from acemq.jobs.worker.once.records import TaskRecord
+
+if TYPE_CHECKING:
+    from acemq.jobs.worker.job_run import JobRun
+    from acemq.jobs.worker.once.claim import JobFunction
+    from acemq.jobs.worker.once.function import OnceInJobs
+
+
+class OnceTask(Task[..., Any]):
+    """Its worker sees a function without dependencies, because each transaction gets its own."""
+
+    def __init__(
+        self, name: str, written: Callable[..., Any], once: OnceInJobs, defaults: TaskOptions, enqueuer: Enqueuer
+    ) -> None:
+        if defaults.process:
+            raise TaskDefinitionError(f"task {name!r} has once(), but a child cannot end its job; remove process=True")
+        self._written, self._once = written, once
+        function = once.for_task(written, enqueuer.runtime.own_store)
+
+        def call_plain(*args: object, **kwargs: object) -> Any:
+            return run_as_task(function, partial(written, *args, **kwargs))
+
+        async def call_async(*args: object, **kwargs: object) -> object:
+            return await call_plain(*args, **kwargs)
+
+        bound = as_one_partial(written)
+        signature = signature_of(written)
+        hidden = {*once.supplied, *bound.keywords}
+        arguments = [each for each in signature.parameters.values() if each.name not in hidden]
+        for_worker = wraps(bound.func, updated=())(call_async if function.is_async else call_plain)
+        vars(for_worker)["__signature__"] = signature.replace(parameters=arguments)
+        super().__init__(name, for_worker, defaults, enqueuer)
+
+    def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
+        """A direct call has no transaction of acemq's. The dependencies that the caller leaves out are called."""
+        arguments: dict[str, object] = {}
+        context = DirectCall(self, arguments).context(self._enqueuer.runtime.clock.now())
+        first = (context,) if self.arguments.takes_context else ()
+        given = signature_of(self._written).bind_partial(*first, *args, **kwargs).arguments
+        arguments.update((name, value) for name, value in given.items() if name in self.arguments.names)
+        return self._once.call_directly(partial(self._written, *first, *args, **kwargs), context)
+
+
+def run_as_task(function: JobFunction, call: Callable[..., object]) -> Any:
+    """Make the call, and end the current job in its transaction. For an `async` function, await the result."""
+    return function.in_transaction(call, TaskRecord(cast("JobRun", run_of(current_job()))))()

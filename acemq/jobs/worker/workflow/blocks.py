@@ -1,0 +1,49 @@
+"""Steps within a transaction that their handler has opened on the jobs' database, as with Django's `atomic()`.
+
+The record is written in that transaction, so a rollback takes it back together with the step's writes. The block may
+stay open for long, so it does not lock the job. The key of the record keeps two runs from committing the same step.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+from acemq._util.inspection import implements
+from acemq.jobs.stores.port import FrameworkJobStore, OpenBlock
+from acemq.jobs.stores.signals import PREFIX
+from acemq.jobs.values import EncodedResult
+from acemq.jobs.worker.context import WorkerContext
+from acemq.jobs.worker.workflow.journal import Journal
+
+_IN_BLOCK = f"{PREFIX}in block "
+"""Begins the name of a note which says that a step's record may be missing among later ones."""
+
+
+class Blocks:
+    def __init__(self, worker: WorkerContext, journal: Journal) -> None:
+        self._worker, self._journal = worker, journal
+
+    def current(self) -> OpenBlock | None:
+        """Return the open block of the caller's thread."""
+        store = self._worker.store
+        return store.open_block() if implements(store, FrameworkJobStore) else None
+
+    def record(self, block: OpenBlock, name: str, entry: EncodedResult) -> None:
+        """Write a record in the block's own thread."""
+        if not block.record_step(self._journal.job, name, entry, earlier=self._journal.held.copy()):
+            self._journal.lose_job()
+
+        def note_commit() -> None:
+            # The second write changes no record, but gives the job new attempts for its progress.
+            with suppress(RuntimeError):  # The event loop has ended.
+                self._worker.loop.call_soon_threadsafe(self._journal.hold, name, entry)
+
+        block.on_commit(note_commit)
+
+    def note_recorded(self, name: str) -> None:
+        if not self.was_recorded(name):
+            self._journal.note("excused", _IN_BLOCK + name)
+
+    def was_recorded(self, name: str) -> bool:
+        """If such a step has no record, its block was rolled back, and a replay repeats it on the way to later ones."""
+        return self._journal.is_excused(_IN_BLOCK + name)

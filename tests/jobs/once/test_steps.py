@@ -1,0 +1,263 @@
+"""Steps and tasks under `once` commit their writes together with their record."""
+
+import asyncio
+import functools
+from contextlib import suppress
+from typing import Annotated
+
+import pytest
+import sqlalchemy as sa
+from sqlalchemy.ext.asyncio import AsyncSession
+from sqlalchemy.orm import Session
+
+from acemq import Ack, Depends, RetryPolicy, UnitOfWork
+from acemq.jobs import BlockingJobs, JobContext, Jobs
+from acemq.testing import JobsHarness, MessageHarness
+from tests.jobs.databases import execute
+from tests.jobs.once.conftest import entry, of_each_kind, on_each_database
+
+on_servers = pytest.mark.parametrize("url", ["postgresql", "mariadb"], indirect=True)
+as_step_or_task = pytest.mark.parametrize("role", ["step", "task"])
+
+
+def task_of(jobs, function, role="step"):
+    async def flow(job: JobContext, label: str) -> str:
+        return await job.step("book", function, label)
+
+    return jobs.task("flow", keep_result=60)(flow if role == "step" else function)
+
+
+def failing_once():
+    errors = [ConnectionError("the bank is away")]
+
+    def fail(*_):
+        if errors:
+            raise errors.pop()
+
+    return fail
+
+
+@on_each_database
+@of_each_kind
+@as_step_or_task
+async def test_rows_messages_jobs_and_signals_of_a_failed_attempt_are_undone(shop, kind, role):
+    fail, blocking = failing_once(), BlockingJobs(shop.jobs)
+
+    @shop.jobs.task("child", queue="later")
+    async def child(number: int) -> None: ...
+
+    waiting = await child.enqueue(0)
+
+    async def book(label: str, unit: UnitOfWork = Depends()) -> str:
+        await unit.session.execute(entry(label))
+        await unit.send("booked", label)
+        await asyncio.gather(child.enqueue(1), shop.jobs.enqueue_many([child.call(2)]))
+        shop.calls.append(await shop.jobs.signal(waiting.id, "paid"))
+        fail()
+        return "A"
+
+    def book_plain(label: str, session: Annotated[Session, shop.plain_session]) -> str:
+        session.execute(entry(label))
+        shop.outbox.bind_sync(session).send("booked", label)
+        blocking.enqueue(child, 1)
+        blocking.enqueue_many([child.call(2)])
+        shop.calls.append(blocking.signal(waiting.id, "paid"))
+        fail()
+        return "A"
+
+    await shop.run(task_of(shop.jobs, shop.app.once()(book if kind == "async" else book_plain), role), "a")
+    assert await shop.handle.result() == "A"
+    assert (shop.entries(), shop.count("acemq_outbox"), shop.count("acemq_jobs")) == (["a"], 1, 3)
+    assert [*shop.calls, await shop.jobs.signal(waiting.id, "paid")] == [True, True, False]
+
+
+@on_each_database
+@of_each_kind
+@as_step_or_task
+@pytest.mark.parametrize("arrives", [True, False])
+async def test_the_stored_record_decides_if_the_answer_to_the_commit_is_lost(shop, kind, role, arrives, monkeypatch):
+    def lose_answer(session):
+        connection = session.connection()
+        commit, own = connection.dialect.do_commit, connection.connection
+
+        def do_commit(pooled):
+            if pooled is not own or arrives:
+                commit(pooled)
+            if pooled is own:
+                connection.invalidate()
+                raise ConnectionResetError
+
+        if len(shop.calls) == 1:
+            monkeypatch.setattr(connection.dialect, "do_commit", do_commit)
+
+    await shop.run(task_of(shop.jobs, shop.booking(kind, lose_answer), role), "a")
+    assert (await shop.handle.result(), shop.entries()) == ("A", ["a"])
+    assert (len(shop.calls), len(await shop.jobs.store.attempts(shop.handle.id))) == ((1, 0) if arrives else (2, 1))
+
+
+async def test_a_step_that_is_cancelled_just_after_its_commit_is_not_repeated(shop):
+    limit = asyncio.timeout(None)
+
+    async def get_session():
+        async with shop.sessions.begin() as session:
+            yield session
+        limit.reschedule(0)
+        await asyncio.Event().wait()
+
+    @shop.app.once()
+    async def book(session: AsyncSession = Depends(get_session)) -> str:
+        shop.calls.append(await session.execute(entry("a")))
+        return "A"
+
+    @shop.jobs.task("flow", keep_result=60)
+    async def flow(job: JobContext) -> str:
+        with suppress(TimeoutError):
+            async with limit:
+                await job.step("book", book)
+        return await job.step("book", book)
+
+    await shop.run(flow)
+    assert (await shop.handle.result(), shop.entries(), len(shop.calls)) == ("A", ["a"], 1)
+
+
+@on_servers
+async def test_a_deadlock_is_no_failure_of_the_step(shop):
+    execute(shop.url, "CREATE TABLE sums (id INT PRIMARY KEY, n INT)", "INSERT INTO sums VALUES (1, 0), (2, 0)")
+    both = asyncio.Barrier(2)
+
+    @shop.app.once()
+    async def move(first: int, second: int, session: AsyncSession = shop.session) -> None:
+        await session.execute(sa.text(f"UPDATE sums SET n = n + 1 WHERE id = {first}"))
+        shop.calls.append(first)
+        if len(shop.calls) <= 2:
+            await both.wait()
+        await session.execute(sa.text(f"UPDATE sums SET n = n + 1 WHERE id = {second}"))
+
+    @shop.jobs.task("flow", retry=RetryPolicy.none())
+    async def flow(job: JobContext) -> None:
+        await asyncio.gather(job.step("there", move, 1, 2), job.step("back", move, 2, 1))
+
+    assert (await shop.run(flow)).state == "succeeded"
+    assert (execute(shop.url, "SELECT n FROM sums"), len(shop.calls)) == ([2, 2], 3)
+
+
+@pytest.mark.parametrize("url", ["postgresql"], indirect=True)
+@of_each_kind
+async def test_a_lost_connection_is_no_failure_of_the_step(shop, kind):
+    def end_connection(session):
+        if len(shop.calls) == 1:
+            session.execute(sa.text("SELECT pg_terminate_backend(pg_backend_pid())"))
+
+    job = await shop.run(task_of(shop.jobs, shop.booking(kind, end_connection)), "a")
+    assert (job.state, shop.entries(), len(await shop.jobs.store.attempts(job.id))) == ("succeeded", ["a"], 0)
+
+
+@pytest.mark.parametrize("url", ["postgresql"], indirect=True)
+async def test_a_caught_error_that_has_ended_the_transaction_fails_the_step(shop):
+    def catch(session):
+        with suppress(sa.exc.DBAPIError):
+            session.execute(sa.text("SELECT 1 / 0"))
+
+    job = await shop.run(task_of(shop.jobs, shop.booking("async", catch)), "a")
+    assert ("within begin_nested()" in job.last_error, shop.entries()) == (True, [])
+
+
+async def test_a_task_that_rejects_its_job_writes_nothing(shop):
+    job = await shop.run(task_of(shop.jobs, shop.booking("async", lambda _: Ack.reject("no")), "task"), "a")
+    assert (job.reason, shop.entries()) == ("rejected", [])
+
+
+@of_each_kind
+@pytest.mark.parametrize("harness", ["jobs", "messages"])
+async def test_a_harness_gives_the_result_of_a_worker(shop, kind, harness):
+    book = shop.booking(kind, failing_once())
+    child = shop.jobs.task("child")(book)
+
+    @shop.app.once()
+    async def count_and_enqueue(session: AsyncSession = shop.session) -> None:
+        count = await session.scalar(sa.text("SELECT count(*) FROM entries WHERE label LIKE 'n%'"))
+        await session.execute(entry(f"n{count}"))
+        await child.enqueue("child")
+
+    @shop.jobs.task("flow", retry=RetryPolicy.none())
+    async def flow(job: JobContext) -> None:
+        await job.step("a", book, "a", retry=RetryPolicy.fixed(2, 60))
+        await asyncio.gather(job.step("b", count_and_enqueue), job.step("c", count_and_enqueue))
+        await job.sleep("rest", 60)
+
+    async with JobsHarness(shop.jobs) if harness == "jobs" else MessageHarness(shop.app) as opened:
+        handle = await flow.enqueue()
+        await opened.advance(600)
+        assert (await handle.get()).state == "succeeded"
+    assert shop.entries() == ["a", "child", "child", "n0", "n1"]
+
+
+@on_each_database
+@as_step_or_task
+async def test_jobs_without_an_app_need_no_inbox(shop, role):
+    execute(shop.url, "DROP TABLE acemq_idempotency")
+    fail = failing_once()
+    async with Jobs(shop.url, retry=RetryPolicy.fixed(2, 0)) as shop.jobs:
+
+        @shop.jobs.once()
+        async def book(label: str, session: AsyncSession = shop.session) -> str:
+            await session.execute(entry(label))
+            fail()
+            return "A"
+
+        job = await shop.run(task_of(shop.jobs, book, role), "a")
+    assert (job.state, shop.entries()) == ("succeeded", ["a"])
+
+
+async def test_an_app_without_handlers_starts_without_an_inbox(shop):
+    execute(shop.url, "DROP TABLE acemq_idempotency")
+    task = task_of(shop.jobs, shop.booking("async"))
+    async with shop.app.lifespan():
+        assert await (await task.enqueue("a")).result() == "A"
+
+
+@as_step_or_task
+async def test_once_holds_for_a_method_within_a_decorator_and_a_partial(shop, role):
+    fail = failing_once()
+
+    def traced(function):
+        @functools.wraps(function)
+        async def call(*args, **kwargs):
+            result = await function(*args, **kwargs)
+            fail()
+            return result
+
+        return call
+
+    class Ledger:
+        @traced
+        @shop.app.once()
+        async def book(self, label: str, suffix: str, session: AsyncSession = shop.session) -> str:
+            await session.execute(entry(label + suffix))
+            return label
+
+    job = await shop.run(task_of(shop.jobs, functools.partial(Ledger().book, suffix="!"), role), "a")
+    assert (job.state, shop.entries()) == ("succeeded", ["a!"])
+
+
+async def test_a_call_that_brings_its_session_commits_nothing(shop):
+    book = shop.booking("async")
+    task = shop.jobs.task("book")(book)
+
+    @shop.jobs.task("flow")
+    async def flow(job: JobContext) -> None:
+        async with shop.sessions() as session:
+            assert await task("a", session) == "A"
+        await job.step("direct", shop.app.once()(note), "given")
+
+    async def note(session: AsyncSession = shop.session) -> None:
+        shop.calls.append(session)
+
+    assert (await shop.run(flow)).state == "succeeded"
+    assert (shop.entries(), shop.calls) == ([], ["a", "given"])
+    assert (await task("b"), shop.entries()) == ("B", ["b"])
+
+
+async def test_a_direct_call_of_a_workflow_gives_its_steps_their_dependencies(shop):
+    assert await task_of(shop.jobs, shop.booking("async"))("a") == "A"
+    assert shop.entries() == ["a"]
