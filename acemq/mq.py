@@ -95,7 +95,10 @@ class AceMQ(Connection):
         return await routing_slip.send_along(self._runtime, slip, payload, options)
 
     async def forward(self, slip: RoutingSlip | Itinerary, payload: object, envelope: Envelope) -> Receipt:
-        """Send a received message to the current stop of the slip. Neither advances the slip nor settles."""
+        """Send a received message to the current stop of the slip. Neither advances the slip nor settles.
+
+        Under `once`, the message is committed with the claim, and the relay of the outbox publishes it.
+        """
         return await routing_slip.forward(self._runtime, slip, payload, envelope)
 
     def outbox(self, store: OutboxStore) -> Outbox:
@@ -166,8 +169,8 @@ class AceMQ(Connection):
         check_plain_function("key", key, "returns the key of a message")
         if outbox is not None:
             outbox.check_same(inbox.engine, "inbox= is on")
-        bind = None if outbox is None else self.outbox(outbox).bind
-        return once_handler(handler, OnceDatabase(inbox, session, lambda _: bind), key=key, retention=retention)
+        named = None if outbox is None else self.outbox(outbox)
+        return once_handler(handler, OnceDatabase(inbox, session, lambda _: named), key=key, retention=retention)
 
     def jobs(self, store: JobStore | None = None, **options: Unpack[JobsOptions]) -> Jobs:
         """Durable jobs that share the codec and the diagnostics of this connection. Their workers end with it.

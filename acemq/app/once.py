@@ -15,9 +15,10 @@ from acemq.core.clock import Duration
 from acemq.core.message import Message, callable_name
 from acemq.errors import ConfigurationError, HandlerTypeError
 from acemq.jobs.worker.once.function import OnceInJobs
-from acemq.patterns.once.database import BindOutbox, OnceDatabase
+from acemq.patterns.once.database import OnceDatabase
 from acemq.patterns.once.handler import once_handler
 from acemq.patterns.once.work import WorkSource
+from acemq.patterns.outbox import Outbox
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
 
 
@@ -56,19 +57,25 @@ def work_source(
     program: Program, inbox: DbIdempotencyStore, session: Any, outbox: AppOutbox | DbOutboxStore | None
 ) -> WorkSource:
     """Return the database of a handler. Raises `ConfigurationError` if the arguments name several."""
+    named = outbox if outbox is None or isinstance(outbox, AppOutbox) else AppOutbox(program, outbox)
     if (alias := _django_alias(program, inbox, session)) is not None:
         from acemq.patterns.once.django_work import DjangoWorkSource  # Django is optional.
 
-        return DjangoWorkSource(alias, inbox)
-    named = outbox if outbox is None or isinstance(outbox, AppOutbox) else AppOutbox(program, outbox)
+        return DjangoWorkSource(alias, inbox, partial(_outbox_in_django, program, alias, named))
     if named is not None and (check_same := getattr(named.store, "check_same", None)) is not None:
         check_same(inbox.engine, "inbox= is on")
 
-    def bind_on(engine: Engine) -> BindOutbox | None:
+    def outbox_in(engine: Engine) -> Outbox | None:
         found = named or outbox_on(program, engine)
-        return None if found is None else found.bind
+        return None if found is None else found.current()
 
-    return OnceDatabase(inbox, session, bind_on)
+    return OnceDatabase(inbox, session, outbox_in)
+
+
+def _outbox_in_django(program: Program, alias: str, named: AppOutbox | None) -> Outbox | None:
+    in_database = (each for each in program.outboxes if getattr(each.store, "alias", None) == alias)
+    found = named or next(in_database, None)
+    return None if found is None else found.current()
 
 
 def _django_alias(program: Program, inbox: DbIdempotencyStore, session: object) -> str | None:

@@ -38,13 +38,13 @@ class AppOutbox:
         if self._program.is_on_django and django.database_of(within) is not None:
             # A view would not await the send, so an error of the store would never be raised.
             raise ConfigurationError("bind() is for async sessions; with a connection of Django, call bind_sync()")
-        return self._current().bind(within)
+        return self.current().bind(within)
 
     def bind_sync(self, within: SyncTransaction) -> BoundSyncOutbox:
         """See `Outbox.bind_sync`."""
-        return self._current().bind_sync(within)
+        return self.current().bind_sync(within)
 
-    def _current(self) -> Outbox:
+    def current(self) -> Outbox:
         """Return the outbox on the connection of the run, whose clock and hooks a test may have replaced."""
         try:
             mq = self._program.mq

@@ -149,6 +149,13 @@ class ReadOnly(dict[str, HeaderValue]):
 NONE = ReadOnly()
 
 
+def replay_count(headers: Headers) -> int:
+    """Return how often the message was replayed before."""
+    # The current header counts even if it cannot be read, as a legacy one would be older still.
+    count = headers.get(REPLAY_COUNT) if REPLAY_COUNT in headers else headers.get(LEGACY_REPLAY_COUNT)
+    return integer(count) or 0
+
+
 def application(headers: Headers) -> ReadOnly:
     """The headers that a handler sees: all except those of the library."""
     seen = {name: value for name, value in headers.items() if not name.startswith(RESERVED)}

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable
 from datetime import timedelta
 from hashlib import sha256
-from typing import TYPE_CHECKING, Any, Literal, Protocol, Self, runtime_checkable
+from typing import TYPE_CHECKING, Any, Literal, Protocol, Self, TypeAlias, runtime_checkable
 
 import msgspec
 
 from acemq._util.inspection import check_plain_function, implements
 from acemq.core.clock import Duration, convert_durations
 from acemq.core.codec import without_marks
+from acemq.core.headers import Headers
 from acemq.core.message import Message
 from acemq.core.routes import visit_of
 from acemq.core.topology import MAX_NAME_BYTES, check_key
@@ -62,15 +63,31 @@ class IdempotencyStore(Protocol):
         ...
 
 
+RefusalAnswer: TypeAlias = Literal["remembered", "handled", "later"]
+"""The result of storing a refusal. handled: another run has committed the key. later: the caller must try again."""
+
+
+class Claimant(msgspec.Struct, frozen=True):
+    """The message for which `once` claims a key."""
+
+    queue: str
+    id: str
+    body: bytes
+    headers: Headers
+
+
 class ClaimKey(str):
     """A default key. `legacy`: the key of the same claim in the released version; empty if it has none."""
 
-    __slots__ = ("legacy",)
+    __slots__ = ("claimant", "legacy")
     legacy: str
+    claimant: Claimant | None
+    """`once` sets this, so that the store can tell a duplicate of a refused message from its replay."""
 
     def __new__(cls, key: str, legacy: str) -> Self:
         made = super().__new__(cls, key)
         made.legacy = legacy
+        made.claimant = None
         return made
 
 

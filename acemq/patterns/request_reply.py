@@ -413,6 +413,7 @@ class Responder(Consumer):
             call=_CheckedCall(call, self._check_address),
             follow_up=self._reply,
             before_dead_letter=self._reply_with_failure,
+            remembers_refusals=False,  # A requester that has got an error may send the same request again.
             **made,
         )
         self.answered = 0

@@ -7,6 +7,9 @@ from __future__ import annotations
 
 import json
 import uuid
+from contextvars import ContextVar
+from datetime import timedelta
+from typing import Protocol
 
 from acemq.core import headers as h
 from acemq.core.connection import Runtime
@@ -22,6 +25,17 @@ from acemq.core.routes import Slip, address_of, addresses_of, in_next_lap, reada
 
 _HOP_IDS = uuid.UUID("6f1c3b0e-5a0d-4c47-9d1e-8b7a2f64c9d3")
 """Namespace of the ids of hops. With another one, two versions would give one hop two ids."""
+
+
+class HopOutbox(Protocol):
+    """The transaction of `once`, as `forward` sees it."""
+
+    async def take(self, runtime: Runtime, address: MessageAddress, payload: object) -> bool:
+        """Have the message published after the commit. False: the caller must publish it."""
+        ...
+
+
+CURRENT_HOP_OUTBOX: ContextVar[HopOutbox | None] = ContextVar("acemq_hop_outbox", default=None)
 
 
 async def send_along(runtime: Runtime, slip: Slip, payload: object, options: PublishOptions) -> Receipt:
@@ -47,9 +61,11 @@ async def forward(runtime: Runtime, slip: Slip, payload: object, envelope: Envel
         envelope = in_next_lap(envelope)
     # Each stop has the attempts of its own policy.
     onward = slip.on(envelope_of_hop(envelope.replace(attempt=1), stop, interop=runtime.interop))
-    return await runtime.producer.publish(
-        stop.exchange, stop.routing_key, payload, with_envelope(onward), internal=True
-    )
+    to = MessageAddress(stop.exchange, stop.routing_key, with_envelope(onward))
+    outbox = CURRENT_HOP_OUTBOX.get()
+    if outbox is not None and await outbox.take(runtime, to, payload):
+        return Receipt(onward.id, to.exchange, to.routing_key, routed=None, took=timedelta())
+    return await runtime.producer.publish(to.exchange, to.routing_key, payload, to.options, internal=True)
 
 
 def envelope_of_hop(handled: Envelope, to: ItineraryStop, *, interop: bool) -> Envelope:

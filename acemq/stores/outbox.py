@@ -31,7 +31,7 @@ class OutboxRecord(msgspec.Struct, frozen=True, kw_only=True):
     """An encoded message in an outbox, to be published exactly as it is."""
 
     id: str
-    """Id of the envelope. A store accepts each id once."""
+    """A store accepts each id once. It is that of the envelope, except for a hop of a pipeline or routing slip."""
     exchange: str
     """Empty for the default exchange, where the routing key names the queue."""
     routing_key: str
@@ -88,11 +88,12 @@ class OutboxRecord(msgspec.Struct, frozen=True, kw_only=True):
         key: str | None,
         now: datetime | None = None,
         mandatory: bool = True,
+        id: str | None = None,
     ) -> OutboxRecord:
-        """Make a record of an encoded body. Its id is the one in the headers."""
+        """Make a record of an encoded body. By default, its id is the one in the headers."""
         check_switch("mandatory", mandatory)
         return OutboxRecord(
-            id=check_id(h.text(headers.get(h.ID)) or ""),
+            id=check_id(id or h.text(headers.get(h.ID)) or ""),
             exchange=exchange,
             routing_key=routing_key,
             body=body,

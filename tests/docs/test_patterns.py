@@ -152,6 +152,31 @@ async def test_once_bills_a_duplicate_once(load, db):
 
 
 @pytest.mark.full
+async def test_each_part_of_a_basket_passes_the_steps_once(load, db):
+    module = load("split_basket")
+    await module.app.create_tables()
+    async with MessageHarness(module.app) as h:
+        for _ in range(2):
+            await h.mq.send("baskets", [module.Order("o-1", 350), module.Order("gift", 0)], message_id="b-1")
+        await h.advance(10)
+    assert sorted(await rows(db, db.Invoice.order)) == ["gift", "o-1"]
+    assert await rows(db, db.Payment.cents) == [350]
+
+
+@pytest.mark.full
+async def test_a_slip_under_once_ships_a_duplicate_once(load, db):
+    module = load("once_slip")
+    await module.app.create_tables()
+    async with MessageHarness(module.app) as h:
+        for _ in range(2):
+            slip = module.RoutingSlip.start_of("pay", "ship")
+            await h.mq.send_along(slip, module.Order("o-1", 350), message_id="o-1")
+        await h.advance(10)
+        assert (await h.mq.depth("ship")).ready == 1
+    assert await rows(db, db.Payment.cents) == [350]
+
+
+@pytest.mark.full
 async def test_once_works_for_an_ordered_queue_and_a_stream(load, db):
     app, seen = App(database=db.engine), []
     await app.create_tables()

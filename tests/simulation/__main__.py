@@ -13,6 +13,7 @@ from math import inf
 import acemq
 from tests.simulation.choosing import choose_again
 from tests.simulation.search import AWS, JOBS, MESSAGES
+from tests.simulation.ways import DrawnWays
 from tests.simulation.workflows.comparison import DrawnWorkflows
 
 PROGRESS_SECONDS = 60
@@ -32,7 +33,9 @@ def main():
     parser = argparse.ArgumentParser(prog="python -m tests.simulation", description=__doc__)
     parser.add_argument("--minutes", type=float, default=inf, help="stop after this time (default: never)")
     parser.add_argument(
-        "--of", choices=("messages", "aws", "jobs", "workflows"), help="simulate only these (default: all in turn)"
+        "--of",
+        choices=("messages", "aws", "jobs", "workflows", "ways"),
+        help="simulate only these (default: all in turn)",
     )
     which = parser.add_mutually_exclusive_group()
     which.add_argument("--seed", type=int, help="check only this seed")
@@ -49,6 +52,8 @@ def main():
         return check_fixed_seeds(simulations)
     if options.of in (None, DrawnWorkflows.name):  # Their fixed seeds are ordinary tests.
         simulations.append(DrawnWorkflows())
+    if options.of in (None, DrawnWays.name):
+        simulations.append(DrawnWays())
     seeds = itertools.count(options.first) if options.seed is None else [options.seed]
     first = options.first if options.seed is None else options.seed
     began = reported = time.monotonic()

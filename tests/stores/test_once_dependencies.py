@@ -385,8 +385,6 @@ async def test_a_handler_without_one_transaction_is_refused_at_its_declaration_o
             await app.run()
     with pytest.raises(HandlerTypeError, match="another kind of session or connection"):
         app.once()(connected)
-    with pytest.raises(HandlerTypeError, match=r"step 'book' has once\(\)"):
-        app.pipeline("review", int).step("book", app.once()(astray))
     with pytest.raises(HandlerTypeError, match="is given a Batch"):
         app.consume_batches("many", int)(app.once()(astray))
     with pytest.raises(ConfigurationError, match="below the decorator of its queue"):

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager
+from datetime import timedelta
 from functools import partial
 from inspect import iscoroutinefunction
 from typing import Any, Generic, TypeVar
@@ -26,6 +27,7 @@ from acemq.contrib.django.address import driver_connection, url_of
 from acemq.contrib.django.project import projects
 from acemq.contrib.django.store import is_testing
 from acemq.core.clock import Clock
+from acemq.core.idempotency import RefusalAnswer
 from acemq.errors import ConfigurationError, TopologyError
 from acemq.stores import MAX_ATTEMPTS, IdempotencyClaim, OutboxRecord
 from acemq.stores.memory import MemoryIdempotencyStore
@@ -163,6 +165,22 @@ class DjangoInbox(DjangoStore[DbIdempotencyStore]):
 
     def claim_new_on(self, *args: Any) -> dict[str, IdempotencyClaim]:
         return self._writer.claim_new_on(*args)
+
+    def refuse_on(self, *args: Any) -> RefusalAnswer:
+        return self._writer.refuse_on(*args)
+
+    async def refuse(
+        self, key: str, how: str, retention: timedelta, undone: IdempotencyClaim | None = None, /
+    ) -> RefusalAnswer:
+        if self._of_test is None:
+            return await self.table_owner.refuse(key, how, retention, undone)
+        if how == "undecodable":
+            return "remembered"  # Such a message is parked on its arrival, when the test may be using the connection.
+
+        def refuse_in_test() -> RefusalAnswer:
+            return self.refuse_on(borrow(driver_connection(self.alias)), key, how, retention, undone)
+
+        return await sync_to_async(refuse_in_test)()
 
     def _store_of_test(self, connection: object, clock: Clock) -> object:
         """`idempotency=` claims a message on its arrival, when the test may be using the connection."""

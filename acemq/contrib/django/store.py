@@ -178,7 +178,7 @@ class DjangoJobStore:
         from acemq.contrib.django.message_stores import DjangoInbox  # These modules need SQLAlchemy.
         from acemq.patterns.once.django_work import DjangoWorkSource
 
-        return DjangoWorkSource(self.alias, cast("Any", DjangoInbox(self.alias)))
+        return DjangoWorkSource(self.alias, cast("Any", DjangoInbox(self.alias)), lambda: None)
 
     def prepare_in_sync(self, within: object) -> None:
         self.database.join(lambda _: None)

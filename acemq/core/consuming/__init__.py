@@ -23,7 +23,13 @@ from acemq.core.consuming.annotations import (
 )
 from acemq.core.consuming.any_consumer import AnyConsumer
 from acemq.core.consuming.atomic_batches import AtomicBatches, AtomicBatchProcessor
-from acemq.core.consuming.atomic_handlers import AtomicHandler, atomic_batch_handler, atomic_handler, check_one_claim
+from acemq.core.consuming.atomic_handlers import (
+    AtomicHandler,
+    atomic_batch_handler,
+    atomic_handler,
+    check_one_claim,
+    note_inner_handler,
+)
 from acemq.core.consuming.batching import Batch, BatchFunction, BatchHandler
 from acemq.core.consuming.claim_failures import CURRENT_CLAIM_FAILURES, MAX_STORE_CALL_SECONDS, ClaimFailures
 from acemq.core.consuming.consumer import Consumer
@@ -31,7 +37,7 @@ from acemq.core.consuming.copier import is_transient
 from acemq.core.consuming.delivery_counts import pull_with_low_counts, save_from_limit
 from acemq.core.consuming.environment import Environment
 from acemq.core.consuming.group import drain_all
-from acemq.core.consuming.handler import CURRENT_CALL, HandlerCall
+from acemq.core.consuming.handler import CURRENT_CALL, ClaimRow, HandlerCall
 from acemq.core.consuming.internal import INTERNAL_RETRY_DELAY, InternalConsumer
 from acemq.core.consuming.lease_standby import LeaseStandby
 from acemq.core.consuming.message_stream import MessageStream
@@ -65,6 +71,7 @@ __all__ = [
     "BatchHandler",
     "Case",
     "ClaimFailures",
+    "ClaimRow",
     "ConsumeOptions",
     "Consumer",
     "ConsumerCounters",
@@ -100,6 +107,7 @@ __all__ = [
     "is_assignable",
     "is_transient",
     "normalized",
+    "note_inner_handler",
     "payload_of",
     "pull_with_low_counts",
     "resolve_annotations",

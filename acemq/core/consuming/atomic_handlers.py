@@ -8,9 +8,12 @@ from typing import Any
 
 from acemq.core.codec import PayloadType
 from acemq.core.consuming.adapter import with_wrapper
+from acemq.core.consuming.handler import ClaimRow
 from acemq.core.idempotency import Idempotency, IdempotencyStore
-from acemq.core.message import callable_name
+from acemq.core.message import Message, callable_name
 from acemq.errors import ConfigurationError
+
+_INNER_ATTRIBUTE = "acemq_inner_handler"
 
 
 class AtomicHandler(ABC):
@@ -27,10 +30,26 @@ class AtomicHandler(ABC):
     def claims_like(self, idempotency: Idempotency) -> bool:
         """Whether it claims the same keys in the same store."""
 
+    @abstractmethod
+    def claim_row_of(self, message: Message[Any]) -> ClaimRow | None:
+        """Return the place for the refusal of a message that has had no run. `None`: there is none."""
+
 
 def atomic_handler(handler: Any) -> AtomicHandler | None:
     """Return the handler that `once` makes of a function, or `None` if the function has no `once`."""
     handler = with_wrapper(handler)
+    return handler if isinstance(handler, AtomicHandler) else None
+
+
+def note_inner_handler(outer: Callable[..., object], inner_for: Callable[[Message[Any]], object]) -> None:
+    """Note to which handler a function of a pattern passes each message."""
+    vars(outer)[_INNER_ATTRIBUTE] = inner_for
+
+
+def atomic_handler_for(handler: object, message: Message[Any]) -> AtomicHandler | None:
+    """Return the handler with `once` that a consumer's handler is, or would pass this message to."""
+    if (inner_for := getattr(handler, "__dict__", {}).get(_INNER_ATTRIBUTE)) is not None:
+        handler = inner_for(message)
     return handler if isinstance(handler, AtomicHandler) else None
 
 

@@ -39,7 +39,10 @@ class ClaimFailures:
         """The store in which the consumer claims its messages, once that is known."""
 
     def add(
-        self, message: Message[Any], verb: Literal["claim", "renew", "confirm", "release"], error: BaseException
+        self,
+        message: Message[Any],
+        verb: Literal["claim", "renew", "confirm", "release", "remember a refusal"],
+        error: BaseException,
     ) -> None:
         if verb == "claim" and self._telemetry.metering:
             self._telemetry.claimed(message.queue, "failed")
@@ -89,7 +92,10 @@ class ClaimFailures:
         if answer == "in_progress":
             self.add_wait(message, key)
         else:
-            self._waits.pop(key, None)
+            self.end_wait(key)
+
+    def end_wait(self, key: str) -> None:
+        self._waits.pop(key, None)
 
     @property
     def has_waits(self) -> bool:

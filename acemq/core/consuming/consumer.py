@@ -23,6 +23,7 @@ from acemq.core.consuming.options import DEFAULT_MAX_DELIVERIES, ConsumeOptions,
 from acemq.core.consuming.poison import PoisonDetector
 from acemq.core.consuming.priority_lanes import PriorityLanes
 from acemq.core.consuming.processor import MakeProcessor, MessageProcessor
+from acemq.core.consuming.refusals import Refusals
 from acemq.core.consuming.settlements import BeforeDeadLetter, Settlements
 from acemq.core.consuming.settler import Settler
 from acemq.core.consuming.shutdown import DrainResult, ShutdownOnce
@@ -53,6 +54,8 @@ class ConsumerHooks(TypedDict, total=False):
     """Sends the handler's result on, such as a reply."""
     before_dead_letter: BeforeDeadLetter | None
     """Runs before a message is dead-lettered or parked."""
+    remembers_refusals: bool
+    """Whether `once` then keeps the duplicates of that message from its handler. Default: true."""
 
 
 class Consumer(AnyConsumer):
@@ -137,6 +140,7 @@ class Consumer(AnyConsumer):
             idempotency = Idempotency.of(options["idempotency"])
             self.idempotency_guard = IdempotencyGuard(idempotency, env, reader, self.claim_failures)
         groups = GroupOrder(queue, env, subscriber.buffer, self._unfinished, in_place=settler.in_place)
+        refusals = Refusals(call, self._admission, settler, self.claim_failures)
         self._settlements = Settlements(
             env,
             settler,
@@ -144,6 +148,7 @@ class Consumer(AnyConsumer):
             poison,
             groups,
             keeps_order=keeps_order,
+            refusals=refusals if hooks.get("remembers_refusals", True) else None,
             before_dead_letter=hooks.get("before_dead_letter"),
         )
 
@@ -152,6 +157,9 @@ class Consumer(AnyConsumer):
         self._workers = Workers(
             env, subscriber, self._settlements, poison, self._runner, settler, count=self.concurrency
         )
+        call.is_in_order = self.concurrency == 1 or settler.in_place
+        if not settler.in_place:  # In its place, a failed message keeps its duplicates waiting anyway.
+            call.in_work = self._workers.running
         messages = MessageProcessor(
             env,
             subscriber=subscriber,

@@ -6,22 +6,36 @@ import asyncio
 import functools
 import inspect
 import logging
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextvars import ContextVar
 from datetime import timedelta
-from typing import Any
+from typing import Any, Protocol
 from weakref import WeakKeyDictionary
 
 from acemq._util.aio import ThreadPool, shielded, waiting_for
 from acemq._util.aio.thread_pool import EXIT_WAIT_SECONDS
 from acemq._util.inspection import is_async
-from acemq.core.message import callable_name
+from acemq.core.consuming.claim_failures import ClaimFailures
+from acemq.core.idempotency import RefusalAnswer
+from acemq.core.message import Message, callable_name
+from acemq.core.transport import Delivery
 from acemq.errors import ClosedError, HandlerTimeoutError
 
 log = logging.getLogger("acemq")
 
 CURRENT_CALL: ContextVar[HandlerCall | None] = ContextVar("acemq_call", default=None)
 """The call of the consumer in whose handler the code runs."""
+
+
+class ClaimRow(Protocol):
+    """The place where `once` claims a message."""
+
+    @property
+    def key(self) -> str: ...
+
+    async def refuse(self, message: Message[Any], how: str, failures: ClaimFailures) -> RefusalAnswer:
+        """Try to store that the message has failed for good, and how."""
+        ...
 
 
 class HandlerCall:
@@ -36,6 +50,12 @@ class HandlerCall:
         """Threads that still ran at the time limit of a stop, by their message or batch."""
         self.late: WeakKeyDictionary[object, timedelta] = WeakKeyDictionary()
         """Messages and batches whose handlers have reached their time limit, with that limit."""
+        self.undone: WeakKeyDictionary[Delivery, ClaimRow | None] = WeakKeyDictionary()
+        """Deliveries whose last run `once` has rolled back. `None`: no refusal is left to store."""
+        self.in_work: Mapping[Any, object] = {}
+        """What each worker of the consumer has at the moment."""
+        self.is_in_order = False
+        """Whether the consumer handles its messages in their order, so that what it passes on must keep it."""
         self._awaited: dict[object, asyncio.Timeout] = {}
         """Ends the coroutines that threads wait for, by their message or batch."""
         self.is_async = is_async(handler)
@@ -62,6 +82,11 @@ class HandlerCall:
             raise HandlerTimeoutError(limit)
         if given in self.abandoned:
             raise ClosedError(f"handler {self.name!r} has ended after its stop; the broker delivers its message again")
+
+    def may_yet_refuse(self, keys: Sequence[str], own: Delivery) -> bool:
+        """Whether another worker still has a failed message with one of these keys. Its refusal may follow."""
+        deliveries = [each for each in list(self.in_work.values()) if isinstance(each, Delivery) and each is not own]
+        return any(row is not None and row.key in keys for row in map(self.undone.get, deliveries))
 
     async def cancellable(self, given: object, work: Awaitable[object]) -> object:
         """Await what a plain function has returned, while its thread waits. Cancelling the call cancels that work."""

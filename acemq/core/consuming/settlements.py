@@ -10,8 +10,8 @@ import asyncio
 import logging
 import time
 from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
-from contextlib import nullcontext
-from typing import Any, TypeAlias
+from contextlib import nullcontext, suppress
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 from opentelemetry import trace
 from opentelemetry.trace import Span
@@ -29,6 +29,9 @@ from acemq.core.consuming.subscriber import ConsumerState, Subscriber
 from acemq.core.message import Message
 from acemq.core.telemetry import end_span
 from acemq.core.transport import Delivery
+
+if TYPE_CHECKING:
+    from acemq.core.consuming.refusals import Refusals
 
 log = logging.getLogger("acemq")
 
@@ -48,6 +51,7 @@ class Settlements:
         groups: GroupOrder,
         *,
         keeps_order: bool,
+        refusals: Refusals | None = None,
         before_dead_letter: BeforeDeadLetter | None = None,
     ) -> None:
         """`keeps_order`: the order of the queue may matter, so a worker waits for each acknowledgement."""
@@ -62,6 +66,7 @@ class Settlements:
         self._name = subscriber.name
         self._counters = settler.recorder.counters
         self._keeps_order, self._before_dead_letter = keeps_order, before_dead_letter
+        self._refusals = refusals
         self._tasks: dict[asyncio.Task[bool], Delivery] = {}
         self._tasks_without_copy: set[asyncio.Task[bool]] = set()
         """The tasks in `_tasks` that need neither a copy nor a wait."""
@@ -138,6 +143,10 @@ class Settlements:
     async def settle(self, decision: Decision, message: Message[Any], span: Span | None, began: float) -> None:
         """Settle a message. Return when the worker may go on. `began`: start of the handling by `time.perf_counter`."""
         if decision.outcome.copy != "none":
+            if self._refusals is not None and message.delivery not in self._taken_back:
+                # The worker waits for this, because its next message may be the duplicate.
+                with suppress(Interrupted):  # The settlement meets the same stop, and gives the message back.
+                    decision = await self._refusals.remember(decision, message)
             self.start(decision, message, span, began)
         elif message.delivery.lease_until is not None and not self._keeps_order:
             settling = self.start(decision, message, span, began)
@@ -174,6 +183,8 @@ class Settlements:
             self._poison.blame(delivery)
         try:
             with trace.use_span(span) if span else _NO_SPAN:
+                if is_given_up and self._refusals is not None:
+                    decision = await self._refusals.remember(decision, message)
                 handled, _ = await self._settler.apply(
                     decision, delivery, extra_prefetch=self._extra_prefetch, groups=self._groups
                 )

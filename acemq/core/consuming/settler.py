@@ -187,7 +187,7 @@ class Settler:
 
     async def requeue_after_pause(self, delivery: Delivery, extra_prefetch: ExtraPrefetch | None) -> bool:
         """Requeue a delivery after a pause that grows with each failure, so that a lasting fault makes no fast loop."""
-        await self._pause(self.copier.next_pause(delivery), delivery, extra_prefetch)
+        await self.pause(self.copier.next_pause(delivery), delivery, extra_prefetch)
         return self._took_effect(await self._settle(Settlement(delivery, Verb.REQUEUE)), delivery)
 
     def _ended_without_copy(self, settled: Settled, delivery: Delivery) -> bool:
@@ -293,7 +293,7 @@ class Settler:
         assert work.groups is not None
         delivery = work.delivery
         headers = {**delivery.headers, **self._next_headers(work)}
-        await self._pause(delay.total_seconds(), delivery, work.extra_prefetch, work.groups.behind(delivery))
+        await self.pause(delay.total_seconds(), delivery, work.extra_prefetch, work.groups.behind(delivery))
         work.groups.put_back(delivery, headers)
         return Applied(work.result(delivery.queue, delay), took_effect=True)
 
@@ -329,7 +329,7 @@ class Settler:
             # Only the delays of the consumer's own policy were checked at its start.
             delay = min(delay, MAX_WAIT_IN_CONSUMER)
         copy = self._next_copy(work, can)
-        await self._pause(delay.total_seconds(), work.delivery, work.extra_prefetch)
+        await self.pause(delay.total_seconds(), work.delivery, work.extra_prefetch)
         return await self._republish(work, copy, delay)
 
     def _next_headers(self, work: _Work) -> Headers:
@@ -367,7 +367,7 @@ class Settler:
             if result.outcome is Published.ROUTED:
                 return Applied(work.result(copy.routing_key, delay), await self.acknowledge_original(delivery))
             self.copier.note_failure(delivery, copy, result)
-            await self._pause(self.copier.next_pause(delivery), delivery, work.extra_prefetch)
+            await self.pause(self.copier.next_pause(delivery), delivery, work.extra_prefetch)
             if not is_transient(result):
                 self.recorder.counters.move_failed += 1
                 if not self._must_keep(delivery):
@@ -406,9 +406,10 @@ class Settler:
 
     # Waiting and stopping
 
-    async def _pause(
-        self, seconds: float, delivery: Delivery, extra: ExtraPrefetch | None, behind: Sequence[Delivery] = ()
+    async def pause(
+        self, seconds: float, delivery: Delivery, extra: ExtraPrefetch | None = None, behind: Sequence[Delivery] = ()
     ) -> None:
+        """Let an unsettled delivery wait. Raises `Interrupted` at a stop."""
         if not self._stopping and seconds > 0:
             if extra is not None:
                 extra.add_waiting(delivery, behind)

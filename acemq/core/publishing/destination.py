@@ -30,6 +30,8 @@ class MessageAddress(msgspec.Struct, frozen=True):
     """Headers that the pattern adds to those of the envelope."""
     declared: DeclaredClasses | None = None
     """The payload classes of the destination."""
+    record_id: str | None = None
+    """The id of its outbox record. `None`: that of the message."""
 
 
 class Destination(Protocol[T_contra]):

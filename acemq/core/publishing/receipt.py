@@ -16,7 +16,7 @@ class Receipt(msgspec.Struct, frozen=True):
     exchange: str
     routing_key: str
     routed: bool | None
-    """True. `None`: not known, because of `mandatory=False`."""
+    """True. `None`: not known, because of `mandatory=False`, or because `forward` has used the outbox of `once`."""
     took: timedelta
     """Time from the write to the confirm, without waits before it, such as for a permit."""
 

@@ -13,6 +13,7 @@ import msgspec
 from acemq._util.inspection import is_async
 from acemq.core.ack import Ack
 from acemq.core.codec import Codecs, Reader
+from acemq.core.consuming import note_inner_handler
 from acemq.core.message import Message, callable_name
 from acemq.core.publishing import SCHEDULED_TYPE
 from acemq.core.topology import Topology, lane_queues_of, union
@@ -159,6 +160,7 @@ def handler_by_type(handlers: Mapping[str, AnyHandler], fallback: AnyHandler | N
 
     chosen = call if all(map(is_async, every)) else call_in_thread
     chosen.__name__ = ", ".join(map(callable_name, every))
+    note_inner_handler(chosen, pick)
     return chosen
 
 

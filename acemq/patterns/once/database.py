@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import TypeAlias, cast
+from typing import cast
 
 from sqlalchemy import Engine
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, async_scoped_session, async_sessionmaker
@@ -15,10 +15,8 @@ from acemq.errors import ConfigurationError, HandlerTypeError
 from acemq.patterns.once.function import MessageFunction, OnceFunction, Stages
 from acemq.patterns.once.session_work import SessionWork
 from acemq.patterns.once.work import check_inbox
-from acemq.patterns.outbox import BoundOutbox
+from acemq.patterns.outbox import Outbox
 from acemq.stores.sql import DbIdempotencyStore
-
-BindOutbox: TypeAlias = Callable[[AsyncSession], BoundOutbox]
 
 
 class OnceDatabase:
@@ -30,7 +28,7 @@ class OnceDatabase:
         self,
         inbox: DbIdempotencyStore,
         sessions: async_sessionmaker[AsyncSession] | None,
-        outbox_on: Callable[[Engine], BindOutbox | None],
+        outbox_on: Callable[[Engine], Outbox | None],
     ) -> None:
         """`sessions`: the argument `session=`. With `None`, the dependencies of the handler decide."""
         check_inbox(inbox)
@@ -120,9 +118,11 @@ class OnceDatabase:
             self._inboxes_of_tenants[identity] = made
         return self._inboxes_of_tenants[identity]
 
-    def outbox_of(self, session: AsyncSession) -> BoundOutbox | None:
-        bind = self._outbox_on(engine_of(session))
-        return None if bind is None else bind(session)
+    def outbox_of(self, session: AsyncSession | Session) -> Outbox | None:
+        return self._outbox_on(engine_of(session))
+
+    def outbox(self) -> Outbox | None:
+        return self._outbox_on(self.inbox.engine)
 
 
 def _unscoped(value: object) -> object:

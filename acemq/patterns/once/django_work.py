@@ -18,7 +18,8 @@ from acemq.patterns.once.function import OnceFunction, Stages
 from acemq.patterns.once.other_sessions import OtherSessions
 from acemq.patterns.once.outages import is_connection_lost
 from acemq.patterns.once.work import check_inbox, mark_behind_pooler
-from acemq.stores import IdempotencyClaim
+from acemq.patterns.outbox import Outbox
+from acemq.stores import IdempotencyClaim, OutboxRecord
 from acemq.stores.sql import DbIdempotencyStore
 
 T = TypeVar("T")
@@ -29,9 +30,10 @@ log = logging.getLogger("acemq")
 class DjangoWorkSource:
     """A `WorkSource` for an alias of `DATABASES`."""
 
-    def __init__(self, alias: str, inbox: DbIdempotencyStore) -> None:
+    def __init__(self, alias: str, inbox: DbIdempotencyStore, find_outbox: Callable[[], Outbox | None]) -> None:
         check_inbox(inbox)
         self._alias, self.inbox = alias, inbox
+        self._find_outbox = find_outbox
         self.django_alias: str | None = alias
         self.files_to_purge: list[DbIdempotencyStore] = []
 
@@ -48,15 +50,21 @@ class DjangoWorkSource:
                 "that parameter, write with the ORM, and send with outbox.bind_sync(connection)"
             )
 
+    def outbox(self) -> Outbox | None:
+        return self._find_outbox()
+
     def new_work(self, function: OnceFunction, stages: Stages) -> DjangoWork:
-        return DjangoWork(self._alias, self.inbox, function.name)
+        return DjangoWork(self._alias, self.inbox, self._find_outbox, function.name)
 
 
 class DjangoWork:
     """A `Work` whose calls block the thread."""
 
-    def __init__(self, alias: str, inbox: DbIdempotencyStore, handler: str) -> None:
+    def __init__(
+        self, alias: str, inbox: DbIdempotencyStore, find_outbox: Callable[[], Outbox | None], handler: str
+    ) -> None:
         self._alias, self.inbox, self._handler = alias, inbox, handler
+        self._find_outbox = find_outbox
         self._database: Any = connections[alias]
         self.others = OtherSessions(handler, is_lenient=False)
         self.is_prepared = False
@@ -143,6 +151,14 @@ class DjangoWork:
 
     def check_open(self) -> None:
         """Django itself refuses a commit or a rollback within `atomic()`."""
+
+    def outbox(self) -> Outbox | None:
+        return self._find_outbox()
+
+    async def add_to_outbox(self, record: OutboxRecord) -> None:
+        outbox = self.outbox()
+        assert outbox is not None
+        outbox.writer().add_sync(record, self._database)
 
     async def flush(self) -> None:
         """Django does not notice each caught error that has ended the transaction. The savepoint is then gone, too."""

@@ -108,6 +108,13 @@ class MessageFunction(OnceFunction):
         function._takes_payload = takes_batch_payloads(self.name, self._annotation, self._annotations, payload)
         return function
 
+    def for_pipeline(self) -> MessageFunction:
+        """Return the same function as the step of a pipeline, which gets the payload unless it asks for the message."""
+        function = MessageFunction(self.written)
+        if all(kind in (Any, object) for kind in self._annotations.members(self._annotation)):
+            function._takes_payload = True
+        return function
+
     async def call(self, messages: Sequence[Message[Any]], unit: UnitOfWork, /, **dependencies: object) -> object:
         """Return the function's result. For a batch, that is the first outcome that does not accept its message."""
         if not self.takes_batch:

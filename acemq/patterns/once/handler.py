@@ -15,21 +15,24 @@ from acemq._util.aio import in_own_thread
 from acemq._util.aio.no_loop import run_at_once
 from acemq.core.ack import DUPLICATE, UNCLAIMED, Ack
 from acemq.core.clock import Duration, check_duration
-from acemq.core.consuming import CURRENT_CALL, AtomicHandler, Batch, in_time, is_accepted
+from acemq.core.consuming import CURRENT_CALL, AtomicHandler, Batch, ClaimRow, in_time, is_accepted
 from acemq.core.dependencies.loop_task import LoopTask
 from acemq.core.message import Message
 from acemq.core.telemetry import text_of
 from acemq.errors import ConfigurationError, FatalError, HandlerTypeError
 from acemq.patterns.once.database import OnceDatabase
 from acemq.patterns.once.function import MessageFunction
+from acemq.patterns.once.hops import EncodeResult
 from acemq.patterns.once.message_claim import MessageClaim
 from acemq.patterns.once.other_sessions import DJANGO_QUERIES
 from acemq.patterns.once.outages import is_connection_lost, is_undone
 from acemq.patterns.once.place import InThread, OnLoop, Place
+from acemq.patterns.once.refusals import InboxRow, keeps_refusals
 from acemq.patterns.once.run import MAX_RUNS
 from acemq.patterns.once.work import WorkSource
 from acemq.stores import Idempotency, check_claim_key
 from acemq.stores.sql import DbIdempotencyStore
+from acemq.stores.sql.refusals import with_claimant
 
 T = TypeVar("T")
 
@@ -44,6 +47,7 @@ class Once(AtomicHandler, Generic[T]):
         *,
         key: Callable[[Message[Any]], str],
         retention: Duration,
+        encode_result: EncodeResult | None = None,
     ) -> None:
         database.check_function(function)
         DJANGO_QUERIES.install()  # the connection of a test belongs to the thread that imports the handlers
@@ -53,6 +57,8 @@ class Once(AtomicHandler, Generic[T]):
         self.__signature__ = self._function.signature
         self.claim_key = key
         self._database = database
+        self._encode_result = encode_result
+        self._keeps_refusals = keeps_refusals(database.inbox)
         self._retention = check_duration("retention", retention)
 
     @abstractmethod
@@ -61,6 +67,16 @@ class Once(AtomicHandler, Generic[T]):
     def for_batches(self, payload: Any) -> Self:
         function = self._function.for_batches(payload)
         return type(self)(function, self._database, key=self.claim_key, retention=self._retention)
+
+    def for_pipeline(self, key: Callable[[Message[Any]], str], encode_result: EncodeResult) -> Self:
+        """Return a handler that commits the function's result to the outbox, and then returns it."""
+        function = self._function.for_pipeline()
+        return type(self)(function, self._database, key=key, retention=self._retention, encode_result=encode_result)
+
+    @property
+    def lacks_outbox(self) -> bool:
+        """Whether no run can have an outbox. The database of a tenant is known only in a run."""
+        return self._function.stages().has_fixed_session and self._database.outbox() is None
 
     def claims_like(self, idempotency: Idempotency) -> bool:
         store = idempotency.store
@@ -71,13 +87,22 @@ class Once(AtomicHandler, Generic[T]):
             return store.location == inbox.location
         return store is inbox
 
+    def claim_row_of(self, message: Message[Any]) -> ClaimRow | None:
+        if not self._keeps_refusals:
+            return None
+        try:
+            return InboxRow(self._database.inbox, self._key_of(message), self._retention)
+        except FatalError:  # The key may need a payload that was not decoded.
+            return None
+
     def _key_of(self, message: Message[T]) -> str:
         try:
-            return check_claim_key(self.claim_key(message))
+            key = check_claim_key(self.claim_key(message))
         except Exception as error:  # a later attempt would fail in the same way
             raise FatalError(f"no idempotency key: {text_of(error)}") from error
+        return with_claimant(key, message) if self._keeps_refusals else key
 
-    async def _handle(self, given: Message[T] | Batch[T], place: Place) -> Ack | None:
+    async def _handle(self, given: Message[T] | Batch[T], place: Place) -> Any:
         if isinstance(given, Message):
             return await self._handle_message(given, place)
         return await self._handle_batch(given, place)
@@ -93,20 +118,20 @@ class Once(AtomicHandler, Generic[T]):
         for message in batch:
             by_key.setdefault(self._key_of(message), message)
         claim = MessageClaim(self._function, self._database, place, batch, by_key, self._retention)
-        answer = await claim.handle()
+        answer: Ack | None = await claim.handle()
         if is_accepted(answer):
             for message in set(batch).difference(claim.claimed):
                 batch.settle(message, DUPLICATE)
         return answer
 
-    async def _handle_message(self, message: Message[T], place: Place) -> Ack | None:
+    async def _handle_message(self, message: Message[T], place: Place) -> Any:
         by_key = {self._key_of(message): message}
         untouched = _snapshot(message.payload)
         has_lost_database = False
         for _ in range(MAX_RUNS):
             try:
                 return await MessageClaim(
-                    self._function, self._database, place, message, by_key, self._retention
+                    self._function, self._database, place, message, by_key, self._retention, self._encode_result
                 ).handle()
             except Exception as error:
                 if untouched is not None and not has_lost_database and is_connection_lost(error):
@@ -159,14 +184,14 @@ class Once(AtomicHandler, Generic[T]):
 
 
 class AsyncOnce(Once[T]):
-    async def __call__(self, message: Message[T] | Batch[T]) -> Ack | None:
+    async def __call__(self, message: Message[T] | Batch[T]) -> Any:
         return await self._handle(message, OnLoop())
 
 
 class PlainOnce(Once[T]):
     """A plain function itself, so its consumer gives it one thread from the claim to the commit."""
 
-    def __call__(self, message: Message[T] | Batch[T]) -> Ack | None:
+    def __call__(self, message: Message[T] | Batch[T]) -> Any:
         running = CURRENT_CALL.get()
         place = InThread(None if running is None else running.loop)
         with closing(place.task):

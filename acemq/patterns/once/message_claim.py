@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import ExitStack, suppress
 from datetime import timedelta
 from functools import partial
@@ -12,6 +12,7 @@ from typing import Any
 from acemq._util.aio.waits import waiting_in_block
 from acemq.core.ack import DUPLICATE, UNCLAIMED, Ack
 from acemq.core.consuming import (
+    CURRENT_CALL,
     CURRENT_CLAIM_FAILURES,
     MAX_STORE_CALL_SECONDS,
     Batch,
@@ -19,16 +20,21 @@ from acemq.core.consuming import (
     in_time,
     is_accepted,
 )
+from acemq.core.dependencies import is_success
 from acemq.core.message import Message
 from acemq.errors import FatalError
 from acemq.patterns.once.function import MessageFunction
+from acemq.patterns.once.hops import EncodeResult, RunHops
 from acemq.patterns.once.outages import is_connection_lost, is_locked_out, is_undone, is_unreachable
 from acemq.patterns.once.place import Place
+from acemq.patterns.once.refusals import InboxRow, keeps_refusals, refuse_again
 from acemq.patterns.once.run import OnceRun
 from acemq.patterns.once.unit import UnitOfWork
 from acemq.patterns.once.work import WorkSource
+from acemq.patterns.routing_slip import CURRENT_HOP_OUTBOX
 from acemq.stores import IdempotencyClaim
 from acemq.stores.sql import DbIdempotencyStore
+from acemq.stores.sql.refusals import OnceClaim
 
 
 class MessageClaim:
@@ -42,7 +48,9 @@ class MessageClaim:
         subject: Message[Any] | Batch[Any],
         by_key: Mapping[str, Message[Any]],
         retention: timedelta,
+        encode_result: EncodeResult | None = None,
     ) -> None:
+        """`encode_result`: given for the step of a pipeline, which may return data."""
         self._function, self._database, self._place = function, database, place
         self.subject, self._by_key, self._retention = subject, by_key, retention
         self._key, self._message = next(iter(by_key.items()))
@@ -51,12 +59,17 @@ class MessageClaim:
         self.may_commit = in_time(self.is_success)
         self._stages = function.stages()
         self._work = database.new_work(function, self._stages)
+        self._encode_result = encode_result
+        self._hops = RunHops(self._work, function.name)
         self._failures = CURRENT_CLAIM_FAILURES.get()
+        self._row: InboxRow | None = None
+        """The place of the first claim, once that is granted."""
+        self._running = CURRENT_CALL.get()
         self._wait = ExitStack()
         """Ends the current wait for the database, which is that for the claim or that for the commit."""
 
-    async def handle(self) -> Ack | None:
-        """Run the function under this claim, and return the outcome of the message."""
+    async def handle(self) -> Any:
+        """Run the function under this claim, and return the outcome of the message, or the result of a step."""
         with self._wait:
             self._wait_for_claim()
             try:
@@ -68,11 +81,13 @@ class MessageClaim:
             except Exception as error:
                 if not self.claimed and is_unreachable(error):
                     return await self._put_off(error)
+                if self.claimed:
+                    self._note_undone()
                 raise
             finally:
                 if self._failures is not None:
                     self._failures.in_transaction.pop(self, None)
-        if answer is None or isinstance(answer, Ack):
+        if answer is None or isinstance(answer, Ack) or self.is_success(answer):
             return answer
         # A responder would send it as the reply, for work that is undone.
         raise FatalError(f"{self._function.name!r} returned {type(answer).__name__}, expected Ack or None")
@@ -80,30 +95,73 @@ class MessageClaim:
     async def take(self, values: list[Any]) -> int | Ack:
         with self._wait:
             try:
-                await self._purge_of_tenant(await self._work.choose(values))
+                inbox = await self._work.choose(values)
+                await self._purge_of_tenant(inbox)
                 claims = await self._claim_all()
             except Exception as error:
                 return await self._put_off(error)
             self._note(partial(self._count_answers, claims))
+        for claim in claims.values():
+            if isinstance(claim, OnceClaim) and claim.refused_as is not None:
+                # This also ends a batch, whose messages are then tried one at a time.
+                await self._work.roll_back()
+                self._note_undone()
+                return refuse_again(claim.refused_as)
         answers = {claim.answer for claim in claims.values()}
         if "in_progress" in answers or "claimed" not in answers:
             await self._work.roll_back()
             return UNCLAIMED if "in_progress" in answers else DUPLICATE
         keys = [key for key in self._by_key if claims[key].answer == "claimed"]
+        if self._follows_failure(keys):
+            await self._work.roll_back()
+            return UNCLAIMED
         self.claimed = [self._by_key[key] for key in keys]
         if self._failures is not None:
             self._failures.in_transaction[self] = self._message
-        return claims[keys[0]].token
+        first = claims[keys[0]]
+        if keeps_refusals(inbox):
+            self._row = InboxRow(inbox, keys[0], self._retention, first)
+        return first.token
 
-    def call(self, unit: UnitOfWork, dependencies: dict[str, object]) -> Awaitable[object]:
-        return self._function.call(self.claimed, unit, **dependencies)
+    async def call(self, unit: UnitOfWork, dependencies: dict[str, object]) -> object:
+        outer = CURRENT_HOP_OUTBOX.get()
+        CURRENT_HOP_OUTBOX.set(self._hops)
+        has_failed = True
+        try:
+            result = await self._function.call(self.claimed, unit, **dependencies)
+            has_failed = not self.is_success(result)
+            return result
+        finally:
+            if has_failed:
+                self._note_undone()  # This comes before the rollback, for which a duplicate may be waiting.
+            self._hops.is_open = False
+            CURRENT_HOP_OUTBOX.set(outer)
 
     def is_success(self, result: object) -> bool:
-        return is_accepted(result)
+        return is_accepted(result) if self._encode_result is None else is_success(result)
 
     async def record(self, result: object) -> None:
-        """The rows of the claim are the record, so only the commit is left."""
+        """Write the messages that the function passes on. The rows of the claim are there already."""
+        if self._encode_result is not None:
+            # Codecs and interceptors may be asynchronous, also for a plain function.
+            encoding = self._encode_result(self._message, result, self._work.outbox())
+            with self._place.outside_time_limit():
+                hop = await self._place.await_on_loop(encoding)
+            if hop is not None:
+                self._hops.add(hop)
+        is_in_order = self._running is not None and self._running.is_in_order
+        await self._hops.write(self._message.queue if is_in_order else None)
         self._wait.enter_context(waiting_in_block("the database to commit"))
+
+    def _note_undone(self) -> None:
+        """Tell the consumer where a refusal belongs. Only it knows whether a failure is the last."""
+        if self._running is not None and isinstance(self.subject, Message):
+            self._running.undone[self.subject.delivery] = self._row
+
+    def _follows_failure(self, keys: list[str]) -> bool:
+        """Whether this claim has come between the rollback of a duplicate and its refusal."""
+        running = self._running
+        return running is not None and bool(running.undone) and running.may_yet_refuse(keys, self._message.delivery)
 
     def _wait_for_claim(self) -> None:
         """The dependency of the session may already wait for the pool, which must cost the message no attempt."""

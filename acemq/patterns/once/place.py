@@ -8,12 +8,13 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import AbstractContextManager, suppress
-from typing import Any, TypeAlias
+from typing import Any, TypeAlias, TypeVar, cast
 
 from acemq._util.aio.no_loop import run_at_once
 from acemq.core.consuming import HandlerTimeLimit
 from acemq.core.dependencies.loop_task import LoopTask
 
+T = TypeVar("T")
 Step: TypeAlias = Callable[..., Coroutine[Any, Any, object]]
 
 
@@ -26,8 +27,8 @@ class OnLoop:
         """Return a step in the form in which `Injection.run` keeps it in this place."""
         return step
 
-    async def await_on_loop(self, work: Awaitable[None]) -> None:
-        await work
+    async def await_on_loop(self, work: Awaitable[T]) -> T:
+        return await work
 
     def call_on_loop(self, call: Callable[[], None]) -> None:
         call()
@@ -49,8 +50,8 @@ class InThread:
 
         return call
 
-    async def await_on_loop(self, work: Awaitable[None]) -> None:
-        self.task.wait_for(work)
+    async def await_on_loop(self, work: Awaitable[T]) -> T:
+        return cast("T", self.task.wait_for(work))
 
     def call_on_loop(self, call: Callable[[], None]) -> None:
         if self._loop is not None:

@@ -23,7 +23,8 @@ from acemq.patterns.once.other_sessions import OtherSessions
 from acemq.patterns.once.transaction import ClaimTransaction
 from acemq.patterns.once.unit import UnitOfWork
 from acemq.patterns.once.work import mark_behind_pooler
-from acemq.stores import IdempotencyClaim
+from acemq.patterns.outbox import Outbox
+from acemq.stores import IdempotencyClaim, OutboxRecord
 from acemq.stores.sql import DbIdempotencyStore
 
 if TYPE_CHECKING:
@@ -144,7 +145,8 @@ class SessionWork:
     async def hand_over(self, token: int) -> UnitOfWork | None:
         await self._in_session(self._watch)
         if isinstance(self._session, AsyncSession):
-            return UnitOfWork(self._session, token, self._database.outbox_of(self._session))
+            outbox = self._database.outbox_of(self._session)
+            return UnitOfWork(self._session, token, None if outbox is None else outbox.bind(self._session))
         return None
 
     def _watch(self, session: Session) -> None:
@@ -156,6 +158,18 @@ class SessionWork:
     def check_open(self) -> None:
         assert self._transaction is not None
         self._transaction.check_open()
+
+    def outbox(self) -> Outbox | None:
+        assert self._session is not None
+        return self._database.outbox_of(self._session)
+
+    async def add_to_outbox(self, record: OutboxRecord) -> None:
+        outbox = self.outbox()
+        assert outbox is not None
+        if isinstance(self._session, AsyncSession):
+            await outbox.writer().add(record, self._session)
+        elif self._session is not None:
+            outbox.writer().add_sync(record, self._session)
 
     async def flush(self) -> None:
         await self.run_sync(self._flush)

@@ -13,7 +13,8 @@ from acemq.errors import ConfigurationError
 from acemq.patterns.once.function import OnceFunction, Stages
 from acemq.patterns.once.other_sessions import OtherSessions
 from acemq.patterns.once.unit import UnitOfWork
-from acemq.stores import IdempotencyClaim
+from acemq.patterns.outbox import Outbox
+from acemq.stores import IdempotencyClaim, OutboxRecord
 from acemq.stores.sql import DbIdempotencyStore
 
 T = TypeVar("T")
@@ -56,6 +57,10 @@ class Work(Protocol):
     def check_open(self) -> None:
         """Raise if the handler has ended the transaction."""
 
+    def outbox(self) -> Outbox | None:
+        """Return the outbox in the database of the transaction, if there is one."""
+
+    async def add_to_outbox(self, record: OutboxRecord) -> None: ...
     async def flush(self) -> None:
         """Send the function's pending writes, and raise if an error that it has caught has ended the transaction."""
 
@@ -80,6 +85,9 @@ class WorkSource(Protocol):
 
     def check_function(self, function: OnceFunction) -> None:
         """Refuse a function that cannot write in the transactions of this database."""
+
+    def outbox(self) -> Outbox | None:
+        """Return the outbox in the database of the inbox, if there is one."""
 
     def new_work(self, function: OnceFunction, stages: Stages) -> Work:
         """Return the transaction of a run, not yet begun."""

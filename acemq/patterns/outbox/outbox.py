@@ -15,6 +15,7 @@ from acemq.core import headers as h
 from acemq.core.clock import Duration, check_duration
 from acemq.core.codec import Codecs
 from acemq.core.connection import Connection, Runtime, runtime_of
+from acemq.core.envelope import new_id
 from acemq.core.publishing import (
     Destination,
     Draft,
@@ -66,11 +67,11 @@ class Outbox:
 
     def bind(self, within: AsyncTransaction) -> BoundOutbox:
         """Return an outbox for one transaction of the caller. It never commits or rolls back."""
-        return BoundOutbox(self.connection, self._writer(), within, self._check_queue)
+        return BoundOutbox(self.connection, self.writer(), within, self._check_queue)
 
     def bind_sync(self, within: SyncTransaction) -> BoundSyncOutbox:
         """Return an outbox for a synchronous session or connection, or for `django.db.connection`, in any thread."""
-        return BoundSyncOutbox(self.connection, self._writer(), within, self._check_queue)
+        return BoundSyncOutbox(self.connection, self.writer(), within, self._check_queue)
 
     def relay(self, *, interval: Duration = timedelta(seconds=1), batch: int = 100) -> Opening[OutboxRelay]:
         """Publish committed records until the relay is closed. Any number of processes can have one.
@@ -95,7 +96,13 @@ class Outbox:
         check_range("most", most, 1, MAX_BATCH_SIZE)
         return await OutboxPublisher(runtime_of(self.connection), self.store).sweep(most)
 
-    def _writer(self) -> OutboxWriter:
+    async def encode_hop(self, address: MessageAddress, payload: object) -> OutboxRecord:
+        """Called by `once`. A message keeps its id on a route, so the record of each hop needs one of its own."""
+        address = replace(address, record_id=new_id())
+        return await _encode_record(runtime_of(self.connection), self.writer(), address, payload)
+
+    def writer(self) -> OutboxWriter:
+        """Called by `once`. Return the store, if records can be added to it."""
         if implements(self.store, OutboxWriter):
             return self.store
         raise ConfigurationError(f"{type(self.store).__name__} has no add(), so it can be relayed, but not written to")
@@ -176,21 +183,7 @@ class BoundOutbox:
     async def _encode(self, address: MessageAddress, payload: object) -> OutboxRecord:
         if self._check_queue is not None and not address.exchange:
             self._check_queue(address.routing_key)
-        draft, delay = _build_draft(self._runtime, self._store, address, payload)
-        chain = self._runtime.producer.chain
-        if chain is not None:
-            await chain.run_before(draft)
-        try:
-            codecs = Codecs.of(draft.codec or self._runtime.codecs)
-            content_type = address.options.get("content_type")
-            encoded = None
-            if codecs.is_async:
-                encoded = await codecs.write_async(draft.payload, content_type)
-            return _build_record(self._runtime, draft, address, delay, encoded)
-        except Exception as error:
-            if chain is not None:
-                await chain.run_after(draft, error)
-            raise
+        return await _encode_record(self._runtime, self._store, address, payload)
 
 
 class BoundSyncOutbox:
@@ -283,6 +276,26 @@ def _address_of(
     return to.address_of(payload, key, options, runtime.producer.encoder)
 
 
+async def _encode_record(
+    runtime: Runtime, store: OutboxWriter, address: MessageAddress, payload: object
+) -> OutboxRecord:
+    draft, delay = _build_draft(runtime, store, address, payload)
+    chain = runtime.producer.chain
+    if chain is not None:
+        await chain.run_before(draft)
+    try:
+        codecs = Codecs.of(draft.codec or runtime.codecs)
+        content_type = address.options.get("content_type")
+        encoded = None
+        if codecs.is_async:
+            encoded = await codecs.write_async(draft.payload, content_type)
+        return _build_record(runtime, draft, address, delay, encoded)
+    except Exception as error:
+        if chain is not None:
+            await chain.run_after(draft, error)
+        raise
+
+
 def _build_draft(
     runtime: Runtime, store: OutboxWriter, address: MessageAddress, payload: object
 ) -> tuple[Draft, timedelta]:
@@ -337,6 +350,7 @@ def _build_record(
         key=address.key,
         now=runtime.clock.now(),
         mandatory=draft.mandatory,
+        id=address.record_id,
     )
     return replace(record, due_at=record.created_at + delay) if delay else record
 

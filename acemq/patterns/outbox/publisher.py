@@ -598,7 +598,7 @@ def _outgoing(record: OutboxRecord) -> Outgoing:
         routing_key=record.routing_key,
         body=record.body,
         headers=headers,
-        message_id=record.id,
+        message_id=h.text(headers.get(h.ID)) or record.id,
         content_type=record.content_type,
         mandatory=mandatory,
         is_independent=True,  # A round has one record of each key.

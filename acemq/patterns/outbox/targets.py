@@ -28,12 +28,18 @@ log = logging.getLogger("acemq")
 
 BUS = "bus"
 STREAM = "stream"
+_STEP_OR_QUEUE = "step or queue "
 _ORDERED = re.compile(r"ordered ([1-9]\d{0,5}) (\d{1,10})", re.ASCII)
 
 
 def ordered_target(partitions: int, key: str) -> str:
     """Return the target of a record for an ordered queue. With the key's hash, a relay can choose another partition."""
     return f"ordered {partitions} {fnv1a(key)}"
+
+
+def step_or_queue_target(queue: str) -> str:
+    """Return the target of a hop to a step that its sender does not know. Without such a step, it means this queue."""
+    return _STEP_OR_QUEUE + queue
 
 
 def bus_topology(exchange: str, routing_key: str) -> Topology:
@@ -90,11 +96,23 @@ class RelayTargets:
             async with asyncio.timeout_at(deadline):
                 count = await self._count_partitions(name, count)
             return replace(record, routing_key=queue_of(name, int(ordered[2]) % count))
+        if target.startswith(_STEP_OR_QUEUE):
+            async with asyncio.timeout_at(deadline):
+                return await self._to_step_or_queue(record, target.removeprefix(_STEP_OR_QUEUE))
         place = ("exchange", record.exchange) if record.exchange else ("queue", record.routing_key)
         if target in (BUS, STREAM) and place not in self._found:
             async with asyncio.timeout_at(deadline):
                 await self._require(record, target)
             self._found.add(place)
+        return record
+
+    async def _to_step_or_queue(self, record: OutboxRecord, queue: str) -> OutboxRecord:
+        of_step = f"{record.exchange}.{record.routing_key}" if record.exchange else record.routing_key
+        if ("queue", of_step) in self._found or await self._topology.exists(of_step):
+            self._found.add(("queue", of_step))
+            return record
+        if await self._topology.exists(queue):
+            return replace(record, exchange="", routing_key=queue)
         return record
 
     async def _known_count(self, name: str, deadline: float) -> int | None:

@@ -12,13 +12,13 @@ from acemq._util.builders import builder
 from acemq._util.checks import check_option_names
 from acemq.core.ack import Ack
 from acemq.core.connection import Connection, runtime_of
-from acemq.core.consuming import ConsumeOptions, Consumer, is_assignable
+from acemq.core.consuming import ConsumeOptions, Consumer
 from acemq.core.message import Takes
 from acemq.core.topology import Topology
 from acemq.errors import ConfigurationError
 from acemq.patterns.pipeline.course import Course, SlipForm
 from acemq.patterns.pipeline.running import RunningPipeline
-from acemq.patterns.pipeline.steps import PipelineStep, StepOptions, misfit, read_step, result_of
+from acemq.patterns.pipeline.steps import PipelineStep, StepOptions, check_fit, read_step, result_of
 
 In = TypeVar("In")
 Out = TypeVar("Out", covariant=True)
@@ -39,6 +39,8 @@ class Pipeline(Generic[In, Out]):
     the broker or the payload store is away, blocked or full, it sends again without a limit, after pauses of up to 4 s.
     If the next queue is missing or an interceptor raises, it sends as often as the step's retry policy allows, after
     pauses of up to 30 s. This uses no attempt, and does not count towards `handler_timeout`.
+
+    A step with `once` commits its result to the outbox instead, together with its writes and its claim.
     """
 
     if not TYPE_CHECKING:
@@ -84,9 +86,9 @@ class Pipeline(Generic[In, Out]):
         takes, gives, handler = read_step(name, call)
         before = self._output_before(name)
         asked = options.get("takes", takes)
-        if asked is not None and before is not Any and not is_assignable(before, asked):
+        if asked is not None and before is not Any:
             giver = f"{self.steps[-1].name!r} gives" if self.steps else "the pipeline starts with"
-            raise misfit(name, asked, giver, before)
+            check_fit(name, asked, giver, before)
         payload: Any = before if before is not Any else asked
         if payload is None or payload is Any:
             raise ConfigurationError(

@@ -1,4 +1,7 @@
-"""Sends the result of a step to the next stop. A failure here is not the step's, so only the sending is repeated."""
+"""Takes the result of a step to the next stop: directly, or under `once` through the outbox.
+
+A failure of a direct send is not the step's, so only the sending is repeated.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +12,7 @@ from acemq.core.clock import sleep
 from acemq.core.connection import Runtime
 from acemq.core.envelope import Envelope
 from acemq.core.message import Message
-from acemq.core.publishing import DeclaredClasses, with_envelope
+from acemq.core.publishing import DeclaredClasses, MessageAddress, with_envelope
 from acemq.core.retry import RetryPolicy
 from acemq.core.routes import ItineraryStop
 from acemq.core.telemetry import MOVE_FAILED, Diagnostic, text_of
@@ -19,16 +22,24 @@ from acemq.errors import (
     ConfigurationError,
     EncodeError,
     FatalError,
+    MessageTooLargeError,
     PayloadStoreError,
     PublishFailedError,
     PublishRefusedError,
     UnroutableError,
 )
+from acemq.patterns.outbox import Outbox
+from acemq.patterns.outbox.targets import step_or_queue_target
+from acemq.stores import OutboxRecord
 
 _PAUSE_SECONDS = (0.25, 0.5, 1.0, 2.0, 4.0)
 """Pauses while the broker or a store is away. The last one repeats."""
 _MAX_PAUSE_SECONDS = 30.0
 """Longest pause by a retry policy: the message stays unacknowledged meanwhile."""
+
+
+class ResultPutOff(Exception):
+    """The store of a codec is away. This undoes the run of a step with `once`, and uses no attempt."""
 
 
 async def hand_over(
@@ -64,9 +75,31 @@ async def hand_over(
                     raise _not_sent(error) from error
                 pause = min(decided.delay.total_seconds(), _MAX_PAUSE_SECONDS)
             if not tries:
-                _report(runtime, handled, addresses[0], error)
+                _report(runtime, handled, addresses[0], error, "it is kept and sent again")
         tries += 1
         await sleep(runtime.clock, pause)
+
+
+async def encode_for_outbox(
+    runtime: Runtime,
+    handled: Message[Any],
+    result: object,
+    declared: DeclaredClasses,
+    envelope: Envelope,
+    addresses: Sequence[ItineraryStop],
+    outbox: Outbox,
+) -> OutboxRecord:
+    """Return the record that takes the result to one of the addresses. The relay chooses among them."""
+    to, *others = addresses
+    target = step_or_queue_target(others[0].routing_key) if others else None
+    address = MessageAddress(to.exchange, to.routing_key, with_envelope(envelope), target=target, declared=declared)
+    try:
+        return await outbox.encode_hop(address, result)
+    except PayloadStoreError as error:
+        _report(runtime, handled, to, error, "the step is rolled back and runs again")
+        raise ResultPutOff from error
+    except (EncodeError, ConfigurationError, MessageTooLargeError) as error:
+        raise FatalError(f"the step is rolled back, because its result cannot be sent: {text_of(error)}") from error
 
 
 async def _publish(
@@ -99,7 +132,7 @@ def _not_sent(error: Exception) -> FatalError:
     return FatalError(f"the step has run, but its result could not be sent: {text_of(error)}")
 
 
-def _report(runtime: Runtime, handled: Message[Any], to: ItineraryStop, error: Exception) -> None:
+def _report(runtime: Runtime, handled: Message[Any], to: ItineraryStop, error: Exception, outcome: str) -> None:
     report = runtime.report
-    text = f"the result of a step was not sent to {to.label}; it is kept and sent again: {report.named(error)}"
+    text = f"the result of a step was not sent to {to.label}; {outcome}: {report.named(error)}"
     report(Diagnostic(MOVE_FAILED, "error", text, handled.queue, to.label, handled.id, handled.attempt))

@@ -6,36 +6,41 @@ import functools
 import inspect
 from collections.abc import Awaitable, Callable, Mapping, Sequence, Set
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar, Unpack
+from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar, Unpack, cast
 
 import msgspec
 from msgspec.structs import replace
 
 from acemq._util.aio import Closable
 from acemq._util.inspection import is_async
+from acemq.core import headers as h
 from acemq.core.ack import DUPLICATE, Ack, Verdict
 from acemq.core.clock import Duration
 from acemq.core.connection import runtime_of
-from acemq.core.consuming import Consumer, DrainResult, drain_all
+from acemq.core.consuming import AtomicHandler, Consumer, DrainResult, drain_all, note_inner_handler
 from acemq.core.direct_calls import DIRECT_CALL_WATCHER
 from acemq.core.envelope import Envelope
 from acemq.core.headers import HeaderValue
+from acemq.core.idempotency import PUT_BACK_AFTER
 from acemq.core.message import Message
 from acemq.core.publishing import DeclaredClasses, Encoder, MessageAddress, PublishOptions, Receipt, with_envelope
 from acemq.core.routes import Itinerary, ItineraryStop, Slip
 from acemq.errors import ConfigurationError, FatalError
+from acemq.patterns.outbox import Outbox
 from acemq.patterns.pipeline.consumer import StepConsumer
 from acemq.patterns.pipeline.course import Course
-from acemq.patterns.pipeline.hand_over import hand_over
+from acemq.patterns.pipeline.hand_over import ResultPutOff, encode_for_outbox, hand_over
 from acemq.patterns.pipeline.steps import PipelineStep, check_route
 from acemq.patterns.routing_slip import envelope_of_hop
-from acemq.stores import Idempotency, IdempotencyStore, envelope_id, queue_and_id
+from acemq.stores import Idempotency, IdempotencyStore, OutboxRecord, check_claim_key, envelope_id, queue_and_id
 
 if TYPE_CHECKING:
+    from acemq.patterns.once.handler import Once
     from acemq.patterns.pipeline.definition import Pipeline
 
 _UNCALLED_ACKS = (Ack.retry, Ack.reject, Ack.park, Ack.in_progress, Ack.release)
 """The result of a last step is dropped, so these would count as success."""
+_PUT_OFF = Ack.in_progress(PUT_BACK_AFTER)
 
 In = TypeVar("In")
 Out = TypeVar("Out", covariant=True)
@@ -64,6 +69,10 @@ class _Outcome(msgspec.Struct, frozen=True):
     envelope: Envelope
     slip: Slip
     addresses: Sequence[ItineraryStop]
+
+    @property
+    def goes_on(self) -> bool:
+        return bool(self.addresses) and self.result is not None and not isinstance(self.result, Ack)
 
 
 class RunningPipeline(Closable, Generic[In, Out]):
@@ -125,6 +134,10 @@ class RunningPipeline(Closable, Generic[In, Out]):
         envelope = Envelope.from_headers(
             wire_headers, routing_key=self.name, message_id=None, now=self._runtime.clock.now()
         )
+        if not self._runtime.interop or any(isinstance(step.handler, AtomicHandler) for step in self._described.steps):
+            # Without a higher count, `once` would take it for a duplicate of the message that has failed.
+            replays = h.cap_integer(h.replay_count(wire_headers) + 1)
+            envelope = envelope.replace(headers=h.ReadOnly({**envelope.headers, h.REPLAY_COUNT: replays}))
         to = self._address(slip, envelope.replace(attempt=1, error=None), {}, interop=self._runtime.interop)
         return await self._runtime.producer.publish(to.exchange, to.routing_key, payload, to.options)
 
@@ -147,6 +160,8 @@ class RunningPipeline(Closable, Generic[In, Out]):
         whole = self._described.topology()
         whole.validate()
         for step in steps:
+            if (once := _once_with_result(step)) is not None and once.lacks_outbox:
+                raise ConfigurationError(_no_outbox_text(step))
             whole |= self._runtime.topology.of_consumer(self.queue_for(step.name), step.options.get("retry"))
         await self._runtime.until_declared()
         await self._runtime.topology.ensure(whole)
@@ -195,21 +210,33 @@ class RunningPipeline(Closable, Generic[In, Out]):
         """Route and target are checked before the call, so that a bad one does not waste the work."""
         call = step.handler
         assert call is not None
+        if (once := _once_with_result(step)) is not None:
+            key = _key_under_once(self._course, step.name, once.claim_key)
+            call = once.for_pipeline(key, functools.partial(self._encode_result, step))
 
         async def handle(message: Message[Any]) -> _Outcome:
-            arrival = self._course.arrival(message, step.name)
-            addresses = self._allowed_addresses(arrival.slip.advance())
-            return _Outcome(await call(message), arrival.envelope, arrival.slip, addresses)
+            way = self._way_from(step, message)
+            try:
+                return replace(way, result=await call(message))
+            except ResultPutOff:
+                return replace(way, result=_PUT_OFF)
 
         def handle_in_thread(message: Message[Any]) -> _Outcome | Awaitable[_Outcome]:
-            arrival = self._course.arrival(message, step.name)
-            addresses = self._allowed_addresses(arrival.slip.advance())
-            done = _Outcome(call(message), arrival.envelope, arrival.slip, addresses)
-            return _awaited(done, done.result) if inspect.isawaitable(done.result) else done
+            way = self._way_from(step, message)
+            try:
+                result = call(message)
+            except ResultPutOff:
+                result = _PUT_OFF
+            return _awaited(way, result) if inspect.isawaitable(result) else replace(way, result=result)
 
         chosen = handle if is_async(call) else handle_in_thread
         chosen.__name__ = step.name
+        note_inner_handler(chosen, lambda _: call)
         return chosen
+
+    def _way_from(self, step: PipelineStep, message: Message[Any], result: object = None) -> _Outcome:
+        arrival = self._course.arrival(message, step.name)
+        return _Outcome(result, arrival.envelope, arrival.slip, self._allowed_addresses(arrival.slip.advance()))
 
     def _allowed_addresses(self, slip: Slip) -> Sequence[ItineraryStop]:
         if slip.is_finished:
@@ -228,21 +255,34 @@ class RunningPipeline(Closable, Generic[In, Out]):
         runtime = self._runtime
         if isinstance(result, Ack) and (result is DUPLICATE or result.verdict is not Verdict.ACCEPT):
             return result
-        if inspect.isfunction(result) and result in _UNCALLED_ACKS:
-            name = f"Ack.{result.__name__}"
-            raise FatalError(f"step {step.name!r} returned {name} without calling it; write {name}()")
-        if not done.addresses:
-            self._finish_run(message, step.name, "completed")
-        elif result is None or isinstance(result, Ack):
-            self._finish_run(message, step.name, "ended_early")
-        else:
-            slip = done.slip
+        _check_called(step, result)
+        if not done.goes_on:
+            self._finish_run(message, step.name, "ended_early" if done.addresses else "completed")
+        elif not isinstance(step.handler, AtomicHandler):  # With `once`, the result is in the outbox already.
             policy = step.options.get("retry", runtime.retry)
-            onward = slip.advance(now=runtime.clock.now()) if isinstance(slip, Itinerary) else slip.advance()
-            hop = envelope_of_hop(done.envelope, done.addresses[0], interop=runtime.interop)
-            envelope = onward.on(hop.replace(attempt=1, error=None))
+            envelope = self._next_envelope(done)
             await hand_over(runtime, message, result, self._results[step.name], envelope, done.addresses, policy)
         return None
+
+    async def _encode_result(
+        self, step: PipelineStep, message: Message[Any], result: object, outbox: Outbox | None
+    ) -> OutboxRecord | None:
+        """Return the record for the next step, which `once` is about to commit. `None`: the run ends here."""
+        _check_called(step, result)
+        done = self._way_from(step, message, result)
+        if not done.goes_on:
+            return None
+        if outbox is None:
+            raise FatalError(_no_outbox_text(step))
+        envelope = self._next_envelope(done)
+        declared = self._results[step.name]
+        return await encode_for_outbox(self._runtime, message, result, declared, envelope, done.addresses, outbox)
+
+    def _next_envelope(self, done: _Outcome) -> Envelope:
+        slip = done.slip
+        onward = slip.advance(now=self._runtime.clock.now()) if isinstance(slip, Itinerary) else slip.advance()
+        hop = envelope_of_hop(done.envelope, done.addresses[0], interop=self._runtime.interop)
+        return onward.on(hop.replace(attempt=1, error=None))
 
     def _finish_run(self, message: Message[Any], step: str, outcome: str) -> None:
         self._counters = replace(self._counters, **{outcome: getattr(self._counters, outcome) + 1})
@@ -254,6 +294,26 @@ async def _awaited(done: _Outcome, result: Awaitable[object]) -> _Outcome:
     return replace(done, result=await result)
 
 
+def _check_called(step: PipelineStep, result: object) -> None:
+    if inspect.isfunction(result) and result in _UNCALLED_ACKS:
+        name = f"Ack.{result.__name__}"
+        raise FatalError(f"step {step.name!r} returned {name} without calling it; write {name}()")
+
+
+def _once_with_result(step: PipelineStep) -> Once[Any] | None:
+    """Return the handler of a step that has `once` and may return data."""
+    if isinstance(step.handler, AtomicHandler) and step.gives is not None:
+        return cast("Once[Any]", step.handler)
+    return None
+
+
+def _no_outbox_text(step: PipelineStep) -> str:
+    return (
+        f"step {step.name!r} has once() and returns a value, but its database has no outbox to commit that value to. "
+        "Add app.outbox(), or give once() outbox=. Annotate a step that passes nothing on with `-> None`"
+    )
+
+
 def idempotency_of_step(course: Course, step: str, given: IdempotencyStore | Idempotency) -> Idempotency:
     """Return options whose keys name one stop of one run: a duplicate ends the run."""
     options = Idempotency.of(given)
@@ -263,3 +323,13 @@ def idempotency_of_step(course: Course, step: str, given: IdempotencyStore | Ide
         return course.claim_key(message, step, identity(message))
 
     return replace(options, key=key)
+
+
+def _key_under_once(course: Course, step: str, given: Callable[[Message[Any]], str]) -> Callable[[Message[Any]], str]:
+    """No released version has claimed a step with `once` and a result, so its key needs no legacy form."""
+
+    def key(message: Message[Any]) -> str:
+        identity = message.id if given is queue_and_id else check_claim_key(given(message))
+        return str(course.claim_key(message, step, identity))
+
+    return key

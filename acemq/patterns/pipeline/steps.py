@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import logging
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from datetime import timedelta
 from itertools import pairwise
@@ -31,6 +32,9 @@ from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError, HandlerTypeError, PipelineTypeError
 from acemq.stores import Idempotency, IdempotencyStore
 
+log = logging.getLogger("acemq")
+
+_CONTAINERS = (list, dict, tuple, set, frozenset)
 _SCALARS = (bool, int, float, str)
 
 
@@ -73,7 +77,7 @@ def read_step(step: str, call: Any) -> tuple[Any, Any, Callable[[Message[Any]], 
     if not callable(call):
         raise ConfigurationError(f"step {step!r}: {call!r} is not a function")
     if (atomic := atomic_handler(call)) is not None:
-        return _read_last_step(step, atomic)
+        return _read_step_with_once(atomic)
     try:
         check_function(call)
         (first,), further = split_parameters(call, 1, "one argument, the payload")
@@ -91,17 +95,16 @@ def read_step(step: str, call: Any) -> tuple[Any, Any, Callable[[Message[Any]], 
     return hints.get("first"), _data_in(gives), handler
 
 
-def _read_last_step(step: str, atomic: AtomicHandler) -> tuple[Any, None, Callable[[Message[Any]], Any]]:
-    """A step with `once` must end its run: a crash between its commit and the next queue would lose its result."""
+def _read_step_with_once(atomic: AtomicHandler) -> tuple[Any, Any, Callable[[Message[Any]], Any]]:
     function = atomic.written
     signature = signature_of(function)
-    if any(kind not in (type(None), Ack) for kind in Annotations(function).members(signature.return_annotation)):
-        raise HandlerTypeError(
-            f"step {step!r} has once(), which keeps no result for the next step. Annotate it with `-> None` if it "
-            "is the last one, or else give it idempotency= instead"
-        )
     first, *_ = signature.parameters.values()
-    return _hints_of(function, first.annotation).get("first"), None, adapt_handler(atomic, Any)
+    hints = _hints_of(function, first.annotation)
+    # The hints are empty if one name is only for type checkers, but `-> None` must still count.
+    results = Annotations(function).members(signature.return_annotation)
+    gives_data = any(kind not in (type(None), Ack) for kind in results)
+    gives = _data_in(without_alias(hints.get("return", Any))) if gives_data else None
+    return hints.get("first"), gives, adapt_handler(atomic, Any)
 
 
 def _hints_of(call: Any, first: Any) -> Mapping[str, Any]:
@@ -135,6 +138,26 @@ def misfit(step: str, takes: Any, giver: str, gives: Any) -> PipelineTypeError:
     takes = type_name(takes)
     gives = type_name(gives)
     return PipelineTypeError(step, takes, gives, f"{step!r} takes {takes}, but {giver} {gives}")
+
+
+def check_fit(step: str, takes: Any, giver: str, gives: Any) -> None:
+    """Refuse a step that cannot take what it gets. A wrong container only gets a warning, as it was always accepted."""
+    if not is_assignable(gives, takes):
+        raise misfit(step, takes, giver, gives)
+    if not is_assignable(_without_members(gives), _without_members(takes)):
+        log.warning(
+            "step %r takes %s, but %s %s, and a step is called once with the whole value. Correct the annotation, or "
+            "start a run for each part", step, type_name(takes), giver, type_name(gives),
+        )  # fmt: skip
+
+
+def _without_members(kind: Any) -> Any:
+    """Return `list` for `list[Line]`, also within a union."""
+    if is_union(kind):
+        return Union[tuple(map(_without_members, get_args(kind)))]  # noqa: UP007 - made at run time
+    if is_typeddict(kind):
+        return dict
+    return get_origin(kind) if get_origin(kind) in _CONTAINERS else kind
 
 
 def check_route(payload: object, route: Sequence[PipelineStep]) -> None:

@@ -1,6 +1,6 @@
 """Replays dead-lettered messages to the queue that they came from (fixtures/wire/CONTRACT.md section 7)."""
 
-from acemq.patterns.replay.copies import replay_count as replay_count
+from acemq.core.headers import replay_count as replay_count
 from acemq.patterns.replay.definition import DEAD_LETTER_SUFFIXES as DEAD_LETTER_SUFFIXES
 from acemq.patterns.replay.definition import MAX_BATCH_SIZE as MAX_BATCH_SIZE
 from acemq.patterns.replay.definition import MAX_HELD_MESSAGES as MAX_HELD_MESSAGES

@@ -9,7 +9,7 @@ from acemq.core import headers as h
 from acemq.core.clock import utc_timestamp
 from acemq.core.copies import copy_to
 from acemq.core.envelope import message_id_in, new_id, to_millis
-from acemq.core.headers import Headers, HeaderValue
+from acemq.core.headers import Headers, HeaderValue, replay_count
 from acemq.core.transport import (
     Delivery,
     Outgoing,
@@ -73,13 +73,6 @@ def replay_headers(
     out[h.REPLAYED_AT] = utc_timestamp(now)
     out[h.REPLAY_COUNT] = h.cap_integer(replay_count(headers) + 1)
     return out
-
-
-def replay_count(headers: Headers) -> int:
-    """Return how often the message was replayed before."""
-    # The current header counts even if it cannot be read, as a legacy one would be older still.
-    count = headers.get(h.REPLAY_COUNT) if h.REPLAY_COUNT in headers else headers.get(h.LEGACY_REPLAY_COUNT)
-    return h.integer(count) or 0
 
 
 _REMOVED_HEADERS = frozenset({h.ERROR, h.EXPIRES_AT, h.PUBLISHED_AT, h.CC_HEADER, *h.FORENSICS, *h.LEGACY_REPLAY})

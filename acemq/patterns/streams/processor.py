@@ -182,6 +182,7 @@ class EntryProcessor(Processor):
             message = give_up(Case.UNDECODABLE, failure)
         if isinstance(message, Decision):
             unread: Message[Any] = Message(None, delivery, self._runtime.clock)
+            unread.reader = self.reader.text
             await self._copy(message, unread, offset, messages.open_span(unread), time.perf_counter())
             return False
         message.count_as(self._tries + 1)

@@ -8,7 +8,8 @@ from datetime import timedelta
 from hashlib import sha256
 from typing import Any
 
-from sqlalchemy import Connection, Engine, TextClause
+from sqlalchemy import Connection, Engine, Row, TextClause
+from sqlalchemy.engine.interfaces import IsolationLevel
 from sqlalchemy.exc import DBAPIError, IntegrityError, OperationalError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
@@ -22,17 +23,20 @@ from acemq._drivers.sql.watch.engines import note_worker
 from acemq._drivers.sql.watch.statements import CLAIM_MARK
 from acemq._util.checks import check_range
 from acemq.core.clock import Duration, check_duration
+from acemq.core.idempotency import RefusalAnswer
 from acemq.core.security import CredentialsSource, Tls
 from acemq.errors import IdempotencyConflictError
 from acemq.stores import RETENTION, ClaimKey, Fingerprint, IdempotencyClaim, check_claim_key
 from acemq.stores.sql.idempotency_statements import (
     CLAIMED,
     CONFIRMED,
+    REFUSED,
     IdempotencyStatements,
     Upsert,
     short_lock_waits,
 )
 from acemq.stores.sql.legacy_claims import LegacyClaims
+from acemq.stores.sql.refusals import OnceClaim, Refusal, claimant_of
 from acemq.stores.sql.source import EngineSource
 from acemq.stores.sql.table_store import TableStore
 from acemq.stores.sql.tables import claims_table
@@ -219,6 +223,50 @@ class DbIdempotencyStore(TableStore):
             rows = connection.execute(sql.claim_new, given).all() if stored else ()
         return {stored[key]: IdempotencyClaim("claimed", token) for key, token in rows}
 
+    async def refuse(
+        self, key: str, how: str, retention: timedelta, undone: IdempotencyClaim | None = None, /
+    ) -> RefusalAnswer:
+        """Called by `once` before a message is dead-lettered or parked. It uses a transaction of its own."""
+        isolation: IsolationLevel | None = "READ COMMITTED" if self._engine.kind == "postgresql" else None
+        return await self._engine.run(lambda own: self.refuse_on(own, key, how, retention, undone), isolation)
+
+    def refuse_on(
+        self,
+        connection: Connection,
+        key: str,
+        how: str,
+        retention: timedelta,
+        undone: IdempotencyClaim | None = None,
+        /,
+    ) -> RefusalAnswer:
+        """Called by `once`. It claims the key in this transaction, and turns that claim into a refusal.
+
+        `undone`: the claim of the run that has failed, if the message had one.
+        """
+        schema = undone.schema if isinstance(undone, OnceClaim) else None
+        claimant = claimant_of(key)
+        assert claimant is not None
+        self._use_home_schema(connection)
+        with self._engine.translate_errors(self._table), short_lock_waits(connection, self._engine.kind):
+            claims = self._copy_in(connection, schema) or self._legacy_claims
+            claims.legacy_key(connection, key)  # A new table must be noted as new before its first row.
+            sql = claims.statements
+            if not self._try_lock(connection, sql, key):
+                return "later"
+            given = {**self._parameters(CLAIMED, retention, None), "key": sql.key_parameter(connection, key)}
+            claim = self._try_claim(connection, sql, sql.claim, given, key, None)
+            if claim is None or claim.answer == "in_progress":
+                return "later"
+            if claim.answer == "duplicate":
+                if undone is None or isinstance(claim, OnceClaim):
+                    return "remembered"
+                # A run can fail after its own commit, and that failure must stay visible.
+                committed = connection.execute(sql.read_token, {"key": given["key"]}).scalar()
+                return "remembered" if committed == undone.token else "handled"
+            refusal = bytes(Refusal.of(claimant, how))
+            connection.execute(sql.refuse, {"key": given["key"], "token": claim.token, "fingerprint": refusal})
+        return "remembered"
+
     @property
     def engine(self) -> Engine:
         """The synchronous side of the engine that the store was made with."""
@@ -288,11 +336,20 @@ class DbIdempotencyStore(TableStore):
             given["watch"], given["client"] = CLAIM_MARK.get()
             both_keys = () if legacy is None else (key, legacy)
             for each in both_keys:
-                lock = {"lock": stable_hash(self._table.fullname, each)}
-                if not connection.execute(sql.try_lock, lock).scalar_one():
+                if not self._try_lock(connection, sql, each):
                     # Another transaction is claiming it now. A committed claim can already be read.
                     return self._existing_claim(connection, sql, given, key)
-        return self._try_claim(connection, sql, sql.claim_within, given, key, legacy)
+        claim = self._try_claim(connection, sql, sql.claim_within, given, key, legacy)
+        is_of_tenant = claims is not self._legacy_claims
+        if is_of_tenant and claim is not None and claim.answer == "claimed" and claimant_of(key) is not None:
+            return OnceClaim("claimed", claim.token, schema=sql.schema)
+        return claim
+
+    def _try_lock(self, connection: Connection, sql: IdempotencyStatements, key: str) -> bool:
+        """Return False if another transaction of PostgreSQL is claiming the key. A write would wait for its end."""
+        if sql.try_lock is None:
+            return True
+        return bool(connection.execute(sql.try_lock, {"lock": stable_hash(self._table.fullname, key)}).scalar_one())
 
     def _try_claim(
         self,
@@ -306,7 +363,17 @@ class DbIdempotencyStore(TableStore):
         """Claim the key once. `None`: the claim that was in the way is gone; try again."""
         token = self._upsert(connection, sql, taking, given)
         if token is None:
-            return self._existing_claim(connection, sql, given, key)
+            row = connection.execute(sql.read_claim, {"key": given["key"]}).first()
+            if row is None:
+                return None
+            if (existing := _answer_by(row, given["fingerprint"], key)) is not None:
+                return existing
+            # The row is a refusal that does not hold for this message. A rollback brings it back.
+            if not self._try_lock(connection, sql, key):
+                return None
+            connection.execute(sql.undo, {"key": given["key"], "token": row.token})
+            if (token := self._upsert(connection, sql, taking, given)) is None:
+                return None
         if legacy is None:
             return IdempotencyClaim("claimed", token)
         return self._mark_legacy(connection, sql, given, key, legacy, token)
@@ -337,7 +404,7 @@ class DbIdempotencyStore(TableStore):
             if is_lock_timeout(error):
                 connection.execute(sql.undo, undo)
             raise
-        if row is None or row.token < 0:
+        if row is None or row.token < 0 or row.state == REFUSED:
             return IdempotencyClaim("claimed", token)
         connection.execute(sql.undo, undo)
         return self._existing_claim(connection, sql, marked, key)
@@ -346,13 +413,7 @@ class DbIdempotencyStore(TableStore):
         self, connection: Connection, sql: IdempotencyStatements, given: dict[str, Any], key: str
     ) -> IdempotencyClaim | None:
         row = connection.execute(sql.read_claim, {"key": given["key"]}).first()
-        if row is None:
-            return None
-        fingerprint = given["fingerprint"]
-        known = row.fingerprint
-        if None not in (fingerprint, known) and bytes(known) not in (fingerprint, _legacy_fingerprint(fingerprint)):
-            raise IdempotencyConflictError(key)
-        return IdempotencyClaim("duplicate" if row.state == CONFIRMED else "in_progress")
+        return None if row is None else _answer_by(row, given["fingerprint"], key)
 
     def _upsert(
         self, connection: Connection, sql: IdempotencyStatements, taking: Upsert, given: dict[str, Any]
@@ -399,6 +460,20 @@ class DbIdempotencyStore(TableStore):
 
         with self._engine.translate_errors(self._table):
             return await (run or self._engine.run)(work)
+
+
+def _answer_by(row: Row[Any], fingerprint: bytes | None, key: str) -> IdempotencyClaim | None:
+    """Return the answer to a claim that has met this row. `None`: the claim may replace the row."""
+    known = row.fingerprint
+    if row.state == REFUSED:
+        refusal = Refusal.read(bytes(known))
+        claimant = claimant_of(key)
+        if claimant is None or not refusal.holds_for(claimant):
+            return None
+        return OnceClaim("duplicate", refused_as=refusal.how)
+    if None not in (fingerprint, known) and bytes(known) not in (fingerprint, _legacy_fingerprint(fingerprint)):
+        raise IdempotencyConflictError(key)
+    return IdempotencyClaim("duplicate" if row.state == CONFIRMED else "in_progress")
 
 
 def _is_blocked(error: Exception) -> bool:

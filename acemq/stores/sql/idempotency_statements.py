@@ -17,6 +17,8 @@ from acemq.stores.sql.store_engine import NOW_MILLISECONDS, StoreEngine, quoted_
 
 CLAIMED = "CLAIMED"
 CONFIRMED = "CONFIRMED"
+REFUSED = "REFUSED"
+"""The `expires_at` of such a row is negative. See `acemq.stores.sql.refusals`."""
 _NEVER_EXPIRES = 2**53
 
 
@@ -60,7 +62,7 @@ class IdempotencyStatements:
                     sql(
                         f"UPDATE {t} SET state = :state, token = {next_token}, fingerprint = :fingerprint, "
                         f"recorded_at = {now}, expires_at = {now} + :length "
-                        f"WHERE message_id = :key AND expires_at <= {now}"
+                        f"WHERE message_id = :key AND ABS(expires_at) <= {now}"
                     ),
                 )
             return Upsert(
@@ -68,7 +70,7 @@ class IdempotencyStatements:
                     f"INSERT INTO {t} AS c {values} ON CONFLICT (message_id) DO UPDATE SET "
                     f"state = excluded.state, token = {next_token}, fingerprint = excluded.fingerprint, "
                     f"recorded_at = excluded.recorded_at, expires_at = excluded.expires_at "
-                    f"WHERE c.expires_at <= {now} RETURNING token"
+                    f"WHERE ABS(c.expires_at) <= {now} RETURNING token"
                 )
             )
 
@@ -96,7 +98,7 @@ class IdempotencyStatements:
         self.mark_legacy = taking(":token", ":token")
         self.read_token = sql(f"SELECT token FROM {t} WHERE message_id = :key")
         self.read_claim = sql(
-            f"SELECT state, fingerprint, token FROM {t} WHERE message_id = :key AND expires_at > {now}"
+            f"SELECT state, fingerprint, token FROM {t} WHERE message_id = :key AND ABS(expires_at) > {now}"
             # Reads the current row, not the one that the caller's transaction saw first.
             + (" LOCK IN SHARE MODE" if kind == "mysql" else "")
         )
@@ -107,7 +109,10 @@ class IdempotencyStatements:
         # The row stays, so that the next token is larger.
         self.release = sql(f"UPDATE {t} SET expires_at = 0 {held}")
         self.undo = sql(f"UPDATE {t} SET expires_at = 0 WHERE message_id = :key AND token = :token")
-        old = f"expires_at <= {now} ORDER BY expires_at LIMIT :most"
+        self.refuse = sql(
+            f"UPDATE {t} SET state = '{REFUSED}', fingerprint = :fingerprint, expires_at = -expires_at {held}"
+        )
+        old = f"expires_at BETWEEN -{now} AND {now} ORDER BY expires_at LIMIT :most"
         # Skips claims that open transactions have locked: they may stay locked for long.
         gone = f"SELECT message_id FROM {t} WHERE {old}{'' if kind == 'sqlite' else ' FOR UPDATE SKIP LOCKED'}"
         self.purge = sql(
@@ -116,7 +121,7 @@ class IdempotencyStatements:
             if kind == "mysql"
             else f"DELETE FROM {t} WHERE message_id IN ({gone})"
         )
-        self.has_expired = sql(f"SELECT MIN(expires_at) <= {now} FROM {t}")
+        self.has_expired = sql(f"SELECT MIN(expires_at) <= {now} FROM {t} WHERE expires_at >= -{now}")
         self.longest_remaining = sql(f"SELECT MAX(expires_at) - {now} FROM {t} WHERE expires_at < {_NEVER_EXPIRES}")
         self.become_writer = sql(f"DELETE FROM {t} WHERE 1 = 0")
         self.read_marker = sql(f"SELECT recorded_at - {now} FROM {t} WHERE message_id = :key")

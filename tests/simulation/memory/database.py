@@ -78,6 +78,10 @@ class Database:
         """Return the bodies of the outbox records that wait."""
         return self._column("SELECT body FROM acemq_outbox WHERE published_at IS NULL")
 
+    def forget_publishes(self):
+        """Let the relays send all records again, as they do with a batch after a crash."""
+        self._own.executescript("UPDATE acemq_outbox SET published_at = NULL")
+
     def _column(self, query):
         with closing(self._own.execute(query)) as rows:
             return [value for (value,) in rows]

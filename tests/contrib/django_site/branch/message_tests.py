@@ -17,7 +17,7 @@ from acemq import Ack, App, ClosedError, ConfigurationError, DbOutboxStore, Hand
 from acemq.contrib import django as contrib
 from acemq.contrib.django.testing import TaskHarness
 from acemq.testing import MessageHarness
-from branch.messages import app, archive_outbox, batches, commits, endings, outbox
+from branch.messages import app, archive_outbox, batches, commits, endings, outbox, shares
 
 logging.getLogger("acemq").addHandler(logging.NullHandler())
 NOTHING, ALL = (0, 0, 0, 0), (1, 1, 1, 1)
@@ -58,6 +58,21 @@ class OnceCases:
         self.charge()
         self.charge()
         assert self.effects() == ALL
+
+    def test_the_duplicate_of_a_rejected_message_changes_nothing(self):
+        self.charge(Ack.reject)
+        self.charge()
+        assert self.effects() == NOTHING
+        contrib.connection().send("fees", 5, message_id="fee-1", headers={"acemq-replay-count": 1})
+        self.harness.run()
+        assert self.effects() == ALL
+
+    def test_a_step_commits_its_result_with_its_row(self):
+        endings.append(fail)
+        with transaction.atomic():
+            outbox.bind_sync(connection).send(shares, 8)
+        self.harness.run_until_idle()
+        assert sorted(Booking.objects.values_list("cents", flat=True)) == [4, 8]
 
     def test_a_failed_batch_is_undone_and_tried_singly(self):
         batches.clear()

@@ -38,6 +38,15 @@ async def file(cents: int):
     await Deposit.objects.acreate(account="receipts", cents=cents)
 
 
+@app.once()
+def halve(cents: int) -> int:
+    Booking.objects.create(account="shares", cents=cents)
+    return endings.pop(0)() if endings else cents // 2
+
+
+shares = app.pipeline("shares", int).step("first", halve).step("second", halve)
+
+
 archive = App(database=connections["archive"])
 archive_outbox = archive.outbox()
 archive.declare(Topology().queue("old", dead_letter=True))

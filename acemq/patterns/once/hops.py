@@ -1,0 +1,65 @@
+"""The messages that a run passes on along a routing slip or a pipeline. They are committed with its claim."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Awaitable, Callable
+from functools import cache
+from typing import Any, TypeAlias
+
+from msgspec.structs import replace
+
+from acemq.core.connection import Runtime, runtime_of
+from acemq.core.message import Message
+from acemq.core.publishing import MessageAddress
+from acemq.patterns.once.work import Work
+from acemq.patterns.outbox import Outbox
+from acemq.stores import OutboxRecord
+
+log = logging.getLogger("acemq")
+
+EncodeResult: TypeAlias = Callable[[Message[Any], object, Outbox | None], Awaitable[OutboxRecord | None]]
+"""Makes the record that takes the result of a pipeline's step to the next one. `None`: the run ends here."""
+
+
+class RunHops:
+    """A `HopOutbox` that encodes each hop at once, and writes them all when the function has succeeded.
+
+    The session belongs to the function until then, which may be in another thread or in a statement.
+    """
+
+    def __init__(self, work: Work, handler: str) -> None:
+        self._work, self._handler = work, handler
+        self._records: list[OutboxRecord] = []
+        self.is_open = True
+        """False once the function has ended. A task that it has left behind then sends by itself."""
+
+    async def take(self, runtime: Runtime, address: MessageAddress, payload: object) -> bool:
+        if not self.is_open:
+            return False
+        outbox = self._work.outbox()
+        # The relay of another connection may publish to another broker.
+        if outbox is None or runtime_of(outbox.connection) is not runtime:
+            _warn_of_direct_forward(self._handler)
+            return False
+        record = await outbox.encode_hop(address, payload)
+        if self.is_open:
+            self.add(record)
+        return self.is_open
+
+    def add(self, record: OutboxRecord) -> None:
+        self._records.append(record)
+
+    async def write(self, key: str | None) -> None:
+        """Write the hops. Those of all runs with the same `key` keep the order of their commits."""
+        for record in self._records:
+            await self._work.add_to_outbox(replace(record, key=key))
+
+
+@cache
+def _warn_of_direct_forward(handler: str) -> None:
+    log.warning(
+        "handler %r calls forward() under once() without an outbox of that connection in its database, so the message "
+        "goes on before the commit, and also if that fails. Add app.outbox(), or give once() outbox=",
+        handler,
+    )

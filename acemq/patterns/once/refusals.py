@@ -1,0 +1,58 @@
+"""Writes the refusal of a message into its inbox, and answers the duplicates that find it there."""
+
+from __future__ import annotations
+
+import asyncio
+from datetime import timedelta
+from typing import Any
+
+import msgspec
+
+from acemq.core.ack import Ack
+from acemq.core.consuming import MAX_STORE_CALL_SECONDS, ClaimFailures
+from acemq.core.idempotency import IdempotencyClaim, RefusalAnswer
+from acemq.core.message import Message
+from acemq.patterns.once.outages import is_connection_lost, is_locked_out, is_undone, is_unreachable
+from acemq.stores.sql import DbIdempotencyStore
+
+
+class InboxRow(msgspec.Struct, frozen=True):
+    """The place of a message's claim, and so of its refusal."""
+
+    inbox: DbIdempotencyStore
+    key: str
+    retention: timedelta
+    claim: IdempotencyClaim | None = None
+    """`None`: the message has had no run."""
+
+    async def refuse(self, message: Message[Any], how: str, failures: ClaimFailures) -> RefusalAnswer:
+        """Try once to store the refusal, in a transaction of the inbox's own."""
+        answer: RefusalAnswer
+        try:
+            async with asyncio.timeout(MAX_STORE_CALL_SECONDS):
+                answer = await self.inbox.refuse(self.key, how, self.retention, self.claim)
+        except Exception as error:
+            if is_locked_out(error) or is_undone(error):
+                answer = "later"
+            elif isinstance(error, TimeoutError) or is_unreachable(error) or is_connection_lost(error):
+                failures.add(message, "remember a refusal", error)
+                return "later"
+            else:
+                raise
+        failures.clear()
+        if answer == "later":
+            failures.add_wait(message, self.key)
+        else:
+            failures.end_wait(self.key)
+        return answer
+
+
+def keeps_refusals(inbox: object) -> bool:
+    """A program may have an inbox of its own, which does not."""
+    return hasattr(inbox, "refuse")
+
+
+def refuse_again(how: str) -> Ack:
+    """Return the outcome of a duplicate. It is not dropped, because a crash may have prevented the first copy."""
+    reason = f"once() has refused this message before ({how}); replay it to run it again"
+    return Ack.park(reason) if how in ("parked", "undecodable") else Ack.reject(reason)

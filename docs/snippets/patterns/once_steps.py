@@ -1,0 +1,23 @@
+from shop_db import Invoice, Payment, Session, engine
+from shop_types import Order
+
+from acemq import App
+
+app = App(name="billing", database=engine)
+app.outbox()
+
+
+@app.once()
+async def bill(order: Order, session: Session) -> Order | None:
+    session.add(Invoice(order=order.id, cents=order.cents))
+    return order if order.cents > 0 else None
+
+
+@app.once()
+async def collect(order: Order, session: Session) -> None:
+    session.add(Payment(account="sales", cents=order.cents))
+
+
+billing = (
+    app.pipeline("billing", Order).step("bill", bill).step("collect", collect)
+)

@@ -1,0 +1,248 @@
+"""Under `once`, the message for the next step of a pipeline or slip is committed with the writes and the claim."""
+
+import pytest
+from sqlalchemy.orm import Session
+
+import acemq
+from acemq import Ack, ConfigurationError, Depends, Itinerary, Message, RoutingSlip, SlipForm, Topology
+from acemq.errors import PayloadStoreError
+from tests.jobs.databases import sync_engine
+from tests.stores.shop import NOTE, note, on_all, running
+from tests.stores.shop import shop as shop
+
+
+def three_steps(shop, app, outcomes=None, **options):
+    """Return a pipeline whose steps each add one, and its messages. `outcomes` replace one result of a step."""
+    pipeline, seen, outcomes = app.pipeline("orders", int), [], outcomes or {}
+
+    def step(name):
+        @app.once(**options)
+        async def add_one(number: int, message: Message, session: shop.Session) -> int | Ack | None:
+            seen.append(message)
+            await note(session, f"{name}{number}")
+            return outcomes.pop(f"{name}{number}", number + 1)
+
+        return add_one
+
+    for name in "abc":
+        pipeline.step(name, step(name))
+    return pipeline, seen
+
+
+@on_all
+async def test_each_step_writes_once_and_passes_its_result_on_once(shop):
+    app = shop.app()
+    pipeline, seen = three_steps(shop, app, {"b8": None})
+    async with running(app, app.outbox()) as h:
+        shop.failing_commits = 1
+        for number in (1, 1, 7):
+            await pipeline.send(number, message_id=str(number) * 100, headers={"tenant": "north"})
+            await h.run_until_idle()
+        counters = (await pipeline.declared()).counters
+        assert [each.payload for each in h.published(int, queue="orders.b")] == [2, 8]
+    assert shop.notes() == ["a1", "a7", "b2", "b8", "c3"]
+    assert (counters.completed, counters.ended_early, counters.failed) == (1, 1, 0)
+    assert [each.attempt for each in seen[:4]] == [1, 2, 1, 1]
+    assert {(each.id, each.delivery.message_id, each.headers["tenant"]) for each in seen[:4]} == {
+        ("1" * 100, "1" * 100, "north")
+    }
+
+
+@pytest.mark.parametrize(("form", "interop"), [(SlipForm.ITINERARY, False), (SlipForm.DECLARED, True)])
+async def test_one_key_serves_all_steps_and_each_visit(shop, form, interop):
+    app = shop.app(interop=interop)
+    pipeline, _ = three_steps(shop, app, key=lambda _: "order-1")
+    pipeline.writing_slip_as(form)
+    async with running(app, app.outbox()) as h:
+        for _ in range(2):
+            await pipeline.send(1, via=["c", "a", "c"])
+        await h.run_until_idle()
+    assert shop.notes() == ["a2", "c1", "c3"]
+
+
+@pytest.mark.parametrize("how", ["replay", "resume", "rewind"])
+async def test_a_refused_run_can_be_continued(shop, how):
+    app = shop.app()
+    pipeline, _ = three_steps(shop, app, {"b2": Ack.reject()})
+    async with running(app, app.outbox()) as h:
+        await pipeline.send(1)
+        await h.run_until_idle()
+        (letter,) = await h.dead_letters("orders.b", int)
+        assert shop.notes() == ["a1"]
+        for _ in range(2):
+            if how == "resume":
+                await (await pipeline.declared()).resume(letter.payload, letter.wire_headers)
+            else:
+                await h.mq.replay("orders.b.dlq").into("orders.a" if how == "rewind" else "orders.b").run()
+            await h.run_until_idle()
+    assert shop.notes() == (["a1", "a2", "b3", "c4"] if how == "rewind" else ["a1", "b2", "c3"])
+
+
+@pytest.mark.parametrize(("result", "reason"), [(object(), "cannot be sent"), (Ack.reject, "without calling it")])
+async def test_a_result_that_cannot_go_on_undoes_its_step(shop, result, reason):
+    app = shop.app()
+    pipeline, seen = three_steps(shop, app, {"a1": result})
+    async with running(app, app.outbox()) as h:
+        await pipeline.send(1)
+        await h.run_until_idle()
+        (letter,) = await h.dead_letters("orders.a", int)
+    assert reason in letter.failure.reason
+    assert (len(seen), shop.notes()) == (1, [])
+
+
+@pytest.mark.parametrize("queues", [("orders.audit", "audit"), ("audit",)])
+async def test_a_result_reaches_a_step_that_this_process_does_not_know(shop, queues):
+    app = shop.app()
+    three_steps(shop, app)
+    for queue in queues:
+        app.declare(Topology().queue(queue))
+    async with running(app, app.outbox()) as h:
+        await h.mq.send_along(RoutingSlip.start_of("orders.a", "audit"), 1)
+        await h.advance(1)
+        assert (await h.mq.depth(queues[0])).ready == 1
+
+
+async def test_a_plain_step_waits_for_the_store_of_its_result_without_using_attempts(shop):
+    engine, outages = sync_engine(shop.url), [1, 2, 3]
+
+    class Flaky(acemq.PublishInterceptor):
+        async def before_publish(self, draft):
+            if draft.routing_key == "orders.b" and outages:
+                raise PayloadStoreError(f"outage {outages.pop()}")
+
+    def get_session():
+        with Session(engine) as session, session.begin():
+            yield session
+
+    app = shop.app(database=engine, interceptors=[Flaky()])
+
+    @app.once()
+    def double(number, session: Session = Depends(get_session)) -> int:
+        session.execute(NOTE, {"what": number})
+        return 2 * number
+
+    pipeline = app.pipeline("orders", int).step("a", double).step("b", double)
+    async with running(app, app.outbox()) as h:
+        await pipeline.send(1)
+        await h.run_until_idle(60)
+    engine.dispose()
+    assert (outages, shop.notes()) == ([], ["1", "2"])
+
+
+async def test_a_step_with_one_handler_keeps_the_order_of_its_results(shop):
+    app = shop.app()
+
+    @app.once()
+    async def pass_on(number: int, unit) -> int:
+        return number
+
+    pipeline = app.pipeline("orders", int).step("a", pass_on, concurrency=1).elsewhere("b", int)
+    outbox = app.outbox(relay=False)
+    async with running(app) as h:
+        for number in range(8):
+            await pipeline.send(number)
+        await h.run_until_idle()
+        while (await h.mq.outbox(outbox.store).sweep()).published:
+            pass
+        assert [each.payload for each in h.published(int, queue="orders.b")] == list(range(8))
+
+
+async def test_a_step_with_a_result_does_not_start_without_an_outbox(shop):
+    app = shop.app()
+    three_steps(shop, app)
+    with pytest.raises(ConfigurationError, match=r"step 'a' has once\(\).*app\.outbox\(\)"):
+        async with running(app):
+            pass
+
+
+def forwarding(shop, app, other=None):
+    app.declare(Topology().queue("pay").queue("pack").queue("ship"))
+
+    async def stop(message: Message[int], session: shop.Session):
+        await note(session, f"{message.queue}{message.payload}")
+        receipt = await (other or app.mq).forward(acemq.Route.of(message).advance(), message.payload, message.envelope)
+        assert receipt.message_id == message.id
+
+    for queue in ("pay", "pack"):
+        app.consume(queue, int)(app.once()(stop))
+
+
+@pytest.mark.parametrize(
+    "slip", [RoutingSlip.start_of("pay", "pack", "ship"), Itinerary().then("", "pay").then("", "pack").then("", "ship")]
+)
+async def test_forward_is_committed_or_undone_with_its_handler(shop, slip):
+    app = shop.app()
+    forwarding(shop, app)
+    async with running(app, app.outbox()) as h:
+        shop.failing_commits = 3
+        for number in (1, 2):
+            await h.mq.send_along(slip, number, message_id=f"m-{number}", headers={"tenant": "north"})
+            await h.advance(5)
+        assert [each.payload for each in h.published(int, queue="pack")] == [2]
+        shipped = await h.mq.pull("ship", int)
+        await shipped.accept()
+    assert (shipped.id, shipped.headers["tenant"]) == ("m-2", "north")
+    assert shop.notes() == ["pack2", "pay2"]
+
+
+async def test_without_an_outbox_forward_sends_at_once_and_warns_once(shop, caplog):
+    app = shop.app()
+    app.declare(Topology().queue("pay").queue("ship"))
+
+    @app.consume("pay", int)
+    @app.once()
+    async def pay_without_outbox(message: Message[int], session: shop.Session):
+        receipt = await app.mq.forward(RoutingSlip.of(message).advance(), message.payload, message.envelope)
+        assert receipt.routed
+
+    async with running(app) as h:
+        for number in (1, 2):
+            await h.mq.send_along(RoutingSlip.start_of("pay", "ship"), number)
+        await h.advance(5)
+        assert (await h.mq.depth("ship")).ready == 2
+    assert caplog.text.count("calls forward() under once() without an outbox") == 1
+
+
+async def test_parts_that_are_sent_along_a_slip_are_no_duplicates(shop):
+    app = shop.app()
+    app.declare(Topology().queue("split"))
+    forwarding(shop, app)
+
+    @app.consume("split", int)
+    @app.once()
+    async def split(message: Message[int], unit):
+        await unit.send_many(RoutingSlip.of(message).advance(), range(message.payload))
+
+    async with running(app, app.outbox()) as h:
+        await h.mq.send_along(RoutingSlip.start_of("split", "pack", "ship"), 3)
+        await h.advance(1)
+    assert shop.notes() == ["pack0", "pack1", "pack2"]
+
+
+async def test_a_forward_to_another_broker_does_not_take_the_outbox(shop):
+    app = shop.app()
+    async with acemq.connect("memory://partner") as partner:
+        await partner.declare(Topology().queue("ship"))
+        forwarding(shop, app, partner)
+        async with running(app, app.outbox()) as h:
+            await h.mq.send_along(RoutingSlip.start_of("pay", "ship"), 1)
+            await h.advance(1)
+        assert (await partner.depth("ship")).ready == 1
+
+
+@pytest.mark.parametrize(
+    ("gives", "takes", "is_misfit"),
+    [
+        (list[str], str, True),
+        (str, list[str], True),
+        (dict[str, str] | str, str, True),
+        (list[str], list[str] | str, False),
+        (list[str], object, False),
+    ],
+)
+def test_a_container_for_a_step_that_takes_one_member_gets_a_warning(gives, takes, is_misfit, caplog):
+    async def split(order: int) -> gives: ...
+    async def pick(line: takes) -> None: ...
+
+    acemq.App().pipeline("orders", int).step("split", split).step("pick", pick)
+    assert ("step 'pick' takes" in caplog.text) == is_misfit

@@ -1,0 +1,217 @@
+"""A duplicate of a refused message reaches no handler with `once`. A replay does, once."""
+
+import asyncio
+from datetime import timedelta
+
+import pytest
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncSession
+
+from acemq import Ack, DbIdempotencyStore, Depends, FatalError, Message, Topology
+from tests.jobs.databases import DATABASES, execute
+from tests.stores.shop import note, on_all, running
+from tests.stores.shop import shop as shop
+
+
+def paying(shop, *outcomes, batches=False, **options):
+    """Return an app whose handler has these outcomes and then succeeds, and the payloads of its calls."""
+    app, calls, left = shop.app(), [], list(outcomes)
+    app.declare(Topology().queue("pay", dead_letter=True))
+
+    async def pay(amount: int, session: shop.Session):
+        calls.append(amount)
+        await note(session, amount)
+        outcome = left.pop(0) if left else None
+        if isinstance(outcome, Exception):
+            raise outcome
+        return outcome
+
+    async def pay_all(amounts: list[int], session: shop.Session):
+        return next(filter(None, [await pay(each, session) for each in amounts]), None)
+
+    consume = app.consume_batches if batches else app.consume
+    consume("pay", int)(app.once(**options)(pay_all if batches else pay))
+    return app, calls
+
+
+async def send(h, *amounts, id=None):
+    await asyncio.gather(*(h.mq.send("pay", each, message_id=id or f"m-{each}") for each in amounts))
+    await h.run_until_idle(60)
+
+
+async def replay(h, queue="pay.dlq"):
+    await h.mq.replay(queue).run()
+    await h.run_until_idle(60)
+
+
+@on_all
+async def test_each_replay_runs_once_and_no_duplicate_runs(shop):
+    app, calls = paying(shop, Ack.reject("no credit"), Ack.reject("still none"))
+    async with running(app) as h:
+        await send(h, 5, 5)
+        reasons = [each.failure.reason for each in await h.dead_letters("pay", int)]
+        assert reasons == ["no credit", "once() has refused this message before (rejected); replay it to run it again"]
+        await replay(h)
+        await send(h, 5)
+        assert (calls, shop.notes()) == ([5, 5], [])
+        await replay(h)
+        await send(h, 5)
+        assert (calls, shop.notes()) == ([5, 5, 5], ["5"])
+        assert await h.dead_letters("pay", int) == []
+
+
+@pytest.mark.parametrize("outcomes", [[Ack.park()], [FatalError("no")], [RuntimeError(), RuntimeError()]], ids=str)
+async def test_every_final_failure_is_remembered(shop, outcomes):
+    app, calls = paying(shop, *outcomes)
+    async with running(app) as h:
+        await send(h, 5)
+        await send(h, 5)
+        aside = await (h.parked("pay") if outcomes == [Ack.park()] else h.dead_letters("pay", int))
+    assert (len(calls), len(aside), shop.notes()) == (len(outcomes), 2, [])
+
+
+@on_all
+async def test_a_batch_leaves_out_the_duplicate_of_a_refused_message(shop):
+    app, calls = paying(shop, Ack.reject(), batches=True)
+    async with running(app) as h:
+        await send(h, 5)
+        await send(h, 1, 2, 5, 3)
+    assert (sorted(calls), shop.notes()) == ([1, 2, 3, 5], ["1", "2", "3"])
+
+
+async def test_a_corrected_message_with_the_same_key_is_no_duplicate(shop):
+    app, calls = paying(shop, Ack.reject(), key=lambda _: "order-1")
+    async with running(app) as h:
+        await send(h, 5, id="first")
+        await send(h, 5, id="same body")
+        await send(h, 6, id="first")
+        await send(h, 7, id="corrected")
+    assert calls == [5, 7]
+
+
+async def test_a_handler_of_dead_letters_may_use_the_same_key(shop):
+    app, _ = paying(shop, Ack.reject(), key=lambda message: message.id)
+
+    @app.consume("pay.dlq", int)
+    @app.once(key=lambda message: message.id)
+    async def apologise(amount: int, session: shop.Session):
+        await note(session, "sorry")
+
+    async with running(app) as h:
+        await send(h, 5)
+    assert shop.notes() == ["sorry"]
+
+
+async def test_a_dead_letter_that_another_tool_moves_back_needs_a_higher_count(shop):
+    app, calls = paying(shop, Ack.reject())
+    async with running(app) as h:
+        await send(h, 5)
+        (letter,) = await h.dead_letters("pay", int)
+        await h.mq.send("pay", 5, envelope=letter.envelope)
+        await h.run_until_idle()
+        assert calls == [5]
+        await h.mq.send("pay", 5, envelope=letter.envelope.replace(headers={"acemq-replay-count": 1}))
+        await h.run_until_idle()
+    assert shop.notes() == ["5"]
+
+
+@pytest.mark.parametrize("is_readable", [True, False])
+async def test_a_skipped_message_is_not_booked_behind_its_successors(shop, is_readable):
+    app, broken = shop.app(), [True]
+    ledger = app.ordered("ledger", int).partitions(1).keyed_by(lambda _: "ada")
+
+    @ledger.consume()
+    @app.once()
+    async def book(amount: int, session: shop.Session):
+        if broken:
+            raise FatalError("unknown currency")
+        await note(session, amount)
+
+    async with running(app) as h:
+        await h.mq.send("ledger.0", 1 if is_readable else "one", message_id="m-1")
+        await h.advance(1)
+        assert await (await ledger.declared()).skip(0) == "m-1"
+        broken.clear()
+        await ledger.send(2)
+        await ledger.send(1, message_id="m-1")
+        await h.run_until_idle()
+    assert shop.notes() == ["2"]
+
+
+@on_all
+async def test_a_refusal_outlasts_a_purge_and_ends_with_the_retention(shop):
+    app, calls = paying(shop, Ack.reject(), Ack.reject())
+    inbox = DbIdempotencyStore(shop.engine)
+    async with running(app) as h:
+        await send(h, 5, 6)
+        assert await inbox.purge() == 0
+        execute(shop.url, "UPDATE acemq_idempotency SET expires_at = expires_at + 86400001 WHERE state = 'REFUSED'")
+        await send(h, 5)
+        assert (sorted(calls), await inbox.purge()) == ([5, 5, 6], 1)
+
+
+async def test_a_refusal_does_not_hold_for_other_users_of_the_store(shop):
+    app, _ = paying(shop, Ack.reject())
+    async with running(app) as h:
+        await send(h, 5)
+    claim = await DbIdempotencyStore(shop.engine).claim("pay:m-5", lease=timedelta(seconds=60), fingerprint=b"x")
+    assert claim.answer == "claimed"
+
+
+class InboxWithHitch(DbIdempotencyStore):
+    async def refuse(self, *arguments):
+        await self.hitch()
+        return await super().refuse(*arguments)
+
+
+async def test_no_dead_letter_is_made_of_a_message_whose_duplicate_was_just_committed(shop):
+    inbox = InboxWithHitch(shop.engine)
+
+    async def commit_duplicate():
+        await asyncio.to_thread(shop.notes)
+        async with shop.engine.begin() as connection:
+            await inbox.claim_within("pay:m-5", connection)
+
+    inbox.hitch = commit_duplicate
+    app, _ = paying(shop, Ack.reject(), inbox=inbox)
+    async with running(app) as h:
+        await send(h, 5)
+        assert await h.dead_letters("pay", int) == []
+
+
+async def test_a_refusal_that_can_never_be_stored_does_not_hold_up_its_dead_letter(shop, caplog):
+    inbox = InboxWithHitch(shop.engine)
+
+    async def deny():
+        raise ValueError("permission denied")
+
+    inbox.hitch = deny
+    app, _ = paying(shop, Ack.reject(), inbox=inbox)
+    async with running(app) as h:
+        await send(h, 5)
+        assert len(await h.dead_letters("pay", int)) == 1
+    assert "the refusal of message m-5 in 'pay' is not remembered" in caplog.text
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("shop", [DATABASES[1]], indirect=True)
+async def test_the_refusal_is_in_the_table_of_its_tenant(shop):
+    app, calls = shop.app(), []
+    app.declare(Topology().queue("pay", dead_letter=True))
+    for tenant in ("north", "south"):
+        await DbIdempotencyStore(shop.engine, schema=tenant).create()
+
+    async def get_session(message: Message):
+        async with AsyncSession(shop.engine) as session, session.begin():
+            await session.execute(text(f"SET LOCAL search_path = {message.payload}"))
+            yield session
+
+    @app.consume("pay", str)
+    @app.once()
+    async def pay(tenant: str, session: AsyncSession = Depends(get_session)):
+        calls.append(tenant)
+        return Ack.reject()
+
+    async with running(app) as h:
+        await send(h, "north", "north", "south", "south", id="m-1")
+    assert sorted(calls) == ["north", "south"]
