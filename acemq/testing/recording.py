@@ -123,10 +123,13 @@ class PublishRecorder(PublishInterceptor):
 
         async def recorded(batch: Sequence[Outgoing], within: timedelta) -> Sequence[PublishResult]:
             results = await publish_copies(batch, within)
-            drafts = {draft.envelope.id: draft for draft in self._unconfirmed}
+            by_id = {draft.envelope.id: draft for draft in self._unconfirmed}
+            # The hops of a route have one id. But a relay may also choose another queue than the draft names.
+            by_hop = {(draft.envelope.id, draft.routing_key): draft for draft in self._unconfirmed}
             for outgoing, result in zip(batch, results, strict=False):
-                if result.outcome is Published.ROUTED and outgoing.message_id in drafts:
-                    self._record(drafts[outgoing.message_id])
+                id = outgoing.message_id
+                if result.outcome is Published.ROUTED and not outgoing.is_copy and id in by_id:
+                    self._record(by_hop.get((id, outgoing.routing_key), by_id[id]))
             return results
 
         producer.publish_copies = recorded  # type: ignore[method-assign]
