@@ -40,7 +40,7 @@ on_sqlite = pytest.mark.parametrize("place", ["sqlite"], indirect=True)
 on_postgresql = pytest.mark.parametrize("place", ["postgresql"], indirect=True)
 DEBIT = insert(table("debit", column("n"))).values(n=1)
 STYLES = ["begins", "commits", "only_closes", "always_commits", "hides_errors", "on_connection"]
-TABLES = ("debit", "acemq_outbox", "acemq_jobs", "acemq_idempotency WHERE token > 0")
+TABLES = ("debit", "acemq_outbox", "acemq_jobs", "acemq_idempotency WHERE token > 0 AND state <> 'REFUSED'")
 ALL, NOTHING = (1, 1, 1, 1), (0, 0, 0, 0)
 
 

@@ -47,7 +47,7 @@ class Bank:
             return self.endings.pop(0)(session) if self.endings else None
 
     def found(self):
-        tables = ("debit", "acemq_outbox", "acemq_idempotency WHERE token > 0")
+        tables = ("debit", "acemq_outbox", "acemq_idempotency WHERE token > 0 AND state <> 'REFUSED'")
         return [execute(self.url, f"SELECT count(*) FROM {each}")[0] for each in tables]
 
 
@@ -78,8 +78,8 @@ async def test_a_failure_leaves_nothing_and_a_success_leaves_all_once(bank, styl
     failures = [lambda _: 1 / 0, lambda _: Ack.reject("no"), Session.commit, write_beside]
     bank.endings += [*failures, meet_deadlock]
     async with MessageHarness(bank.app) as h:
-        for expected in (*[NOTHING] * len(failures), ALL, ALL):
-            await h.mq.send("debits", [7], message_id="m-1")
+        for replays, expected in enumerate((*[NOTHING] * len(failures), ALL, ALL)):
+            await h.mq.send("debits", [7], message_id="m-1", headers={"acemq-replay-count": replays})
             await h.run_until_idle()
             assert bank.found() == expected
         *_, last = await h.dead_letters("debits", list[int])

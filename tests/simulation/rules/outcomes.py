@@ -249,12 +249,31 @@ def _is_deserved(scenario, history, letter, runs):
         return send.trouble == "undecodable" and send.stage == letter.stage
     if letter.how == "delivery_limit":
         return _never_ends(scenario, history, letter)
+    if is_once(flow) and _is_refused_again(scenario, history, letter, runs):
+        return True
     causes = [run for run in runs if facts.verdict_of(scenario, history, run) == letter.how]
     return any(
         (keeps_places(flow) or run.attempt == letter.attempt)
         and _ERROR_TYPES.get(run.result, letter.error_type) == letter.error_type
         for run in causes
     )
+
+
+def _is_refused_again(scenario, history, letter, runs):
+    """Whether this is the duplicate, or the next delivery, of a message whose refusal `once` has remembered."""
+    if letter.how not in ("rejected", "parked"):
+        return False
+    failures = [facts.verdict_of(scenario, history, run) for run in runs]
+    if scenario.send_of(letter.label).trouble == "undecodable":
+        failures.append("undecodable")
+    if _never_ends(scenario, history, letter):
+        failures.append("delivery_limit")
+    has_come_again = any(
+        not history.runs_in(each) and history.copies_of(letter.label, each.began, each.ended, each.process)
+        for each in history.deliveries_of(letter.label, letter.seen)[1:]
+        if each.queue == letter.failed_in
+    )
+    return has_come_again and DEAD_LETTER_QUEUES[letter.how] in map(DEAD_LETTER_QUEUES.get, failures)
 
 
 def _never_ends(scenario, history, letter):
