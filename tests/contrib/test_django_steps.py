@@ -1,0 +1,38 @@
+"""A step shares the fate of the `atomic()` block around it, and has a block of its own under `once`."""
+
+import pytest
+
+from tests.contrib.test_django_inline import EACH_DATABASE
+from tests.contrib.test_django_tasks import SERVERS, labels, manage, shell
+from tests.jobs.databases import new_database
+
+
+def run(url, program):
+    migrate = "from django.core.management import call_command; call_command('migrate', run_syncdb=True)"
+    shell(url, f"{migrate}; from depot.steps_tests import *; {program}")
+
+
+@pytest.mark.parametrize("database", EACH_DATABASE)
+def test_a_worker_leaves_each_row_once(database, request):
+    run(new_database(request, database), "check(work)")
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("database", EACH_DATABASE)
+def test_the_harness_leaves_the_same_rows(database, request):
+    assert "Ran 1 test" in manage(new_database(request, database), "test", "--noinput", "depot.steps_tests")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("database", SERVERS)
+def test_a_block_with_a_step_may_outlast_the_lease(database, request):
+    run(url := new_database(request, database), "steps.long.enqueue(9); work(heartbeat=1, heartbeat_timeout=5)")
+    assert labels(url) == ["long: charge", "long: ship"]
+
+
+@pytest.mark.full
+def test_once_is_refused_for_jobs_in_another_store(tmp_path):
+    output = shell(
+        f"sqlite:///{tmp_path}/depot.db", "import depot.steps", code=1, store=f"sqlite:///{tmp_path}/jobs.db"
+    )
+    assert "these jobs are not in the SQL database of the program" in output

@@ -1,0 +1,86 @@
+"""Forks one worker of the bank after another. Each is killed or frozen at the first moment that no other has reached.
+
+The arguments are a URL, the kind of the functions, a folder, the signal, and the moments.
+"""
+
+import asyncio
+import os
+import signal
+import sys
+import time
+from contextlib import suppress
+from pathlib import Path
+
+from tests.jobs.databases import execute
+from tests.jobs.once.bank import Bank, current_label
+
+url, kind, folder, signal_name, *moments = sys.argv[1:]
+is_freezing = signal_name == "SIGSTOP"
+waits_for_lock = is_freezing and "before commit" in moments
+"""The frozen worker has locked its job, and the next one needs a minute to end that transaction."""
+
+
+def reach(moment):
+    """Return whether no worker has been here before."""
+    if moment not in (*moments, "failure"):
+        return False
+    # Of parallel steps only the first freezes. By the second, the other one may have locked the job.
+    label = current_label().split()[0] if is_freezing else current_label()
+    if waits_for_lock and moment != "failure" and label != "second":
+        return False
+    try:
+        Path(folder, f"{label.replace('/', ' ')}, {moment}").touch(exist_ok=False)
+    except FileExistsError:
+        if is_freezing and label == "side":
+            time.sleep(1)
+        return False
+    if moment in moments:
+        time.sleep(0.5 if is_freezing else 0)  # The store's own transactions end meanwhile.
+        os.kill(os.getpid(), signal.Signals[signal_name])
+    return True
+
+
+async def work(is_first):
+    bank = Bank(url, kind, reach)
+    async with bank.jobs as jobs:
+        if is_first:
+            await jobs.enqueue_many(task.call("a-1") for task in bank.tasks.values())
+        elif not waits_for_lock:
+            await asyncio.to_thread(execute, url, "UPDATE acemq_jobs SET lease_until = 0 WHERE state > 0")
+            await jobs.store.recover(100)
+            await asyncio.to_thread(execute, url, "UPDATE acemq_jobs SET due_at = 0")
+        # With a long lease, a worker that comes back believes in its job, and only the fence stops it.
+        lease = 10 if waits_for_lock else 600
+        async with jobs.work("default", concurrency=1, poll=0.1, heartbeat=lease / 5, heartbeat_timeout=lease):
+            while await asyncio.to_thread(execute, url, "SELECT id FROM acemq_jobs WHERE queue = 'default'"):
+                await asyncio.sleep(0.5)
+
+
+def main():
+    living = []
+    status = None
+    try:
+        while status != 0:
+            if not (worker := os.fork()):
+                living.clear()
+                asyncio.run(work(is_first=status is None))
+                os._exit(0)
+            living.append(worker)
+            _, status = os.waitpid(worker, os.WUNTRACED)
+            if not os.WIFSTOPPED(status):
+                living.pop()
+                assert status in (0, signal.SIGKILL)
+        while living:
+            os.kill(living[-1], signal.SIGCONT)
+            assert os.waitpid(living[-1], 0)[1] == 0
+            living.pop()
+    finally:
+        for worker in living:
+            with suppress(ProcessLookupError):
+                os.kill(worker, signal.SIGKILL)
+
+
+if __name__ == "__main__":
+    signal.signal(signal.SIGALRM, signal.default_int_handler)
+    signal.alarm(280)
+    main()

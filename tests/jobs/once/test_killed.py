@@ -1,0 +1,50 @@
+"""Whatever happens to a worker at a commit under `once`, each row, message and child exists once."""
+
+import asyncio
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.jobs.databases import execute
+from tests.jobs.once.bank import LABELS
+from tests.jobs.once.conftest import on_each_database
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
+in_each_form = pytest.mark.parametrize("kind", ["async", "plain", "django"])
+
+
+async def crashes(shop, kind, tmp_path, signal, *moments):
+    """Run the workflows, check their effects, and return the number of workers that got the signal."""
+    (folder := tmp_path / "reached").mkdir()
+    command = [sys.executable, "-m", "tests.jobs.once.crashing", shop.url, kind, folder, signal, *moments]
+    await asyncio.to_thread(subprocess.run, command, cwd=Path(__file__).parents[3], check=True)
+    messages = [bytes(each).decode().strip('"') for each in execute(shop.url, "SELECT body FROM acemq_outbox")]
+    children = [json.loads(each)["label"] for each in execute(shop.url, "SELECT payload FROM acemq_jobs")]
+    assert shop.entries() == sorted(messages) == sorted(children) == sorted(LABELS)
+    assert sorted(execute(shop.url, "SELECT task FROM acemq_jobs_done")) == ["gather", "sequence", "task"]
+    assert execute(shop.url, "SELECT reason FROM acemq_jobs_dead") == ["compensated"]
+    return sum(each.name.endswith(moments) for each in folder.iterdir())
+
+
+@on_each_database
+@in_each_form
+async def test_workers_are_killed_before_and_after_each_commit(shop, kind, tmp_path):
+    kills = await crashes(shop, kind, tmp_path, "SIGKILL", "before commit", "after commit")
+    assert kills >= 2 * len(LABELS) - 1  # A kill in one parallel step may come just after the commit of the other.
+
+
+@on_each_database
+@in_each_form
+async def test_a_worker_freezes_in_each_step_and_comes_back(shop, kind, tmp_path):
+    """On SQLite, a frozen writer stops all others, so the worker freezes just before its transaction."""
+    moment = "begin" if shop.url.startswith("sqlite") else "inside"
+    assert await crashes(shop, kind, tmp_path, "SIGSTOP", moment) == len(LABELS)
+
+
+@pytest.mark.parametrize("url", ["postgresql", "mariadb"], indirect=True)
+@pytest.mark.parametrize("kind", ["async", "django"])
+async def test_a_worker_freezes_between_its_record_and_its_commit(shop, kind, tmp_path):
+    assert await crashes(shop, kind, tmp_path, "SIGSTOP", "before commit") == 1
