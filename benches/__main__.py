@@ -35,6 +35,7 @@ from benches import (
     redis,
     retries,
     service,
+    steps,
     streams,
     telemetry,
     waiting,
@@ -65,7 +66,20 @@ SUITES = (
     "costs",
     "telemetry",
 )
-ASKED_FOR = ("avro", "aws", "jobs", "groups", "waiting", "django", "million", "operating", "deck", "peers", "streams")
+ASKED_FOR = (
+    "avro",
+    "aws",
+    "jobs",
+    "groups",
+    "steps",
+    "waiting",
+    "django",
+    "million",
+    "operating",
+    "deck",
+    "peers",
+    "streams",
+)
 """Suites that take long or need more packages. They run only if they are named."""
 INCLUDED = {"jobs": ("django",)}
 """Suites that also run when another is named."""
@@ -282,6 +296,7 @@ RUN: dict[str, Suite] = {
     "databases": _on_databases("databases", databases.measures, databases.TARGETS, databases.left_out()),
     "jobs": _jobs,
     "groups": partial(_on_job_stores, "groups", groups.measures, groups.TARGETS),
+    "steps": partial(_on_job_stores, "steps", steps.measures, steps.TARGETS),
     "waiting": partial(_on_job_stores, "waiting", waiting.measures, waiting.TARGETS),
     "django": _django,
     "operating": _on_databases("operating", operating.measures, operating.TARGETS),

@@ -20,6 +20,7 @@ TITLES = {
     "avro": "Avro",
     "jobs": "Jobs",
     "groups": "Groups of jobs",
+    "steps": "Steps",
     "waiting": "Jobs that wait",
     "django": "Django tasks and child processes",
     "operating": "Reads of an operator",

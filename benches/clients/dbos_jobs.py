@@ -1,6 +1,7 @@
 """DBOS: a backlog of workflows on its durable queue, run in this process. As sagas, each has three steps.
 
-The job `signal` measures the time from `send` to the return of `recv`.
+The job `signal` measures the time from `send` to the return of `recv`. The jobs `empty` and `once` run one workflow
+of many steps or transactions.
 """
 
 from __future__ import annotations
@@ -15,7 +16,8 @@ from typing import Any
 
 import msgspec
 import psycopg
-from dbos import DBOS, DBOSClient, DBOSConfig
+from dbos import DBOS, DBOSClient, DBOSConfig, SQLAlchemyDatasource
+from sqlalchemy import text
 
 from benches.order import new_order, now
 from benches.running import Arrivals, Figures, Meter, Task
@@ -50,6 +52,32 @@ def signal(task: Task) -> Figures:
     return {name: value for name, value in arrivals.figures().items() if name.endswith("_ms")}
 
 
+def steps(task: Task) -> Figures:
+    _configure(task)
+    meter = Meter(task.count, task.limit)
+    database = SQLAlchemyDatasource.create(task.url)
+    insert = text("INSERT INTO entries VALUES (:number)")
+
+    @DBOS.step()
+    def empty(number: int) -> None: ...
+
+    @database.transaction(isolation_level="READ COMMITTED")
+    def once(number: int) -> None:
+        database.sql_session().execute(insert, {"number": number})
+
+    @DBOS.workflow(name="job")
+    def handle() -> None:
+        for number in range(task.count):
+            (empty if task.job == "empty" else once)(number)
+            meter.hit(now())
+
+    with psycopg.connect(task.url) as connection:
+        connection.execute("CREATE TABLE entries (number INTEGER)")
+    DBOS.launch()
+    handle()
+    return meter.figures()
+
+
 def work(task: Task) -> Figures:
     _configure(task)
     meter, lock = Meter(task.count, task.limit), threading.Lock()
@@ -81,5 +109,6 @@ def work(task: Task) -> Figures:
 if __name__ == "__main__":
     asyncio.set_event_loop(asyncio.new_event_loop())
     given = msgspec.json.decode(sys.argv[1], type=Task)
-    print(msgspec.json.encode((signal if given.job == "signal" else work)(given)).decode(), flush=True)
+    job = {"signal": signal, "empty": steps, "once": steps}.get(given.job, work)
+    print(msgspec.json.encode(job(given)).decode(), flush=True)
     os._exit(0)  # its threads would go on

@@ -4,6 +4,7 @@ from httpx import ASGITransport, AsyncClient
 
 from acemq.testing import MessageHarness
 from examples.payments.app import Booking, Payment, sessions, web
+from examples.payments.transfers import Transfer, transfer
 
 
 async def pay(id: str, cents: int) -> None:
@@ -41,3 +42,12 @@ async def test_a_refused_payment_is_overdue_after_an_hour_and_booked_by_a_replay
     await h.mq.replay("ledger.dlq").run()
     await h.run_until_idle()
     assert await booking("rent") == (100, "low", "booked")
+
+
+async def test_a_transfer_credits_only_what_it_has_debited(h: MessageHarness) -> None:
+    await pay("salary", 1_000)
+    await h.run_until_idle()
+    for _ in range(2):
+        await transfer.enqueue(Transfer(source="ada", target="bob", cents=700))
+    await h.advance(20)
+    assert [each.payload.cents for each in h.published(Payment, queue="ledger")] == [1_000, -700, -700, 700]

@@ -109,15 +109,37 @@ async def test_the_total_waits_for_all_regions(snippet, clients):
     assert clients.calls == [("mail", "amy@example.org", "Revenue: 900")]
 
 
-async def test_a_retry_does_not_charge_again(snippet, clients):
-    checkout, caller = snippet("jobs/checkout.py"), snippet("jobs/checkout_result.py")
-    clients.warehouse.ship = AsyncMock(side_effect=[ConnectionError(), None])
+@pytest.fixture
+async def checkout(snippet, clients):
+    checkout = snippet("jobs/checkout.py")
+    async with checkout.engine.begin() as connection:
+        await connection.run_sync(checkout.Base.metadata.create_all)
+    yield checkout
+    await checkout.engine.dispose()
+
+
+async def test_a_retry_writes_no_second_invoice(checkout, clients):
+    clients.payments.charge = AsyncMock(side_effect=[ConnectionError(), "payment-7", "payment-8"])
     async with JobsHarness(checkout.jobs) as h:
-        buying = asyncio.create_task(caller.buy(7))
+        buying = asyncio.create_task(checkout.buy(7))
         await h.advance(20)
         assert await buying == "payment-7"
-        (job,) = h.enqueued(checkout.place_order)
-    assert (job.fence, clients.calls) == (2, [("charge", 7, f"{job.id}/charge")])
+        await checkout.renew.enqueue(8)
+        await h.run_until_idle()
+    failed, repeated, renewed = clients.payments.charge.call_args_list
+    assert (failed, renewed.args) == (repeated, (8,))
+    async with checkout.sessions() as session:
+        assert list(await session.scalars(select(checkout.Invoice.order_id))) == [7, 8]
+
+
+async def test_labels_are_awaited_and_a_voucher_is_redeemed_once(checkout):
+    redeem = checkout.jobs.task("redeem", keep_result=60)(checkout.redeem)
+    async with JobsHarness(checkout.jobs) as h:
+        labels = await checkout.fetch_labels.enqueue(["data:,a", "data:,b"])
+        vouchers = [await redeem.enqueue("spring") for _ in range(2)]
+        await h.run_until_idle()
+        assert await labels.result() == ["a", "b"]
+        assert {await each.result() for each in vouchers} == {True, False}
 
 
 async def test_an_approved_order_is_shipped_and_its_reminders_end(snippet, clients):

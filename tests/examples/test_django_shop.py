@@ -27,7 +27,7 @@ def manage(tmp_path):
 
 
 def test_its_tests_pass_and_touch_no_real_database(manage, tmp_path):
-    assert "Ran 6 tests" in manage("test")
+    assert "Ran 7 tests" in manage("test")
     assert not list(tmp_path.iterdir())
 
 

@@ -95,7 +95,7 @@ class WorkSource(Protocol):
 
 
 def mark_behind_pooler(connection: Connection, mark: ClaimMark) -> None:
-    """Let other workers end the transaction if this process freezes. The claim of a key does that by itself."""
+    """Let the watch find the transaction among the sessions of a pooler. The claim of a key does that by itself."""
     if mark.client and connection.dialect.name == "postgresql":
         connection.execute(text(f"SELECT {MARK_TRANSACTION}"), {"watch": mark.watch, "client": mark.client})
 

@@ -1,8 +1,14 @@
-from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+from collections.abc import AsyncIterator
+
+from sqlalchemy.ext.asyncio import (
+    AsyncSession,
+    async_sessionmaker,
+    create_async_engine,
+)
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
-from acemq import DbJobStore, with_savepoints
-from acemq.jobs import JobContext, Jobs
+from acemq import DbJobStore, Depends, with_savepoints
+from acemq.jobs import Jobs
 
 
 class Base(DeclarativeBase):
@@ -25,11 +31,17 @@ sessions = async_sessionmaker(engine)
 jobs = Jobs(DbJobStore(engine))
 
 
-@jobs.task("order.invoice.v1", retry_after_crash=True)
-async def write_invoice(job: JobContext, order_id: int) -> None:
+async def get_session() -> AsyncIterator[AsyncSession]:
     async with sessions.begin() as session:
-        session.add(Invoice(order_id=order_id))
-        await job.finish_in(session)
+        yield session
+
+
+@jobs.task("order.invoice.v1", retry_after_crash=True)
+@jobs.once()
+async def write_invoice(
+    order_id: int, session: AsyncSession = Depends(get_session)
+) -> None:
+    session.add(Invoice(order_id=order_id))
 
 
 async def place_order(order_id: int) -> None:

@@ -12,7 +12,7 @@ TASKS = {
     "default": {
         "BACKEND": "acemq.contrib.django.TaskBackend",
         "QUEUES": ["default", "mail"],
-        "OPTIONS": {"imports": ["shop.invoices"]},
+        "OPTIONS": {"imports": ["shop.invoices", "shop.preorders"]},
     }
 }
 

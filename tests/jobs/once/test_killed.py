@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from acemq.jobs import Place
 from tests.jobs.databases import execute
 from tests.jobs.once.bank import LABELS
 from tests.jobs.once.conftest import on_each_database
@@ -25,7 +26,7 @@ async def crashes(shop, kind, tmp_path, signal, *moments):
     children = [json.loads(each)["label"] for each in execute(shop.url, "SELECT payload FROM acemq_jobs")]
     assert shop.entries() == sorted(messages) == sorted(children) == sorted(LABELS)
     assert sorted(execute(shop.url, "SELECT task FROM acemq_jobs_done")) == ["gather", "sequence", "task"]
-    assert execute(shop.url, "SELECT reason FROM acemq_jobs_dead") == ["compensated"]
+    assert [job.reason for job in (await shop.jobs.read.page(Place.DEAD)).rows] == ["compensated"]
     return sum(each.name.endswith(moments) for each in folder.iterdir())
 
 

@@ -57,9 +57,9 @@ class World:
 
 
 @asynccontextmanager
-async def open_world(url=None, kills=lambda name: False, **options):
+async def open_world(url=None, kills=lambda name: False, own_store=None, **options):
     clock, told = MovableClock(), []
     store = MemoryJobStore(clock=clock) if url is None else job_store(url, clock=clock, create_schema=True)
-    jobs, link = Jobs(MemoryJobStore(), on_diagnostic=told.append, **options), KillingLink(store, kills)
+    jobs, link = Jobs(own_store or MemoryJobStore(), on_diagnostic=told.append, **options), KillingLink(store, kills)
     async with JobsHarness(jobs, clock=clock, store=link, patience=60) as harness:
         yield World(jobs, harness, link, told)

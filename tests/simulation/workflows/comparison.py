@@ -6,6 +6,7 @@ import traceback
 from contextlib import suppress
 from datetime import timedelta
 from random import Random
+from tempfile import TemporaryDirectory
 
 from acemq import Depends, JobContext, MovableClock, NotWaitingError, RetryPolicy, Saga, current_job
 from acemq.core.clock import sleep
@@ -13,6 +14,7 @@ from acemq.jobs.notes import notes_of
 from tests.jobs.workflows.kills import open_world
 from tests.simulation.workflows.one_run import OneRun
 from tests.simulation.workflows.program import Drawing, Program
+from tests.simulation.workflows.transactions import Transactions
 
 WEEK = timedelta(days=7)
 
@@ -32,7 +34,7 @@ async def without_replays(drawing):
     return run.result(), program.effects
 
 
-async def with_replays(drawing, world, kind):
+async def with_replays(drawing, world, kind, transactions):
     jobs, children = world.jobs, []
 
     @jobs.task("child", keep_result=WEEK)
@@ -49,6 +51,9 @@ async def with_replays(drawing, world, kind):
         return await program.run(current_job(), drawing.tree, seen)
 
     program, options = Program(world.clock, start_children), {"keep_result": WEEK, "retry": RetryPolicy.fixed(99, 1)}
+
+    if transactions:
+        program.act = transactions.around(program.act)
 
     async def in_transaction(seen: int, _=Depends(program.transaction)) -> int:
         return await handler(seen)
@@ -70,11 +75,15 @@ async def with_replays(drawing, world, kind):
     return result, program.effects
 
 
-async def check(seed, url=None):
+async def check(seed, url=None, *, with_once=False):
     drawing = Drawing(random := Random(seed))
     expected, share = await without_replays(drawing), random.choice((0, 0.3, 1))
-    async with open_world(url, lambda name: random.random() < share) as world:
-        result, effects = await with_replays(drawing, world, ("task", "transaction", "task", "saga")[seed % 4])
+    async with open_world(url, lambda name: random.random() < share, url if with_once else None) as world:
+        transactions = Transactions(world, url, random) if with_once else None
+        kind = ("task", "transaction", "task", "saga")[seed % 4]
+        result, effects = await with_replays(drawing, world, kind, transactions)
+    if transactions:
+        transactions.check()
     assert (result, effects) == expected, f"only one of the runs has {sorted(effects ^ expected[1])}"
 
 
@@ -87,6 +96,9 @@ class DrawnWorkflows:
         logging.disable()  # Each kill would be logged.
         try:
             asyncio.run(check(seed))
+            if seed % 5 == 0:
+                with TemporaryDirectory() as folder:
+                    asyncio.run(check(seed, f"sqlite:///{folder}/jobs.db", with_once=True))
         except AssertionError:
             return f'{traceback.format_exc()}To run it again: make simulate ARGS="--of {self.name} --seed {seed}"'
         finally:

@@ -93,7 +93,7 @@ class Program:
                 writes.remove(name)
             raise
 
-    async def _act(self, name, seen):
+    async def act(self, name, seen):
         self._caught.add(name)
         await self.effect(f"{name} after {seen}")
 
@@ -106,7 +106,7 @@ class Program:
             except TimeoutError:
                 outcome = "timeout"
             seen = crc32(repr((seen, outcome)).encode())
-            await job.step(f"{name} after {seen}", self._act, name, seen)
+            await job.step(f"{name} after {seen}", self.act, name, seen)
         return seen
 
     async def _run_node(self, job, kind, name, parts, seconds, seen):

@@ -2,7 +2,9 @@
 
 import pytest
 
-from tests.jobs.databases import new_database
+from tests.jobs.databases import DATABASES, new_database
+from tests.simulation.quotes import missing_quotes
+from tests.simulation.workflows import transactions
 from tests.simulation.workflows.comparison import check
 
 
@@ -20,3 +22,14 @@ async def test_a_drawn_workflow_commits_no_failed_attempt_of_a_step():
 @pytest.mark.parametrize("kind", ["sqlite", "postgresql", "mariadb", "redis"])
 async def test_it_does_so_on_each_store(request, kind, seed):
     await check(seed, new_database(request, kind))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("kind", DATABASES)
+async def test_its_steps_with_once_write_once(request, kind, seed):
+    await check(seed, new_database(request, kind), with_once=True)
+
+
+def test_the_manual_promises_that():
+    assert missing_quotes(transactions) == []
