@@ -170,6 +170,8 @@ class OutboxBatch(msgspec.Struct, frozen=True):
     """The number of records that `advance` has marked as published."""
     is_partial: bool = False
     """Whether the store has searched only its newer records. The relay then fetches again within a second."""
+    is_contended: bool = False
+    """Whether the store has seen records that another fetch has just taken."""
 
 
 @runtime_checkable

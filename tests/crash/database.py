@@ -56,6 +56,8 @@ async def begin(kept: Kept, mq: AceMQ, recorder: Recorder, opened: AsyncExitStac
     opened.push_async_callback(engine.dispose)
     store, inbox = DbOutboxStore(engine, lease=timedelta(seconds=kept.lease)), DbIdempotencyStore(engine)
     if kept.relay:
+        store.use_own_pool()
+        opened.push_async_callback(store.close)
         _relay_dies(kept, mq, store, recorder)
         await opened.enter_async_context(mq.outbox(store).relay(interval=timedelta(milliseconds=100), batch=kept.batch))
     if kept.units:

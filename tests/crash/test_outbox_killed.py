@@ -184,6 +184,35 @@ async def test_a_hot_key_has_single_effects_in_its_order_although_relays_die_wit
     assert effects == list(range(301))
 
 
+@pytest.mark.slow
+@pytest.mark.timeout(240)
+@EACH
+async def test_keys_have_single_effects_in_their_order_with_two_relays_that_are_killed_in_turns(
+    place: Sql, mq: AceMQ, announced: str, rabbit_url: str, workers: Workers
+) -> None:
+    store, plan = DbOutboxStore(place.engine), kept(place, relay=True, watches_store=False)
+    relays = [workers.start(rabbit_url, database=plan) for _ in range(2)]
+    for n in range(160):
+        await until(lambda: len(workers.recorder.lines("ready")) == len(relays), within=60)
+        await place.add(store, OutboxRecord.of("", announced, n, key=f"k{n % 4}"))
+        await asyncio.sleep(0.02)
+        if n % 40 == 20:
+            relays[-2].kill()
+            relays.append(workers.start(rabbit_url, database=plan))
+    await until_async(lambda: nothing_pending(place), within=60)
+    effects: list[int] = []
+
+    async def apply(message: acemq.Message[int], unit: acemq.UnitOfWork) -> None:
+        effects.append(message.payload)
+
+    await mq.send(announced, 160)
+    once = mq.once(apply, session=async_sessionmaker(place.engine), inbox=DbIdempotencyStore(place.engine))
+    async with mq.consume(announced, int, once, concurrency=1):
+        await until(lambda: 160 in effects, within=60)
+    for key in range(4):
+        assert [n for n in effects if n % 4 == key] == list(range(key, 161, 4))
+
+
 async def counted(place: Sql) -> tuple[int, int]:
     ((rows,),) = await place.execute("SELECT count(*) FROM invoice")
     ((records,),) = await place.execute("SELECT count(*) FROM acemq_outbox")

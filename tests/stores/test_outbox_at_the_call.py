@@ -203,7 +203,7 @@ async def test_a_message_that_its_headers_make_too_large_is_refused_also_by_an_a
 
 @EACH
 async def test_a_batch_ends_at_its_bytes_and_has_one_record_at_least(place, monkeypatch):
-    for module in ("outbox_due", "outbox_leases"):
+    for module in ("outbox.due", "outbox.leases"):
         monkeypatch.setattr(f"acemq.stores.sql.{module}.MAX_BATCH_BYTES", 10_000)
     store, sizes = await place.outbox(), [50_000, 6_000, 6_000, 6_000, 1, 1]
     await place.add(store, *(record(f"m-{n}", payload=bytes(size)) for n, size in enumerate(sizes)))

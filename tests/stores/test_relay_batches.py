@@ -88,7 +88,7 @@ async def test_no_record_follows_one_that_another_transaction_has_locked(place):
 @EACH
 @pytest.mark.full
 async def test_following_records_count_towards_the_bytes_of_a_batch(place, monkeypatch):
-    for module in ("outbox_due", "outbox_leases"):
+    for module in ("outbox.due", "outbox.leases"):
         monkeypatch.setattr(f"acemq.stores.sql.{module}.MAX_BATCH_BYTES", 10_000)
     store = await place.outbox()
     await place.add(store, *(record(f"k{n}", key="k", payload="x" * 3_000 * n) for n in range(6)))

@@ -86,11 +86,13 @@ class CallerTransactions:
 
     async def join(self, within: object, work: CallerWork[R]) -> R:
         given = cast("object", within()) if isinstance(within, async_scoped_session) else within
+        if isinstance(given, AsyncSession | AsyncConnection):
+            return await given.run_sync(self._run, work)
         if not _is_async(given):
             is_sync = _is_sync(given) or issubclass(type(given), scoped_session)
             advice = "use the method whose name ends in _sync" if is_sync else _ADVICE
             raise self._wrong_type(given, _ASYNC_KINDS, advice)
-        return await self.join_either(given, work)
+        return await greenlet_spawn(self._run, given, work)
 
     def join_sync(self, within: object, work: CallerWork[R]) -> R:
         given = cast("object", within()) if isinstance(within, scoped_session) else within
@@ -101,10 +103,8 @@ class CallerTransactions:
 
     async def join_either(self, given: object, work: CallerWork[R]) -> R:
         """Take asynchronous and synchronous objects. No scoped session: this may not be the caller's thread."""
-        if isinstance(given, AsyncSession | AsyncConnection):
-            return await given.run_sync(self._run, work)
         if _is_async(given):
-            return await greenlet_spawn(self._run, given, work)
+            return await self.join(given, work)
         if not _is_sync(given):
             raise self._wrong_type(given, f"{_ASYNC_KINDS}, nor {_SYNC_KINDS}", _ADVICE)
         return self._run(given, work)

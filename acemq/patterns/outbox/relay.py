@@ -49,6 +49,12 @@ MAX_CONCURRENT_PASSES = 3
 """Passes at the same time: one fetches records while others wait for confirms and marks."""
 PASS_WAIT_SECONDS = 0.1
 """Longest wait for a pass before the next fetch, unless its batch was full. New commits gather meanwhile."""
+MARK_WAIT_SECONDS = 0.05
+"""Longest wait for the next commit, whose fetch also marks the last batch. This halves the statements of a relay."""
+RACES_BEFORE_STANDBY = 3
+"""A relay that has lost so many records in a row to others stands by: it only polls, until it finds a record."""
+STANDBY_SECONDS = 1.0
+"""A relay that stands by fetches this long after a commit at the latest, as the others may have ended."""
 PARTIAL_FETCH_PAUSE_SECONDS = 1.0
 BLOCKED_POLL_SECONDS = 0.2
 """Time after which a relay that cannot publish checks the connection again. That needs no query and no I/O."""
@@ -91,6 +97,8 @@ class OutboxRelay(Closable):
         self._wake = asyncio.Event()
         self._is_waiting = False
         self._is_checked = False
+        self._lost_races = 0
+        self._standby_fetch_at = 0.0
         self._pace: Pace | None = None
         self._tasks: list[asyncio.Task[None]] = []
         self._passes: set[asyncio.Task[RelaySweep]] = set()
@@ -154,6 +162,13 @@ class OutboxRelay(Closable):
         """Fetch records now. Call it after a commit that the store cannot notice."""
         self._wake.set()
 
+    def _note_commit(self) -> None:
+        if self._lost_races < RACES_BEFORE_STANDBY or self._pace is not None:
+            self._wake.set()
+        elif self._interval > STANDBY_SECONDS and (now := self._runtime.clock.monotonic()) >= self._standby_fetch_at:
+            self._standby_fetch_at = now + STANDBY_SECONDS
+            self._runtime.clock.call_later(STANDBY_SECONDS, self._wake.set)
+
     async def close(self, timeout: Duration | None = None) -> None:
         """Fetch no more records, and finish those under way, for at most `timeout`. Default: 10 s.
 
@@ -204,6 +219,7 @@ class OutboxRelay(Closable):
             if len(self._passes) >= MAX_CONCURRENT_PASSES:
                 await self._wait(self._interval)
                 continue
+            has_leases = bool(self._passes or self._publisher.holds)
             try:
                 await self._check_store()
                 batch, lease_until = await self._publisher.advance(self._batch, self._handover)
@@ -215,7 +231,10 @@ class OutboxRelay(Closable):
             self.last_error = None
             pauses.reset()
             if batch.records or batch.unreadable:
+                self._lost_races = 0
                 await self._publish(batch, lease_until)
+            elif batch.is_contended and not has_leases:
+                self._lost_races += 1
             if len(batch.records) < self._batch:
                 await self._wait_after(batch)
         self._end_handover()
@@ -272,7 +291,8 @@ class OutboxRelay(Closable):
                 "a pass of %s failed inside the library; its records are published again", self.name, exc_info=error
             )
         elif task.result().published:
-            self._wake.set()  # the next record of a key may go now
+            if not (records and records[0].id in self._handover.ids):
+                self._wake.set()  # They are marked, so the next record of a key may go.
         elif task.result().given_back and len(records) == self._batch and implements(self._store, OutboxPostponing):
             self._wake.set()  # Records for healthy destinations may wait behind these.
         elif task.result().failed and len(records) == self._batch and not all(record.attempts for record in records):
@@ -289,9 +309,20 @@ class OutboxRelay(Closable):
         if self._pace is not None:
             pause = await self._pace(self._store, self._interval, batch)
         if self._handover.ids:
-            self._wake.clear()  # The fetch follows at once.
+            # Keys with several records may have more, which only the mark lets go.
+            if self._pace is None and not batch.following:
+                await self._wait_for_commit(min(MARK_WAIT_SECONDS, pause, batch.lease.total_seconds() / 10))
+            self._wake.clear()
         else:
             await self._wait(min(pause, PARTIAL_FETCH_PAUSE_SECONDS) if batch.is_partial else pause)
+
+    async def _wait_for_commit(self, seconds: float) -> None:
+        """It waits in the time of the event loop, because a test's clock may stand still."""
+        timer = asyncio.get_running_loop().call_later(seconds, self._wake.set)
+        try:
+            await self._wake.wait()
+        finally:
+            timer.cancel()
 
     async def _wait(self, length: float) -> None:
         """Return after `wake`, or after `length` seconds. A call of `wake` since the last wait counts."""
@@ -327,7 +358,7 @@ class OutboxRelay(Closable):
         while True:
             began = time.monotonic()
             try:
-                await store.listen(self.wake)
+                await store.listen(self._note_commit)
             except Exception as error:
                 self._note_lesser_failure("not woken", error)
             has_worked = time.monotonic() - began > 30

@@ -30,6 +30,7 @@ from acemq._drivers.sql.own_pool import with_own_pool
 from acemq._drivers.sql.pool_gate import PoolGate, keep_one_idle
 from acemq._drivers.sql.watch.engines import watch_of
 from acemq.errors import ConfigurationError, TopologyError
+from acemq.stores.sql.kept_connection import KeptConnection
 
 R = TypeVar("R")
 _IDENTIFIER = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,47}")
@@ -64,11 +65,12 @@ class StoreEngine:
             )
         watch_of(self.sync_engine)
         self.identity = database_identity(self.sync_engine)
-        self.callers = CallerTransactions(lambda engine: self.check_same(engine, f"{GIVEN} is on"))
+        self.callers = CallerTransactions(partial(check_same_database, own=self.sync_engine, what=f"{GIVEN} is on"))
         self.engine = self._given = engine
         self._file = PooledFile(engine) if self.kind == "sqlite" else None
         self._own_file: PooledFile | None = None
         self._gate: PoolGate | None = None
+        self._kept: KeptConnection | None = None
         self._spare = engine
         self._spare_users = 0
 
@@ -77,12 +79,22 @@ class StoreEngine:
         if self.engine is self._given:
             self.engine = with_own_pool(self._given)
             self._own_file = self._file and PooledFile(self.engine)
-            self._gate = None if self._file else PoolGate(partial(keep_one_idle, self.engine))
+            self._gate = None if self._file else PoolGate(partial(self._close_surplus, self.engine))
+            if isinstance(self.engine, AsyncEngine) and self.dialect.driver in ("asyncpg", "psycopg"):
+                self._kept = KeptConnection(self.engine)
+
+    async def _close_surplus(self, own: AsyncEngine | Engine) -> None:
+        if self._kept is not None:
+            await self._kept.give_back()
+        await keep_one_idle(own)
 
     async def close_own_pool(self) -> None:
         if (own := self.engine) is not self._given:
             self.engine = self._given
             self._gate = None
+            if (kept := self._kept) is not None:
+                self._kept = None
+                await kept.close()
             await drop_idle(own)
 
     async def run(self, work: Work[R], isolation: IsolationLevel | None = None) -> R:
@@ -120,6 +132,10 @@ class StoreEngine:
     async def _run_on(self, engine: AsyncEngine | Engine, work: Work[R], isolation: IsolationLevel | None = None) -> R:
         if (of_test := connection_behind(self.sync_engine)) is not None:
             return work(borrow(of_test))
+        if self._kept is not None and engine is self.engine:
+            if isolation is None:
+                return await retry_transaction(partial(self._kept.run, work), is_rolled_back, engine)
+            await self._kept.give_back()
         begin = partial(begin_at, isolation or _OWN_ISOLATION_LEVEL[self.kind])
         try:
             return await retry_transaction(partial(run_transaction, engine, begin, work), is_rolled_back, engine)
@@ -190,11 +206,13 @@ class StoreEngine:
         try:
             yield
         except DBAPIError as error:
-            if self._database.error_kind(error) is ErrorKind.SCHEMA:
-                raise TopologyError(
-                    f"table {table.fullname!r} does not fit: {error.orig}", advice=self._create_advice
-                ) from error
+            self.check_fit(table, error)
             raise
+
+    def check_fit(self, table: Table, error: DBAPIError) -> None:
+        if self._database.error_kind(error) is ErrorKind.SCHEMA:
+            text = f"table {table.fullname!r} does not fit: {error.orig}"
+            raise TopologyError(text, advice=self._create_advice) from error
 
 
 _OWN_ISOLATION_LEVEL: dict[DatabaseKind, IsolationLevel | None] = {

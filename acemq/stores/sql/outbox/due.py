@@ -153,6 +153,43 @@ class DueRecords:
                 WHERE has_no_gap AND earlier + (SELECT sum(bytes) FROM due) < {MAX_BATCH_BYTES}
             )"""
 
+    def with_few(self, lock: str) -> str:
+        """Return short parts for PostgreSQL that need no search. They serve if all pending records fit one batch.
+
+        A record is taken if all earlier ones of its key are. One that has failed goes alone, as the first.
+        """
+        t = self._table
+        return f"""
+            pending AS MATERIALIZED (
+                SELECT seq, leased_until, {self.is_free} AS is_free FROM {t} r
+                WHERE published_at IS NULL AND created_at < {DELAYED} AND seq <> ALL (ARRAY(SELECT seq FROM marked))
+                ORDER BY created_at, id LIMIT :most
+            ),
+            locked AS MATERIALIZED (
+                SELECT r.* FROM pending o {self._join("o.seq", self.is_available, lock)}
+                WHERE (SELECT count(*) FROM pending) < :most
+            ),
+            batch AS MATERIALIZED (
+                SELECT seq, lease_token FROM locked r WHERE order_key IS NULL OR (
+                    SELECT f.seq FROM {t} f
+                    WHERE f.order_key = r.order_key AND {self._is_pending.format("f")} AND f.seq < r.seq AND (
+                        r.last_error IS NOT NULL
+                        OR f.seq <> ALL (ARRAY(SELECT seq FROM locked WHERE last_error IS NULL))
+                    ) ORDER BY f.seq LIMIT 1
+                ) IS NULL
+            )"""
+
+    def facts_of_few(self) -> str:
+        """Return two columns for `with_few`. `is_contended`: a record is locked, or was leased in the last second."""
+        fresh_lease = f"{NOW_MILLISECONDS[self._kind]} + :lease"
+        return f"""
+            (SELECT count(*) FROM pending) < :most
+                AND (SELECT COALESCE(sum(bytes), 0) FROM locked) < {MAX_BATCH_BYTES} AS fits,
+            EXISTS (
+                SELECT 1 FROM pending WHERE seq <> ALL (ARRAY(SELECT seq FROM locked))
+                AND (is_free OR abs({fresh_lease} - leased_until) < 1000)
+            ) AS is_contended"""
+
     def behind(self, key: str, seq: str) -> str:
         """Return a query for the next pending records of a key. `turn` counts them."""
         # MySQL found the first record with an earlier statement. A transaction may since have committed records on both

@@ -12,9 +12,11 @@ from typing import Any, cast
 
 from acemq.core.headers import Headers, HeaderValue
 
+_JSON = json.JSONEncoder(separators=(",", ":"))
+
 
 def encode_headers(headers: Headers) -> str:
-    return json.dumps({name: _encode(value) for name, value in headers.items()}, separators=(",", ":"))
+    return _JSON.encode({name: each if type(each) in (str, int) else _encode(each) for name, each in headers.items()})
 
 
 def decode_headers(text: str) -> dict[str, HeaderValue]:

@@ -23,6 +23,8 @@ _FEW = 2_000
 """Up to this number of pending records, MySQL and MariaDB read them all, in some 20 ms."""
 _FETCHES_BETWEEN_RETRIES = 9
 """Fetches that leave out failed records, after a full batch had some. They are the oldest, and would fill each one."""
+_SEARCHES_AFTER_BACKLOG = 10
+"""Fetches on PostgreSQL that use the long statement, after the pending records did not fit one batch."""
 _MAX_FOLLOWED_KEYS = 32
 """On SQLite and MySQL, the search for following rows has one query for each key. It is made for the oldest keys."""
 
@@ -41,6 +43,7 @@ class Leased(NamedTuple):
     rows: Sequence[Row[Any]] = ()
     marked: int = 0
     is_partial: bool = False
+    is_contended: bool = False
 
 
 class RowLeases:
@@ -61,6 +64,7 @@ class RowLeases:
         self._home = home
         self._statements = statements_for(home.name, TableSize())
         self._fetches_until_retries = 0
+        self._searches_left = 0
         self._floors = OutboxFloors()
         self._lost_tags: dict[int, float] = {}
         """The tags of fetches that have raised, each with the time at which its lease has ended anyway."""
@@ -117,7 +121,7 @@ class RowLeases:
             marked += leased.marked
             if _is_full(leased.rows, most) and any(row.attempts for row in leased.rows):
                 self._fetches_until_retries = _FETCHES_BETWEEN_RETRIES
-        return Leased(leased.rows, marked, leased.is_partial and not has_looked)
+        return Leased(leased.rows, marked, leased.is_partial and not has_looked, leased.is_contended)
 
     async def _lease_rows(self, due: dict[str, int], tag: int, mark: Mark | None) -> Leased:
         work = self._lease_at_once if self._engine.kind == "postgresql" else self._lease_in_transaction
@@ -127,15 +131,18 @@ class RowLeases:
     # PostgreSQL
 
     def _lease_at_once(self, connection: Connection, due: dict[str, int], tag: int, mark: Mark | None) -> Leased:
-        """Run one statement. It is repeated if its plan or its floor was out of date, since it then takes no rows."""
+        """Run one statement. It takes no rows, and is repeated, if it has misjudged the table or the server."""
         marked = 0
         while True:
             sql = self.statements
             floor = None if mark is None else self._floors.floor
+            expects_few = mark is not None and floor is None and not self._searches_left
             if mark is None:
                 rows = connection.execute(sql.fetch_with(**due), {"tag": tag}).all()
             else:
-                statement = sql.advance(deletes=mark.deletes, has_floor=floor is not None, **due)
+                statement = sql.advance(
+                    deletes=mark.deletes, has_floor=floor is not None, expects_few=expects_few, **due
+                )
                 given = {"tag": tag, "ids": mark.ids, "token": mark.token, **(floor._asdict() if floor else {})}
                 rows = connection.execute(statement, given).all()
                 marked += rows[0].marked
@@ -144,10 +151,15 @@ class RowLeases:
                 self._statements = self._statements_for(sql.schema, size)
             if facts.server != self._floors.server:
                 self._floors = OutboxFloors(facts.server)
-            if size.max_bytes <= sql.size.max_bytes and (floor is None or floor.server == facts.server):
+            if expects_few and not facts.fits:
+                self._searches_left = _SEARCHES_AFTER_BACKLOG
+            elif size.max_bytes <= sql.size.max_bytes and (floor is None or floor.server == facts.server):
                 leased = () if facts.seq is None else rows
                 self._floors.note_leased(leased)
-                return Leased(leased, marked, is_partial=floor is not None)
+                if self._searches_left and not _is_full(leased, due["most"]):
+                    self._searches_left -= 1
+                is_contended = expects_few and facts.is_contended
+                return Leased(leased, marked, is_partial=floor is not None, is_contended=is_contended)
 
     # SQLite and MySQL
 

@@ -160,12 +160,12 @@ class OutboxStatements:
                 f"SELECT * FROM facts LEFT JOIN leased ON true"
             )
 
-        def advance(*, deletes: bool, has_floor: bool, **numbers: int) -> TextClause:
+        def advance(*, deletes: bool, has_floor: bool, expects_few: bool, **numbers: int) -> TextClause:
             found = DueRecords(t, kind, by_key, marks=True, has_floor=has_floor)
             mark = f"DELETE FROM {t}" if deletes else set_published
             parts = (
                 f"marked AS ({mark} WHERE id = ANY ({hidden('ids', 'text[]')}) AND lease_token = {hidden('token')} "
-                f"AND {is_pending} RETURNING seq), {found.with_clauses(_LOCK)}, {found.with_following(_LOCK)}"
+                f"AND {is_pending} RETURNING seq), "
             )
             # A lease alone does not wait for the disk or a replica, since its loss costs a duplicate at most.
             facts = (
@@ -173,6 +173,12 @@ class OutboxStatements:
                 "CASE WHEN NOT EXISTS (SELECT 1 FROM marked) THEN set_config('synchronous_commit', 'off', true) END"
             )
             condition = " AND server = :server" if has_floor else ""
+            if expects_few:
+                parts += found.with_few(_LOCK)
+                facts += f", {found.facts_of_few()}"
+                condition += " AND fits"
+            else:
+                parts += f"{found.with_clauses(_LOCK)}, {found.with_following(_LOCK)}"
             return sql(_with_numbers(fetch_on_postgresql(parts, "batch", facts, condition), numbers))
 
         self.advance = lru_cache(maxsize=16)(advance)

@@ -137,13 +137,18 @@ class RowWriter:
 
     def _parameters(self, record: OutboxRecord) -> dict[str, Any]:
         due_at = None if record.due_at is None else to_millis(record.due_at)
+        texts: dict[str, Any] = {
+            "id": record.id,
+            "key": record.key if due_at is None else waiting_key(due_at),
+            "exchange": record.exchange,
+            "routing_key": record.routing_key,
+            "content_type": record.content_type,
+        }
+        if self._kind == "mysql":
+            texts = {name: self._text(text) for name, text in texts.items()}
         return {
-            "id": self._text(record.id),
-            "key": self._text(record.key if due_at is None else waiting_key(due_at)),
-            "exchange": self._text(record.exchange),
-            "routing_key": self._text(record.routing_key),
+            **texts,
             "body": record.body,
-            "content_type": self._text(record.content_type),
             "headers": encode_headers(record.headers),
             "created_at": to_millis(record.created_at) if due_at is None else DELAYED + due_at,
             "due_at": due_at,
