@@ -81,6 +81,7 @@ NEWEST = VersionSet(
         # Django 6 needs Python 3.12.
         "tests/contrib/test_django_admin.py",
         "tests/contrib/test_django_tasks.py",
+        "tests/drivers/test_neighbours.py::test_an_idle_worker_logs_nothing_and_is_not_traced",
     ),
     tests_without_server=("tests/core/", "tests/jobs/", "tests/patterns/", "tests/util/"),
 )
@@ -100,6 +101,7 @@ OLDEST = VersionSet(
         "tests/jobs/stores/sql/test_conformance.py::TestSqlite",
         # These cover code that differs between the versions of a library.
         "tests/contrib/test_aio_pika.py",
+        "tests/transports/aws/test_sending.py",
         "tests/jobs/test_transactions.py",
         "tests/transports/rabbitmq/test_tls.py",
         "tests/transports/redis/test_bad_input.py",

@@ -206,6 +206,9 @@ class EngineWatch(Watch):
         """The listeners of the pool are left out, since they can await code of the program."""
         made = await_only(log_in_on_loop(connect, probe.logins, self.inspector.now))
         self._note_login(probe, ending, made)
+        if self._dialect.name != "postgresql":
+            driver: Any = self._dialect.get_driver_connection(made)
+            driver.show_warnings = _skip_warnings
         return made
 
     def _open_by_pool(self, probe: Probe, ending: ExitStack) -> Any:
@@ -214,6 +217,13 @@ class EngineWatch(Watch):
         pooled = pool.connect()
         pooled.detach()
         return pooled.dbapi_connection
+
+
+async def _skip_warnings() -> None:
+    """MySQL 8 warns that its list of processes is deprecated, and asyncmy would log that for each survey.
+
+    The successor of that list is empty where the performance schema is off, and `max_error_count` needs a privilege.
+    """
 
 
 def _plain_password(answer: object) -> object:

@@ -9,7 +9,7 @@ import asyncio
 import logging
 import threading
 from collections.abc import Callable, Mapping, Set
-from contextlib import AbstractContextManager, suppress
+from contextlib import AbstractContextManager
 from queue import SimpleQueue
 from typing import Any, Literal, TypeAlias
 
@@ -116,9 +116,6 @@ class Probe:
     def _serve(self, login: AbstractContextManager[Any], question: _Question | None) -> None:
         with login as connection:
             assert self._connection is not None
-            for setting in self._statements.PROBE_SETTINGS:
-                with suppress(Exception):  # The survey works without it, and reports a lost connection.
-                    execute(connection, setting)
             before: Set[int] = set()
             while question is not None and not self._is_closed:
                 own, frozen = question

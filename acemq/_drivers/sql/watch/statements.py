@@ -52,7 +52,6 @@ def execute(connection: Any, statement: str) -> list[Any]:
 
 
 class PostgresStatements:
-    PROBE_SETTINGS = ()
     _SERVER = "extract(epoch FROM pg_postmaster_start_time())::text"
     _POOL = "CASE WHEN NOT pg_is_in_recovery() THEN concat(session_user, ' ', current_database()) END"
     """A pooler has a pool for each user and database. One that leads to a replica may lead to further servers."""
@@ -124,9 +123,6 @@ FROM pg_stat_activity LEFT JOIN clients USING (pid)"""
 class MySqlStatements:
     """MySQL shows transactions only to administrators, so the idle sessions of a frozen worker are orphans, too."""
 
-    PROBE_SETTINGS = ("SET max_error_count = 0",)
-    """MySQL 8 warns that its list of processes is deprecated, and asyncmy logs each warning that the server keeps. The
-    successor of that list is empty where the performance schema is off."""
     _SERVER = "CONCAT_WS(' ', @@hostname, @@port, @@server_id)"
 
     def locate(self, session: int) -> str:
