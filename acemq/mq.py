@@ -190,7 +190,8 @@ class AceMQ(Connection):
     def scheduler(self) -> Opening[Scheduler]:
         """Deliver messages later. On RabbitMQ, it also forwards the due messages of all other services.
 
-        There, opening it declares the delay queues. It raises `DriftError` if one exists with other arguments.
+        A running `App` has one already. On RabbitMQ, opening it declares the delay queues, and raises `DriftError` if
+        one exists with other arguments.
         """
         return Scheduler(self).opening()
 

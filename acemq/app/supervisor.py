@@ -15,6 +15,7 @@ from acemq._util.aio import Deadline, Pauses, TaskSet, is_cancelled, wait_until_
 from acemq._util.urls import without_secrets
 from acemq.app.no_broker import NoBroker
 from acemq.app.parts import Started
+from acemq.app.scheduler import AppScheduler
 from acemq.core.connection import opening, runtime_of
 from acemq.core.connection.workers import AttachedWorker, drain_workers
 from acemq.core.consuming.any_consumer import AnyConsumer
@@ -192,6 +193,7 @@ class Run:
 
     async def _start(self) -> None:
         rules = self._runtime.scope_rules
+        scheduler = AppScheduler(self._connection)
         await opening(self._connection)
         self.is_open = True
         rules.consumes = self._consume
@@ -205,6 +207,8 @@ class Run:
         steps = (self._start_parts, self._start_workers)
         for step in reversed(steps) if self._runtime.is_postponing else steps:
             await step()
+        if self._consume:
+            scheduler.start()
         self._started.set_result(None)
         private = [each.source for each in self._program.handlers if each.is_private]
         asked = dict.fromkeys(rules.end_start())  # an ordered queue stands for its partitions

@@ -13,6 +13,7 @@ from acemq.cli.command import NO_AUDIT, SHARED_OPTIONS
 from acemq.cli.finder import SourceFinder
 from acemq.cli.options import PREFIX
 from acemq.cli.programs import name_beside
+from acemq.core.topology import SCHEDULE_QUEUE
 from acemq.core.topology.names import lane_queues_of, ordered_queue_of
 from acemq.errors import ConfigurationError
 from acemq.jobs.stores.registry import backend_of
@@ -140,6 +141,8 @@ class StepWriter:
     def _starting_service(self, queue: str) -> str:
         finder = self._finder
         if finder.app and finder.program and finder.url in (None, finder.default_url):
+            if queue == SCHEDULE_QUEUE:
+                return f"acemq run {shlex.quote(finder.app)}"
             for each in finder.program.handlers:
                 is_partition = each.partitions and ordered_queue_of(queue) == each.source
                 if is_partition or queue in lane_queues_of(each.source):

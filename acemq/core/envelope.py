@@ -94,8 +94,13 @@ class Envelope(msgspec.Struct, frozen=True, kw_only=True):
         return replace(self, **fields)
 
     def age(self, now: datetime) -> timedelta | None:
-        """Time since the message was first seen, never negative. `None` if that is not known."""
-        return max(now - self.first_seen, timedelta()) if self.age_known else None
+        """Time since the message was first due, or last replayed. Never negative. `None` if that is not known."""
+        if not self.age_known:
+            return None
+        since = self.first_seen
+        if h.REPLAYED_AT in self.headers:
+            since = max(since, replayed_at(self.headers) or since)
+        return max(now - since, timedelta())
 
     def to_headers(self) -> dict[str, HeaderValue]:
         """Return all headers of the message, including those of the application."""
@@ -130,6 +135,8 @@ class Envelope(msgspec.Struct, frozen=True, kw_only=True):
         integer = h.integer
         identity = message_id_in(headers, message_id) or new_id()
         seen = integer(get(h.FIRST_SEEN))
+        if seen and h.DUE_AT in headers and attempt_in(headers) == 1:
+            seen = max(seen, h.count(headers, h.DUE_AT))  # It was delayed for longer than its broker can.
         known = seen is not None and 0 < seen < MAX_EPOCH_MS
         return cls(
             id=identity,
@@ -185,6 +192,15 @@ def attempt_in(headers: Headers) -> int:
     """The attempt of a message that arrived, from 1."""
     found = h.integer(headers.get(h.ATTEMPT))
     return found if found is not None and found > 1 else 1
+
+
+def replayed_at(headers: Headers) -> datetime | None:
+    """Return the time of the last replay, if the headers have a valid one."""
+    try:
+        at = datetime.fromisoformat(h.text(headers.get(h.REPLAYED_AT)) or "")
+        return at.replace(tzinfo=at.tzinfo or UTC).astimezone(UTC)
+    except (ValueError, OverflowError):
+        return None
 
 
 def _text(value: object) -> str | None:

@@ -14,6 +14,8 @@ from msgspec.structs import replace
 
 from acemq._util.inspection import implements
 from acemq.core.connection import runtime_of
+from acemq.core.connection.delay_health import count_unserved
+from acemq.core.topology import SCHEDULE_QUEUE
 from acemq.core.topology.names import DEAD_LETTER_SUFFIXES, dead_letter_queue_of, parked_queue_of
 from acemq.core.transport import KnowsBindings, QueueUnavailable, TimedOut, TransportError
 from acemq.errors import AcemqError, AuthenticationError, ClosedError, ConnectionFailedError
@@ -24,6 +26,7 @@ from acemq.ops.depths import DepthReader
 from acemq.ops.queue_activity import consumers_by_queue
 from acemq.ops.queues import MAX_QUEUES, consumed_queues
 from acemq.ops.sources import Reading, Sources, SourceStatus, extra_seconds_of, read_each, reason_of
+from acemq.patterns.scheduler import has_control_queue
 
 RECOUNT_SECONDS = 0.3
 """Shortest time between the two counts of a queue."""
@@ -60,6 +63,8 @@ class BrokerSurvey(msgspec.Struct, frozen=True):
     unread: tuple[str, ...] = ()
     """Queues that were not counted: the time was over, the broker refused, or they were too many."""
     transport: str = ""
+    overdue: int = 0
+    """Delayed messages that wait for a scheduler, while none runs."""
 
 
 async def read_broker(sources: Sources, within: timedelta, *, waits_in_full: bool) -> Reading[BrokerSurvey] | None:
@@ -153,12 +158,15 @@ class _Survey:
         self._missing: set[str] = set()
         self._unread: set[str] = set()
         self._tasks: list[asyncio.Task[None]] = []
+        self._overdue = 0
         self.has_answer = False
 
     async def read(self, wait: timedelta, on_asked: Callable[[], None]) -> None:
         try:
             self._start(self._ask_processes(wait, on_asked))
             self._add(self._named)
+            if has_control_queue(runtime_of(self._mq).transport):
+                self._start(self._count_overdue())
             await self._finish()
             consumed = consumers_by_queue(self._processes)
             for each in self._queues.values():
@@ -180,7 +188,7 @@ class _Survey:
         unread = tuple(name for name in self._names if name in self._unread)
         now = runtime_of(self._mq).clock.now()
         transport = self._mq.capabilities.transport
-        return BrokerSurvey(now, self._processes, queues, tuple(notes), unread, transport)
+        return BrokerSurvey(now, self._processes, queues, tuple(notes), unread, transport, self._overdue)
 
     def _start(self, work: Coroutine[Any, Any, None]) -> None:
         self._tasks.append(asyncio.create_task(work))
@@ -261,6 +269,10 @@ class _Survey:
                 return
             self._missing.add(name)
         self._unread.remove(name)
+
+    async def _count_overdue(self) -> None:
+        with suppress(AcemqError):  # The user may lack the right. The other counts report a broker that is away.
+            self._overdue = count_unserved(await self._depths.of_optional(SCHEDULE_QUEUE))
 
     async def _count_again(self, first: BrokerQueue) -> None:
         """Tells a queue that nothing serves from one whose consumers do not answer.

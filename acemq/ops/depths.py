@@ -43,6 +43,13 @@ class DepthReader:
         async with self._turn:
             return await self._runtime.ask(count())
 
+    async def of_optional(self, queue: str) -> Depth | None:
+        """Count a queue that many brokers lack. If it is missing, the broker is asked again only after a minute."""
+        found = None if (queue, 0) in self._missing else await self.of(queue)
+        if found is None:
+            self._missing.setdefault((queue, 0), time.monotonic())
+        return found
+
     async def beside(self, queue: str, depth: Depth) -> tuple[int | None, int | None]:
         """Count the messages of the queue's `.dlq` and `.parked`.
 

@@ -14,26 +14,31 @@ from msgspec.structs import replace
 
 from acemq._util.aio import Closable, Opening
 from acemq._util.checks import check_option_names
-from acemq._util.dicts import drop_oldest
+from acemq.core import headers as h
 from acemq.core.ack import Ack
 from acemq.core.clock import Duration, check_duration, optional_duration
 from acemq.core.codec import AnyCodec
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.consuming import INTERNAL_RETRY_DELAY, Consumer, DrainResult
+from acemq.core.copies import copy_to
 from acemq.core.envelope import Envelope, to_millis
 from acemq.core.headers import HeaderValue
 from acemq.core.message import Message
 from acemq.core.publishing import DelayedTarget, DelayMethod, PublishOptions, delay_queues, delays
 from acemq.core.telemetry import MOVE_FAILED, SCHEDULE_FOREIGN, Diagnostic
 from acemq.core.topology import QUORUM_SCHEDULE_QUEUE, SCHEDULE_QUEUE, Topology, parked_queue_of
-from acemq.core.transport import FOREVER, MessageRefused, Outgoing, Published, PublishResult
+from acemq.core.transport import FOREVER, AccessDenied, MessageRefused, Outgoing, Published, PublishResult, Transport
 from acemq.errors import AcemqError, AuthenticationError, CapabilityError, ClosedError, ConfigurationError, RouteError
 
 CONTROL_QUEUE_PREFETCH = 50
 """Prefetch and concurrency for the control queue (fixtures/wire/CONTRACT.md section 6)."""
 
-MAX_FAILING_DESTINATIONS = 10_000
-"""Destinations that are remembered as failing, so that each is reported once."""
+MAX_PASSES = 30
+"""How often in a row a message is left to other schedulers before it waits. The broker gives it to each in turn."""
+
+SLOW_RETRY_AFTER = timedelta(seconds=20)
+SLOW_RETRY_DELAY = timedelta(seconds=10)
+"""Wait for a destination that has failed for so long. It takes one delay queue, and the usual wait takes five."""
 
 
 class ScheduleOptions(TypedDict, total=False):
@@ -46,7 +51,7 @@ class ScheduleOptions(TypedDict, total=False):
     timeout: Duration
     """Time limit of the call. Default: `publish_timeout` of the connection."""
     headers: Mapping[str, HeaderValue]
-    """Headers of your application. This and the options below do not work on RabbitMQ."""
+    """Headers of your application. With `interop=True`, this and the options below do not work on RabbitMQ."""
     envelope: Envelope
     """A complete envelope in place of the headers and the id."""
     message_id: str
@@ -80,6 +85,12 @@ class SchedulerCounters(msgspec.Struct):
     """Failed attempts to forward a message, which then waits for its next attempt."""
 
 
+def has_control_queue(transport: Transport) -> bool:
+    """Whether some delayed messages pass the control queue on this transport, and so need a scheduler."""
+    can = transport.capabilities
+    return can.dead_letter_routes if can.publish_delay is None else can.publish_delay != FOREVER
+
+
 class Scheduler(Closable):
     """Delivers messages later. Made by `AceMQ.scheduler()`. Messages still wait after it is closed, and the next
     scheduler delivers them.
@@ -96,18 +107,15 @@ class Scheduler(Closable):
         self.counters = SchedulerCounters()
         self._runtime = runtime_of(connection)
         self._uses_delay_queues = can.publish_delay is None
-        self._has_control_queue = can.publish_delay != FOREVER
-        """Whether messages pass the control queue, which the scheduler then consumes."""
         self._consumers: list[Consumer] = []
         self._uses_quorum_queues = False
-        self._failing: dict[tuple[str, str], None] = {}
         self._is_closed = False
 
     def opening(self) -> Opening[Scheduler]:
         return Opening("scheduler", self._open, lambda opened: opened.close())
 
     async def _open(self) -> Scheduler:
-        if self._has_control_queue:
+        if has_control_queue(self._runtime.transport):
             await self._runtime.until_declared()
             topology = self._runtime.topology
             self._uses_quorum_queues = await topology.ensure_delay_queues()
@@ -213,13 +221,24 @@ class Scheduler(Closable):
             result = await self._runtime.producer.publish_copy(copy)
         if isinstance(result.error, MessageRefused) and await self._can_park(parked_queue_of(message.delivery.queue)):
             return Ack.park(f"{_title_of(copy)} never takes this scheduled message: {result.error}")
+        if isinstance(result.error, AccessDenied | RouteError) and await self._pass_on(message):
+            return None
         if result.outcome is not Published.ROUTED:
             self._report_failed_move(message, copy, result)
             return await self._try_later(waiting, message, copy, result)
         # The copy is confirmed; returning acknowledges the original. A crash in between delivers twice, never loses.
-        self._failing.pop((copy.exchange, copy.routing_key), None)
+        self._runtime.delays.note_success(copy)
         self._count_step("hopped" if delays.is_delayed_copy(copy) else "delivered")
         return None
+
+    async def _pass_on(self, message: Message[bytes]) -> bool:
+        """Leave a message to the schedulers of services with other rights, through the queue that all of them read."""
+        passes = h.count(message.wire_headers, h.PASSED_ON)
+        if not self._uses_delay_queues or passes >= MAX_PASSES:
+            return False
+        headers = {**h.without_broker_headers(message.wire_headers), h.PASSED_ON: passes + 1}
+        copy = copy_to(SCHEDULE_QUEUE, message.delivery, headers, message.id)
+        return (await self._runtime.producer.publish_copy(copy)).outcome is Published.ROUTED
 
     async def _can_park(self, parked: str) -> bool:
         """Declare the parked queue at its first use.
@@ -237,21 +256,30 @@ class Scheduler(Closable):
         now_ms = to_millis(self._runtime.clock.now())
         if not self._uses_delay_queues:
             return delays.next_hop(waiting, message.delivery, now_ms=now_ms, longest=self._max_hop)
-        copy = delay_queues.next_copy(waiting, message.body, now_ms=now_ms, origin=self._runtime.origin)
+        if self._keeps_envelope(message):
+            copy = delay_queues.same_message(waiting, message.delivery, now_ms=now_ms)
+        else:
+            copy = delay_queues.next_copy(waiting, message.body, now_ms=now_ms, origin=self._runtime.origin)
         return replace(delay_queues.to_quorum_queue(copy) if self._uses_quorum_queues else copy, is_copy=True)
+
+    def _keeps_envelope(self, message: Message[bytes]) -> bool:
+        interop = self._runtime.interop
+        return not self._uses_delay_queues or delay_queues.keeps_envelope(message.wire_headers, interop=interop)
 
     async def _try_later(
         self, waiting: DelayedTarget, message: Message[bytes], failed: Outgoing, result: PublishResult
     ) -> Ack | None:
         """Let a message wait in the broker if possible. In the consumer, it would hold up those of all services."""
-        if not self._uses_delay_queues:
-            return Ack.in_progress(INTERNAL_RETRY_DELAY)  # it keeps its envelope, so its attempt must not grow
-        if not delays.is_delayed_copy(failed):
-            due_ms = to_millis(self._runtime.clock.now() + INTERNAL_RETRY_DELAY) + delay_queues.MAX_EARLY_MS
+        if self._uses_delay_queues and not delays.is_delayed_copy(failed):
+            is_lasting = self._runtime.delays.failing_for(failed) >= SLOW_RETRY_AFTER
+            wait = SLOW_RETRY_DELAY if is_lasting and not self._runtime.interop else INTERNAL_RETRY_DELAY
+            due_ms = to_millis(self._runtime.clock.now() + wait) + delay_queues.MAX_EARLY_MS
             again = self._next_copy(replace(waiting, due_ms=due_ms), message)
             if (await self._runtime.producer.publish_copy(again)).outcome is Published.ROUTED:
                 self._count_step("hopped")
                 return None
+        if self._keeps_envelope(message):
+            return Ack.in_progress(INTERNAL_RETRY_DELAY)  # A retry would use an attempt of the message's handler.
         return Ack.retry(str(result.error), delay=INTERNAL_RETRY_DELAY)
 
     def _count_step(self, outcome: str) -> None:
@@ -270,18 +298,14 @@ class Scheduler(Closable):
     def _report_failed_move(self, message: Message[bytes], copy: Outgoing, result: PublishResult) -> None:
         self.counters.kept += 1
         self._runtime.telemetry.scheduled("kept")
-        place = copy.exchange, copy.routing_key
-        if place in self._failing:
+        problem = f"a scheduled message did not get to {_title_of(copy)} ({result.outcome}: {result.error})"
+        if not self._runtime.delays.note_failure(copy, problem):
             return  # A destination is reported once, until a message reaches it again.
-        self._failing[place] = None
-        drop_oldest(self._failing, keep=MAX_FAILING_DESTINATIONS)
-        target = _title_of(copy)
         self._runtime.report(
             Diagnostic(
                 MOVE_FAILED,
                 "error",
-                f"a scheduled message did not get to {target} ({result.outcome}: {result.error}); it is kept, and "
-                f"tried again every {INTERNAL_RETRY_DELAY.seconds} s",
+                f"{problem}; it is kept, and tried again every {INTERNAL_RETRY_DELAY.seconds} s at first",
                 SCHEDULE_QUEUE,
                 copy.exchange or copy.routing_key,
                 message.id,

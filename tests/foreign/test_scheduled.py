@@ -119,14 +119,15 @@ async def test_another_client_reads_what_waits_and_where_it_is_to_go(host, forei
     assert (far.exchange, far.routing_key) == ("acemq.schedule", f"acemq.schedule.1h{kind}")
     due = far.headers.pop("x-schedule-due-at") - extra_ms
     assert 0 <= due - before - 4 * 3_600_000 <= passed + 1
-    assert 0 <= far.headers.pop("x-acemq-first-seen") - before <= passed + 1
+    age_begins = before if interop else before + 4 * 3_600_000
+    assert 0 <= far.headers.pop("x-acemq-first-seen") - age_begins <= passed + 1
     far.headers.pop("x-delivery-count", None)  # added by a quorum queue
     assert far.headers == {
         "x-schedule-exchange": "billing",
         "x-schedule-routing-key": "invoice.due",
         "x-schedule-content-type": "application/json",
         "x-acemq-id": far.id,
-        "x-acemq-type": "ScheduledMessage",
+        "x-acemq-type": "ScheduledMessage" if interop else "invoice.due",
         "x-acemq-version": 1,
         "x-acemq-correlation": far.id,
         "x-acemq-attempt": 1,

@@ -420,18 +420,24 @@ async def test_an_envelope_keeps_its_id_and_gets_the_type_of_the_routes(mq: AceM
 
 
 @pytest.mark.on_each_server
-async def test_only_a_command_with_its_own_queue_is_delayed_where_delays_lose_the_type(
-    mq: AceMQ, routes: Routes, recorder: Recorder
-) -> None:
-    second = timedelta(seconds=1)
-    shared = mq.bus(routes.command(CancelCourier, queue=routes.commands[0].queue))
-    if mq.capabilities.publish_delay is None:
-        for late in (shared.send(BookCourier("1"), delay=second), shared.publish(OrderPlaced("1"), delay=second)):
-            with pytest.raises(CapabilityError, match="Only a command with a queue of its own can be delayed here"):
-                await late
-    async with mq.scheduler(), mq.bus(routes).handle(BookCourier, recorder["book"]).start():
-        await mq.bus(routes).send(BookCourier("2"), delay=second)
-        await recorder.has(("book", BookCourier("2")))
+async def test_a_delay_keeps_the_type_of_commands_and_events(mq: AceMQ, routes: Routes, recorder: Recorder) -> None:
+    bus = mq.bus(routes, group="a").handle(BookCourier, recorder["book"]).handle(OrderPlaced, recorder["plan"])
+    async with mq.scheduler(), bus.start():
+        await bus.send(BookCourier("1"), delay=1)
+        await bus.publish(OrderPlaced("2"), delay=1)
+        await recorder.has(("book", BookCourier("1")), ("plan", OrderPlaced("2")))
+
+
+async def test_with_interop_only_a_command_with_its_own_queue_is_delayed(url, routes, recorder):
+    async with acemq.connect(url, interop=True) as mq:
+        shared = mq.bus(routes.command(CancelCourier, queue=routes.commands[0].queue))
+        if mq.capabilities.publish_delay is None:
+            for late in (shared.send(BookCourier("1"), delay=1), shared.publish(OrderPlaced("1"), delay=1)):
+                with pytest.raises(CapabilityError, match="only a command with a queue of its own can be delayed"):
+                    await late
+        async with mq.scheduler(), mq.bus(routes).handle(BookCourier, recorder["book"]).start():
+            await mq.bus(routes).send(BookCourier("2"), delay=1)
+            await recorder.has(("book", BookCourier("2")))
 
 
 @pytest.mark.on_each_server

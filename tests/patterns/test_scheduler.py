@@ -22,7 +22,6 @@ from acemq import (
     Diagnostic,
     Draft,
     DriftError,
-    Envelope,
     Message,
     MovableClock,
     PublishError,
@@ -111,19 +110,8 @@ async def test_a_moment_without_a_zone_or_too_far_ahead_is_refused(mq: AceMQ, qu
     assert (await mq.depth(queue)).ready == 0
 
 
-async def test_headers_arrive_where_the_delay_is_native_and_are_refused_on_rabbitmq(mq: AceMQ, queue: str) -> None:
+async def test_id_and_headers_arrive(mq: AceMQ, queue: str) -> None:
     async with mq.scheduler() as later:
-        if is_rabbitmq(mq):
-            given: list[dict[str, Any]] = [
-                {"headers": {"a": "1"}},
-                {"message_id": "m-1"},
-                {"envelope": Envelope.of("t")},
-            ]
-            for options in given:
-                with pytest.raises(CapabilityError, match=f"{next(iter(options))}=.*rabbitmq"):
-                    await later.after(SECOND, "", queue, 1, **options)
-            assert (await mq.depth("acemq.schedule.1s")).ready == 0
-            return
         await later.after(timedelta(milliseconds=20), "", queue, 1, headers={"a": "1"}, message_id="m-1")
         pulled = await mq.pull(queue, int, wait=timedelta(seconds=2))
         assert pulled is not None
@@ -153,9 +141,7 @@ async def test_bad_input_is_refused_at_the_call(mq: AceMQ, call: Any, error: typ
 
 
 @pytest.mark.full
-async def test_a_delayed_publish_takes_the_ladder_on_rabbitmq_and_comes_as_a_scheduled_message(
-    mq: AceMQ, queue: str
-) -> None:
+async def test_a_delayed_publish_keeps_its_type(mq: AceMQ, queue: str) -> None:
     arrivals = Arrivals()
     async with mq.scheduler(), mq.consume(queue, str, arrivals):
         began = time.monotonic()
@@ -165,21 +151,21 @@ async def test_a_delayed_publish_takes_the_ladder_on_rabbitmq_and_comes_as_a_sch
         await until(lambda: len(arrivals) == 4)
         assert time.monotonic() - began > 0.9
     types = {message.type for message in arrivals.messages}
-    assert types == ({"ScheduledMessage"} if is_rabbitmq(mq) else {queue})
+    assert types == {queue}
     assert {message.content_type for message in arrivals.messages} == {"application/json"}
 
 
 @pytest.mark.parametrize(
     "option", ["headers", "type", "version", "correlation_id", "causation_id", "claim", "expires_in", "reply_to"]
 )
-async def test_what_the_ladder_would_lose_is_refused_by_name(mq: AceMQ, queue: str, option: str) -> None:
-    if not is_rabbitmq(mq):
-        pytest.skip("the delay is native")
+async def test_what_interop_would_lose_is_refused_by_name(broker, name, clock, option):
     value = {"headers": {"a": 1}, "version": 2, "expires_in": MINUTE}.get(option, "x")
-    with pytest.raises(CapabilityError, match=f"{option}= together with delay=") as refused:
-        await mq.send(queue, 1, delay=SECOND, **{option: value})
-    assert refused.value.transport == "rabbitmq"
-    assert not await mq.exists(SCHEDULE_QUEUE), "refused before any I/O"
+    async with acemq.connect(f"memory://{name}", clock=clock, interop=True, interceptors=[Stamps()]) as mq:
+        with pytest.raises(CapabilityError, match=f"{option}= together with delay=.*outbox"):
+            await mq.send("due", 1, delay=SECOND, **{option: value})
+        assert not await mq.exists(SCHEDULE_QUEUE), "refused before any I/O"
+        with pytest.raises(CapabilityError, match=r"headers=.*an interceptor may have set it"):
+            await mq.send("due", "stamp me", delay=SECOND)
 
 
 class Stamps(PublishInterceptor):
@@ -189,7 +175,7 @@ class Stamps(PublishInterceptor):
             draft.envelope = draft.envelope.replace(headers={"tenant": "a"})
 
 
-async def test_hooks_see_a_delayed_publish_and_a_header_of_theirs_is_not_lost_in_silence(mq: AceMQ, queue: str) -> None:
+async def test_hooks_see_a_delayed_publish_and_a_header_of_theirs_arrives(mq: AceMQ, queue: str) -> None:
     mq.intercept(Stamps())
     async with mq.scheduler() as later:
         await later.after(timedelta(milliseconds=10), "", queue, "plain")
@@ -197,9 +183,8 @@ async def test_hooks_see_a_delayed_publish_and_a_header_of_theirs_is_not_lost_in
         assert pulled is not None
         assert pulled.payload == "plain!"
         await pulled.accept()
-        if is_rabbitmq(mq):
-            with pytest.raises(CapabilityError, match="headers="):
-                await later.after(SECOND, "", queue, "stamp me")
+        await later.after(SECOND, "", queue, "stamp me")
+        assert (await mq.pull(queue, str, wait=LIMIT_SECONDS)).headers["tenant"] == "a"
 
 
 async def test_a_start_and_a_close_leave_no_dead_letter_queues_and_delete_nothing(mq: AceMQ, queue: str) -> None:

@@ -68,6 +68,8 @@ def draw(seed, broker=None):
         if random.random() < share:
             scenario = vary(scenario, random)
     scenario = replace(scenario, flows=tuple(_with_consume_options(flow, random) for flow in scenario.flows))
+    if random.random() < 0.5:
+        scenario = _with_delays_into_once(scenario, random)
     events = (*scenario.events, *_gaps(scenario))
     return replace(scenario, events=tuple(sorted(events, key=lambda event: event.at)))
 
@@ -110,6 +112,19 @@ def _with_fault_of_a_copy(scenario, random):
     send, times = random.choice(sends), random.choice((1, 1, 2))
     event = Event(random.choice(_PUBLISH_FAULTS), send.at, times=times, seconds=random.choice((1, 25)))
     return _with_events(scenario, replace(event, hits_only_copies=True, passes=random.choice((0, 0, 1))))
+
+
+def _with_delays_into_once(scenario, random):
+    """Delay the messages of a `once` handler, and let a scheduler repeat copies whose confirms were lost."""
+    flow = scenario.flows[0]
+    if not (scenario.is_rabbitmq and isinstance(flow, Queue) and is_once(flow)) or flow.has_outbox:
+        return scenario
+    sends = [
+        replace(send, delay=random.choice((3, 15)), expires_in=None) if send.flow == flow.name else send
+        for send in scenario.sends
+    ]
+    event = Event("lost_confirm", sends[0].at, times=random.choice((1, 3)), hits_only_copies=True)
+    return _with_events(replace(scenario, sends=tuple(sends)), replace(event, passes=random.randrange(4)))
 
 
 def _with_hindered_relay(scenario, random):

@@ -74,6 +74,7 @@ class Run:
     envelope: dict = field(default_factory=dict)
     """What the handler has seen of the options of the send."""
     first_seen: float = 0
+    replayed_at: float = 0
     delivery: int = 0
     """Index in `History.deliveries`."""
     batch: int | None = None

@@ -139,7 +139,8 @@ def _shown(at: Bench, message: Outgoing) -> Values:
 
 @SCHEDULER.op("schedule")
 async def schedule(given: Values) -> Values:
-    async with bench() as at:
+    """The cases have the envelope of the other libraries, which `interop` writes. It also adds to the due time."""
+    async with bench(interop=True) as at:
         await _somewhere_to_go(at, given["exchange"], given["routing_key"])
         now = from_millis(given["now_ms"])
         with patch.object(type(at.clock), "now", lambda clock: now):
@@ -147,7 +148,7 @@ async def schedule(given: Values) -> Values:
                 at.broker.stall("publish")
                 calling = asyncio.ensure_future(
                     later.at(
-                        from_millis(given["due_ms"]),
+                        from_millis(given["due_ms"] - 999),
                         given["exchange"],
                         given["routing_key"],
                         bytes.fromhex(given["body_hex"]),

@@ -17,6 +17,7 @@ from acemq.core.ack import Ack
 from acemq.core.clock import SYSTEM, Clock, sleep
 from acemq.core.codec import Codecs, Payload, Reader
 from acemq.core.connection.blocked_loop import BlockedLoop
+from acemq.core.connection.delay_health import DelayHealth
 from acemq.core.connection.health import Checks
 from acemq.core.connection.options import ConnectOptions, Control, check_connect
 from acemq.core.connection.postponed import NO_CONNECTION_SECONDS, Postponed
@@ -107,7 +108,7 @@ class Runtime:
             telemetry=self.telemetry,
             origin=self.origin,
             timeout=timeouts.publish,
-            ensure_delay_queues=lambda: self.topology.ensure_delay_queues(),
+            ensure_delay_queues=self._ensure_delay_queues,
             max_outstanding=options.get("max_outstanding", 1_000),
             correlate=options.get("correlate", True),
             interop=self.interop,
@@ -150,6 +151,9 @@ class Runtime:
         self.checks = Checks(
             self.transport, self.statistics.depths, self.clock, self.consumers, progress, self.blocked_loop
         )
+        self.delays = DelayHealth(self.checks, self.statistics.depths, self.clock)
+        self.on_delayed_publish: Callable[[], None] | None = None
+        """Called when the connection first publishes a message that needs a scheduler."""
 
         self._connect_timeout = timeouts.connect
         self._opens_at_once = None if options.get("wait", True) else _opens_at_once(self.transport)
@@ -219,6 +223,13 @@ class Runtime:
         gate = self.producer.gate
         gate.hold_for_declaration(why_not_yet)
         self.run_background(self.postponed.do(create, failed, gate.declaration_tried), "declares")
+
+    async def _ensure_delay_queues(self) -> bool:
+        has_quorum_queues = await self.topology.ensure_delay_queues()
+        self.delays.begin()
+        if self.on_delayed_publish is not None:
+            self.on_delayed_publish()
+        return has_quorum_queues
 
     def _transport_changed(self, state: TransportState) -> None:
         self.producer.gate.note_state(state)

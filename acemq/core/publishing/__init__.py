@@ -7,7 +7,7 @@ from acemq.core.publishing import delay_queues, delays
 from acemq.core.publishing.checks import check_envelope, check_payloads
 from acemq.core.publishing.copies import is_too_large, publish_smaller_copy
 from acemq.core.publishing.delay_queues import SCHEDULED_TYPE, DelayedTarget
-from acemq.core.publishing.delays import DelayMethod, check_max_delay
+from acemq.core.publishing.delays import DelayMethod, aged_from_due_time, check_max_delay
 from acemq.core.publishing.destination import Destination, MessageAddress
 from acemq.core.publishing.draft import Draft, build_draft, declared_for, name_class
 from acemq.core.publishing.encoding import Encoder
@@ -30,6 +30,7 @@ __all__ = [
     "MessageAddress",
     "PublishOptions",
     "Receipt",
+    "aged_from_due_time",
     "build_draft",
     "check_envelope",
     "check_max_delay",

@@ -4,6 +4,9 @@ See fixtures/wire/CONTRACT.md section 6.
 
 They replace delayed publishes on brokers that can only dead-letter expired messages. A scheduler consumes the control
 queue and republishes the messages: `acemq.patterns.scheduler`, or one in another language.
+
+A message keeps its envelope on this way, so a consumer can recognise a duplicate. Other libraries, releases up to 0.4
+and senders with `interop=True` give each copy a new one.
 """
 
 from __future__ import annotations
@@ -14,18 +17,22 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq.core import headers as h
-from acemq.core.envelope import new_id, write
+from acemq.core.envelope import message_id_in, new_id, write
 from acemq.core.headers import Headers, HeaderValue
 from acemq.core.topology import QUORUM_SUFFIX, SCHEDULE_EXCHANGE, SCHEDULER_TOPOLOGY
-from acemq.core.transport import Outgoing
+from acemq.core.transport import Delivery, Outgoing
 
 SCHEDULED_TYPE = "ScheduledMessage"
-"""Envelope type of the copies in the delay queues, and of the delivered message."""
+"""Type of a delayed message that has not kept its envelope."""
 
 _MILLISECOND = timedelta(milliseconds=1)
 DELAYED_CONTENT_TYPE = "application/octet-stream"
 """Content type of messages in the delay queues."""
 _DEFAULT_CONTENT_TYPE = "application/json"
+
+_HEADERS_OF_THE_WAY = frozenset(
+    {h.SCHEDULE_EXCHANGE, h.SCHEDULE_ROUTING_KEY, h.SCHEDULE_DUE_AT, h.SCHEDULE_CONTENT_TYPE, h.PASSED_ON}
+)
 
 
 class DelayQueue(msgspec.Struct, frozen=True):
@@ -103,17 +110,54 @@ def to_quorum_queue(copy: Outgoing) -> Outgoing:
 
 
 def next_copy(target: DelayedTarget, body: bytes, *, now_ms: int, origin: str) -> Outgoing:
-    """Return the next copy, for a delay queue or for the destination. Each has an envelope of its own."""
+    """Return the next copy as the other libraries write it, with a new envelope."""
     identity = new_id()
     headers = write(id=identity, type=SCHEDULED_TYPE, correlation_id=identity, first_seen_ms=now_ms, origin=origin)
-    delay_queue = delay_queue_for(target.due_ms - now_ms)
-    if delay_queue is not None:
-        headers |= target.to_headers()
-    return Outgoing(
-        exchange=target.exchange if delay_queue is None else SCHEDULE_EXCHANGE,
-        routing_key=target.routing_key if delay_queue is None else delay_queue.queue,
+    message = Outgoing(
+        exchange=target.exchange,
+        routing_key=target.routing_key,
         body=body,
         headers=headers,
         message_id=identity,
-        content_type=target.content_type if delay_queue is None else DELAYED_CONTENT_TYPE,
+        content_type=target.content_type,
+    )
+    return on_its_way(target, message, now_ms)
+
+
+def keeps_envelope(headers: Headers, *, interop: bool) -> bool:
+    """Whether a scheduler passes on these headers. Its `interop` must not take the envelope of another service."""
+    return h.TYPE in headers and not (interop and headers[h.TYPE] == SCHEDULED_TYPE)
+
+
+def same_message(target: DelayedTarget, delivery: Delivery, *, now_ms: int) -> Outgoing:
+    """Return the next copy with the envelope of the delivery."""
+    received = h.without_broker_headers(delivery.headers)
+    headers = {name: value for name, value in received.items() if name not in _HEADERS_OF_THE_WAY}
+    if headers[h.TYPE] == SCHEDULED_TYPE:
+        # Its writer expects the last scheduler to begin the age and the attempts.
+        headers |= {h.FIRST_SEEN: now_ms, h.ATTEMPT: 1}
+    message = Outgoing(
+        exchange=target.exchange,
+        routing_key=target.routing_key,
+        body=delivery.body,
+        headers=headers,
+        message_id=message_id_in(headers, delivery.message_id) or new_id(),
+        content_type=target.content_type,
+        reply_to=delivery.reply_to,
+        amqp=delivery.amqp,
+    )
+    return on_its_way(target, message, now_ms)
+
+
+def on_its_way(target: DelayedTarget, message: Outgoing, now_ms: int) -> Outgoing:
+    """Address a message to its next delay queue. If it is due, it stays as it is."""
+    delay_queue = delay_queue_for(target.due_ms - now_ms)
+    if delay_queue is None:
+        return message
+    return replace(
+        message,
+        exchange=SCHEDULE_EXCHANGE,
+        routing_key=delay_queue.queue,
+        headers={**message.headers, **target.to_headers()},
+        content_type=DELAYED_CONTENT_TYPE,
     )

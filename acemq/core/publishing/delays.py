@@ -1,8 +1,8 @@
 """Delays, also those that are longer than the broker's longest.
 
 Where a broker can requeue with a delay, consumers requeue an early message until it is due, before any handler gets it.
-Otherwise it passes the scheduler's control queue several times, with its own envelope. On brokers that dead-letter
-expired messages it passes delay queues, whose copies have envelopes of their own.
+Otherwise it passes the scheduler's control queue several times. On brokers that dead-letter expired messages it passes
+delay queues.
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ from acemq.core import headers as h
 from acemq.core.envelope import message_id_in
 from acemq.core.headers import Headers, HeaderValue
 from acemq.core.publishing.delay_queues import DELAYED_CONTENT_TYPE, DelayedTarget
+from acemq.core.publishing.options import ENVELOPE_FIELDS
 from acemq.core.topology import SCHEDULE_EXCHANGE, SCHEDULE_QUEUE
 from acemq.core.transport import FOREVER, Capabilities, Delivery, Outgoing
 from acemq.errors import CapabilityError, ConfigurationError
@@ -35,19 +36,14 @@ class DelayMethod(StrEnum):
     HOPS = "hops"
     """The message passes the control queue, as often as necessary."""
 
+    @property
+    def passes_scheduler(self) -> bool:
+        return self is DelayMethod.DELAY_QUEUES or self is DelayMethod.HOPS
 
-LOST_OPTIONS: Mapping[DelayMethod, frozenset[str]] = {
-    DelayMethod.NATIVE: frozenset(),
-    DelayMethod.REQUEUE: frozenset(),
-    DelayMethod.DELAY_QUEUES: frozenset(
-        {
-            *("headers", "message_id", "type", "version", "correlation_id", "causation_id", "claim", "envelope"),
-            *("priority", "expires_in", "reply_to", "ordering_key", "mandatory", "persistent"),
-        }
-    ),
-    DelayMethod.HOPS: frozenset({"priority", "ordering_key", "mandatory", "persistent"}),
-}
+
+_LOST_IN_SCHEDULER = frozenset({"priority", "ordering_key", "mandatory", "persistent"})
 """Options of a publish that the delivered message would not have."""
+_LOST_WITH_ENVELOPE = frozenset({*ENVELOPE_FIELDS, "envelope", "expires_in", "reply_to"})
 
 _ALWAYS_TRUE_IN_COPIES = ("mandatory", "persistent")
 """Options that are lost only if false, as they are true for every copy."""
@@ -90,18 +86,30 @@ def refusal_of_wait(wait: timedelta, can: Capabilities, option: str) -> Capabili
     )
 
 
-def check_kept_options(way: DelayMethod, options: Mapping[str, object], transport: str) -> None:
-    """Refuse options that the message would lose on this way."""
+def check_kept_options(options: Mapping[str, object], transport: str, *, loses_envelope: bool) -> None:
+    """Refuse options that the message would lose on its way through a scheduler."""
+    if loses_envelope and (of_envelope := _LOST_WITH_ENVELOPE & options.keys()):
+        raise CapabilityError(
+            f"{transport} with interop=True",
+            "a delayed publish that keeps its envelope",
+            f"{min(of_envelope)}= together with delay=",
+            "A pipeline or an interceptor may have set it. Delay the message in an outbox, which keeps its envelope",
+        )
     lost = [
-        name for name in LOST_OPTIONS[way] & options.keys() if name not in _ALWAYS_TRUE_IN_COPIES or not options[name]
+        name for name in _LOST_IN_SCHEDULER & options.keys() if name not in _ALWAYS_TRUE_IN_COPIES or not options[name]
     ]
     if lost:
         raise CapabilityError(
             transport,
-            "a delayed publish that keeps its envelope and options",
+            "a delayed publish that keeps this option",
             f"{min(lost)}= together with delay=",
-            "Put what the consumer has to know into the payload",
+            "Delay the message in an outbox" if lost == ["mandatory"] else "Leave out one of both",
         )
+
+
+def aged_from_due_time(headers: Headers, delay: timedelta) -> dict[str, HeaderValue]:
+    """Return the headers with a later first time. `give_up_after` counts from it, and a delay is not a failure."""
+    return {**headers, h.FIRST_SEEN: h.count(headers, h.FIRST_SEEN) + delay // _MILLISECOND}
 
 
 # Requeued until due

@@ -113,7 +113,7 @@ class Draft:
             or self.persistent is not given.get("persistent", True)
             or self.mandatory is not given.get("mandatory", True)
             or self._codec is not given.get("codec", checked.codecs)
-            # Delay queues would lose the headers of the envelope.
+            # With `interop`, delay queues would lose the headers of the envelope.
             or (self._envelope is not None and checked.delay_method is DelayMethod.DELAY_QUEUES)
         )
 

@@ -7,6 +7,7 @@ from datetime import timedelta
 from typing import Any
 
 import msgspec
+from msgspec.structs import replace
 
 from acemq._util.inspection import implements
 from acemq.core import headers as h
@@ -132,12 +133,13 @@ class Encoder:
             raise refusal
         if method is not DelayMethod.NATIVE:
             delays.check_max_delay(delay)
-            delays.check_kept_options(method, options, can.transport)
+        if method.passes_scheduler:
+            delays.check_kept_options(options, can.transport, loses_envelope=self.loses_envelope(method))
         expires_in = optional_duration("expires_in", options.get("expires_in"))
         if (
             expires_in is not None
             and delay >= expires_in
-            and self._broker_keeps_expiry(method)
+            and (self._broker_keeps_expiry(method) or method is DelayMethod.DELAY_QUEUES)
             and not self._is_endless(expires_in)
         ):
             raise ConfigurationError(
@@ -182,13 +184,14 @@ class Encoder:
     ) -> Outgoing:
         options = checked.options
         delay = delay_of(options) or None
-        if delay and checked.delay_method is DelayMethod.DELAY_QUEUES:
-            return self._into_delay_queue(checked, delay, body, content_type)
         identity = str(headers[h.ID])
         headers, expires_in = self._with_expiry(checked, headers)
         if delay and checked.delay_method is DelayMethod.REQUEUE:
             longest = self.capabilities_of(checked.exchange, checked.final_key).publish_delay or _ZERO
             headers, delay = delays.first_delay(headers, delay, longest, self._now_ms())
+        # Consumers count early deliveries from the first time, so they take the age of such a message from `DUE_AT`.
+        if delay and h.DUE_AT not in headers:
+            headers = delays.aged_from_due_time(headers, delay)
         outgoing = Outgoing(
             exchange=checked.exchange,
             routing_key=checked.final_key,
@@ -206,6 +209,8 @@ class Encoder:
             amqp=_request_properties(identity) if "reply_to" in options and h.REPLY_TO in headers else None,
             is_first=is_first_publish(options, identity),
         )
+        if delay and checked.delay_method is DelayMethod.DELAY_QUEUES:
+            return self._into_delay_queue(outgoing, delay, content_type)
         if delay and checked.delay_method is DelayMethod.HOPS:
             return self._into_control_queue(outgoing, delay, content_type)
         return outgoing
@@ -221,18 +226,22 @@ class Encoder:
         if not self._broker_keeps_expiry(checked.delay_method):
             return {**headers, h.EXPIRES_AT: now_ms + expires_in // _MILLISECOND}, None
         # A consumer counts the expiry from the time in the envelope, unless this header names another one.
-        if "envelope" in checked.options or abs(now_ms - h.count(headers, h.FIRST_SEEN)) > _NEW_ENVELOPE_MS:
+        has_other_time = "envelope" in checked.options or checked.options.get("delay")
+        if has_other_time or abs(now_ms - h.count(headers, h.FIRST_SEEN)) > _NEW_ENVELOPE_MS:
             return {**headers, h.PUBLISHED_AT: now_ms}, expires_in
         return headers, expires_in
 
     def _is_endless(self, expires_in: timedelta) -> bool:
         return self._now_ms() + expires_in // _MILLISECOND >= MAX_EPOCH_MS
 
-    def _into_delay_queue(self, checked: CheckedPublish, delay: timedelta, body: bytes, content_type: str) -> Outgoing:
+    def _into_delay_queue(self, outgoing: Outgoing, delay: timedelta, content_type: str) -> Outgoing:
         now_ms = self._now_ms()
         due_ms = now_ms + delay // _MILLISECOND + self.extra_delay_ms
-        target = delay_queues.DelayedTarget(checked.exchange, checked.final_key, due_ms, content_type)
-        copy = delay_queues.next_copy(target, body, now_ms=now_ms, origin=self._origin)
+        target = delay_queues.DelayedTarget(outgoing.exchange, outgoing.routing_key, due_ms, content_type)
+        if self.interop:
+            copy = delay_queues.next_copy(target, outgoing.body, now_ms=now_ms, origin=self._origin)
+        else:
+            copy = delay_queues.on_its_way(target, replace(outgoing, delay=None), now_ms)
         return delay_queues.to_quorum_queue(copy) if self.has_quorum_delay_queues else copy
 
     def _into_control_queue(self, outgoing: Outgoing, delay: timedelta, content_type: str) -> Outgoing:
@@ -263,8 +272,12 @@ class Encoder:
             return delay_queues.delay_queue_for(delay_ms) is not None
         return checked.delay_method is DelayMethod.HOPS
 
+    def loses_envelope(self, method: DelayMethod | None) -> bool:
+        """Whether a message that is delayed in this way arrives with a new id and type, and without its headers."""
+        return self.interop and method is DelayMethod.DELAY_QUEUES
+
     def _broker_keeps_expiry(self, method: DelayMethod) -> bool:
-        return bool(self._transport.capabilities.expiry) and method is not DelayMethod.HOPS
+        return bool(self._transport.capabilities.expiry) and not method.passes_scheduler
 
     def _uses_delay_queues(self) -> bool:
         """Whether all delayed messages pass the delay queues on this transport."""

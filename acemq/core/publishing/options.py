@@ -45,7 +45,7 @@ class PublishOptions(TypedDict, total=False):
     expires_in: Duration
     """Time after which the message is no longer handled. Must be longer than `delay`."""
     delay: Duration
-    """Time before the delivery. On RabbitMQ, a scheduler must be open, and the delivered message has a new envelope."""
+    """Time before the delivery. On RabbitMQ, a running `App` or a scheduler delivers the message."""
     reply_to: str
     """Queue for the reply."""
     ordering_key: str

@@ -12,7 +12,6 @@ from acemq.core import headers as h
 from acemq.core.headers import Headers
 from acemq.core.message import CURRENT
 from acemq.core.publishing.delay_queues import SCHEDULED_TYPE
-from acemq.core.publishing.delays import DelayMethod
 from acemq.core.publishing.draft import Draft, declared_for, name_class
 from acemq.core.publishing.encoding import CheckedPublish, Encoder, is_first_publish
 from acemq.core.publishing.interceptors import PublishChain
@@ -119,5 +118,5 @@ class Preparer:
         encoded: tuple[bytes, str],
         declared: DeclaredClasses | None,
     ) -> None:
-        arriving_type = SCHEDULED_TYPE if checked.delay_method is DelayMethod.DELAY_QUEUES else headers[h.TYPE]
+        arriving_type = SCHEDULED_TYPE if self._encoder.loses_envelope(checked.delay_method) else headers[h.TYPE]
         self._encoder.read_back.check(payload, encoded, checked.codecs, declared, arriving_type)

@@ -185,7 +185,7 @@ def _wrong_type(payload: object, declared: DeclaredClasses, message_type: str) -
     if message_type in declared.names and declared.type_for(payload, message_type) == message_type:
         return None
     is_lost = message_type == SCHEDULED_TYPE
-    advice = "this broker's delays lose the type, so delay it in an outbox" if is_lost else "give it the right type="
+    advice = "a delay loses it with interop=True, so delay it in an outbox" if is_lost else "give it the right type="
     text = f"its type {message_type!r} does not select its class among {sorted(declared.names)}; {advice}"
     return Change("unreadable", text, type(payload))
 

@@ -6,6 +6,8 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from operator import attrgetter
 
+from acemq.core.connection.delay_health import unserved_text
+from acemq.core.topology import SCHEDULE_QUEUE
 from acemq.ops.attention.entries import Entry, Findings, NextStep
 from acemq.ops.attention.progress import Expected, listed, progress_findings
 from acemq.ops.broker_survey import BrokerQueue, BrokerSurvey
@@ -26,6 +28,9 @@ def broker_findings(survey: BrokerSurvey, sources: Sources) -> Findings:
         *_pauses(survey),
     ]
     notes = [*survey.notes, *progress.notes]
+    if survey.overdue:
+        start = NextStep("run", (SCHEDULE_QUEUE,))
+        entries.append(Entry("broker", "unserved", SCHEDULE_QUEUE, unserved_text(survey.overdue), start))
     if survey.unread:
         detail = f"{counted(len(survey.unread), 'queue')} could not be counted: {listed(survey.unread)}"
         entries.append(Entry("broker", "unknown", "", detail, NextStep("queues", survey.unread[:1])))

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from acemq.core.connection.delay_health import NO_SCHEDULER_TEXT
 from acemq.core.connection.health import HealthPart
+from acemq.core.topology import SCHEDULE_QUEUE
 from acemq.ops.attention.entries import Entry, NextStep
 from acemq.ops.wording import quoted
 from acemq.patterns.control.messages import ProcessStatus
@@ -27,6 +29,8 @@ def unhealthy_entries(answers: Sequence[ProcessStatus], others: Sequence[Entry])
 def _news_in(part: HealthPart, answer: ProcessStatus, others: Sequence[Entry]) -> str | None:
     halts = tuple(f"partition {halt.partition} of {halt.name!r} is halted" for halt in answer.halts)
     if part.detail.startswith((*halts, *(stop.headline for stop in answer.stopped_readers))):
+        return None
+    if part.detail.startswith(NO_SCHEDULER_TEXT) and any(each.subject == SCHEDULE_QUEUE for each in others):
         return None
     relays = (f"outbox {each.subject}" for each in others if each.source == "outbox")
     if part.status == "degraded" and part.name.partition(" (")[0] in relays:  # its records are retired or late

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from acemq.core import headers as h
 from acemq.core.connection import Connection
+from acemq.core.envelope import replayed_at
 from acemq.core.message import Message
 from acemq.core.routes import RoutingSlip, readable_slip
 from acemq.errors import AcemqError
@@ -20,7 +21,6 @@ from acemq.ops.filters import MessageFilter
 from acemq.ops.sources import Sources, reason_of
 from acemq.patterns.control.messages import plain
 from acemq.patterns.ordered.keys import hash_of, queue_of
-from acemq.patterns.replay.copies import replayed_at
 
 
 async def traces_in_broker(mq: Connection, survey: BrokerSurvey, sources: Sources, leads: Leads) -> list[Trace]:

@@ -12,7 +12,6 @@ from acemq.core.clock import check_duration
 from acemq.core.connection import Runtime
 from acemq.core.publishing import (
     DeclaredClasses,
-    DelayMethod,
     MessageAddress,
     PublishOptions,
     Receipt,
@@ -116,8 +115,9 @@ class Sender:
     def _options(self, target: Target, options: PublishOptions) -> PublishOptions:
         typed = _with_type(target, options)
         self._time_limit(options)
-        method = self._runtime.producer.encoder.delay_method(target.exchange, target.key, options.get("delay"))
-        if "envelope" in options or method is not DelayMethod.DELAY_QUEUES:
+        encoder = self._runtime.producer.encoder
+        method = encoder.delay_method(target.exchange, target.key, options.get("delay"))
+        if "envelope" in options or not encoder.loses_envelope(method):
             return typed
         if target.is_alone:
             return options  # its type is lost on the way, and its queue has no other class
@@ -125,7 +125,7 @@ class Sender:
             self._runtime.transport.capabilities.transport,
             "a delayed publish that keeps the type",
             f"delay= for {target.type!r}",
-            "Only a command with a queue of its own can be delayed here",
+            "With interop=True, only a command with a queue of its own can be delayed. Delay others in an outbox",
         )
 
     def _time_limit(self, options: PublishOptions) -> timedelta:

@@ -21,6 +21,7 @@ from acemq.core.publishing import (
     Draft,
     MessageAddress,
     PublishOptions,
+    aged_from_due_time,
     check_max_delay,
     check_payloads,
     declared_for,
@@ -331,8 +332,7 @@ def _build_record(
     )
     headers = {**outgoing.headers, **address.reserved_headers, **runtime.telemetry.trace_headers()}
     if delay:
-        # `give_up_after` counts from this time, and the wait in the outbox is not the message's failure.
-        headers[h.FIRST_SEEN] = h.count(headers, h.FIRST_SEEN) + delay // timedelta(milliseconds=1)
+        headers = aged_from_due_time(headers, delay)
     runtime.producer.encoder.check_size(replace(outgoing, headers=headers))
     # A hook may have changed the destination.
     is_redirected = (draft.exchange, draft.routing_key) != (address.exchange, address.routing_key)

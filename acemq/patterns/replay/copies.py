@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from acemq.core import headers as h
 from acemq.core.clock import utc_timestamp
 from acemq.core.copies import copy_to
-from acemq.core.envelope import message_id_in, new_id, to_millis
+from acemq.core.envelope import message_id_in, new_id, replayed_at, to_millis
 from acemq.core.headers import Headers, HeaderValue, replay_count
 from acemq.core.transport import (
     Delivery,
@@ -42,15 +42,6 @@ def has_moved_since(headers: Headers, moment: datetime) -> bool:
         return True
     # The header may have whole seconds only.
     return (at := replayed_at(headers)) is not None and at >= moment.replace(microsecond=0)
-
-
-def replayed_at(headers: Headers) -> datetime | None:
-    """Return the time of the last replay, if the headers have a valid one."""
-    try:
-        at = datetime.fromisoformat(h.text(headers.get(h.REPLAYED_AT)) or "")
-        return at.replace(tzinfo=at.tzinfo or UTC).astimezone(UTC)
-    except (ValueError, OverflowError):
-        return None
 
 
 def build_replay_copy(

@@ -241,6 +241,7 @@ class AmqpPublisher:
         self._recent_refusals = RecentRefusals(clock)
         self._separate_channel: _PublishChannel | None = None
         self._separate_channel_lock = asyncio.Lock()
+        self._exchanges_taking_copies = {""}
 
     @property
     def outstanding(self) -> int:
@@ -273,9 +274,7 @@ class AmqpPublisher:
                 log.warning(
                     "%s: the channel for publishing was closed: %s", self._reconnector.name, channel.close_reason
                 )
-                refusal = Refusal.parse(channel.close_reason)
-                if refusal is not None and refusal.is_permanent:
-                    self._recent_refusals.add(refusal)
+                self._remember_refusal(channel.close_reason)
 
     async def wait_until_ready(self) -> None:
         while self._channel is None:
@@ -327,6 +326,8 @@ class AmqpPublisher:
                     break
                 if channel.close_reason is not None:
                     return await self._publish_rest(pending, is_repeated=is_repeated)
+            elif batch[0].is_copy and self._is_first_copy(pending):
+                return await self._publish_first_copy(batch[0], pending.deadline)
             else:
                 at = channel.write(pending, at)
         try:
@@ -342,7 +343,29 @@ class AmqpPublisher:
         finally:
             self._unwritten_count -= waiting
 
+    def _is_first_copy(self, pending: PendingBatch) -> bool:
+        is_single = len(pending.batch) == 1 and pending.results[0] is None
+        return is_single and pending.batch[0].exchange not in self._exchanges_taking_copies
+
+    async def _publish_first_copy(self, copy: Outgoing, deadline: float) -> Sequence[PublishResult]:
+        """Try an exchange on the second channel, until it has taken a copy.
+
+        A scheduler delivers for other services, whose exchanges may be closed to this user. On the main channel, that
+        refusal would make duplicates of the program's own messages.
+        """
+        results = await self._publish_one_by_one((copy,), deadline)
+        if results[0].outcome in (Published.ROUTED, Published.UNROUTABLE):
+            self._exchanges_taking_copies.add(copy.exchange)
+        elif self._separate_channel is not None and self._separate_channel.close_reason is not None:
+            self._remember_refusal(self._separate_channel.close_reason)
+        return results
+
     # After a refusal
+
+    def _remember_refusal(self, reason: CloseReason) -> None:
+        refusal = Refusal.parse(reason)
+        if refusal is not None and refusal.is_permanent:
+            self._recent_refusals.add(refusal)
 
     async def _publish_rest(self, pending: PendingBatch, *, is_repeated: bool) -> Sequence[PublishResult]:
         """Publish the rest of a batch. Also repeat messages that lost their confirms to a refused one."""

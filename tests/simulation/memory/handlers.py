@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
+from datetime import datetime
 
 from sqlalchemy import text
 from sqlalchemy.exc import DBAPIError
@@ -119,6 +120,8 @@ class Handlers:
         run = Run(message.payload.split()[0], self._process, world.clock.stamp(), attempt=message.attempt)
         run.envelope, run.delivery = envelope_of(message), world.broker.index_of(message)
         run.first_seen = (message.envelope.first_seen - EPOCH).total_seconds()
+        if replayed_at := message.headers.get("acemq-replayed-at"):
+            run.replayed_at = (datetime.fromisoformat(replayed_at) - EPOCH).total_seconds()
         world.history.runs.append(run)
         return run
 

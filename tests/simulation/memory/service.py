@@ -224,7 +224,6 @@ class Service:
         elif isinstance(flow, Pipeline):
             await self.pipelines[flow.name].send(send.label, via=send.via, **options)
         elif send.delay:
-            options = {} if self._world.scenario.is_rabbitmq else options  # its delay queues keep no id
             await self.mq.send(flow.name, send.label, delay=timedelta(seconds=send.delay), **options)
         else:
             await self.mq.send(flow.name, send.label, **options)

@@ -20,7 +20,7 @@ def nothing_is_lost(scenario, history):
     messages.md: "A message is published at least once if its transaction was committed"
     messages.md: "Otherwise it is not published."
     messages.md: "A message leaves the source after the broker has confirmed its copy in the target."
-    messages.md: "The message is delivered at least once, at its time, while a scheduler is open."
+    messages.md: "The message is delivered at least once, at its time, while an `App` or a scheduler runs."
     """
     kept = {label for label, _ in history.waiting} | {each.label for each in history.dead_letters if each.is_final}
     for label in dict.fromkeys(sent.label for sent in history.confirmed()):
@@ -107,21 +107,19 @@ def messages_arrive_as_sent(scenario, history):
     messages.md: "A copy keeps the body, id, type, correlation, headers and priority."
     messages.md: "Id, correlation, headers and the time of the first publish stay the same in all steps."
     messages.md: "keeps its id and headers on every transport"
+    messages.md: "A delayed message keeps its id, type and headers"
     """
     for each in (*history.runs, *history.dead_letters):
-        if facts.keeps_its_id(scenario, each.label):
-            sent = scenario.send_of(each.label).options
-            if scenario.flow_of(each.label).has_outbox:
-                sent["message_id"] = each.label
-            if each.envelope != sent:
-                yield f"{each.label} was sent with {sent}, and has {each.envelope}"
+        sent = scenario.send_of(each.label).options
+        if scenario.flow_of(each.label).has_outbox:
+            sent["message_id"] = each.label
+        if each.envelope != sent:
+            yield f"{each.label} was sent with {sent}, and has {each.envelope}"
     for run in history.runs:
         tries = history.sent_of(run.label)
-        is_original = facts.keeps_its_id(scenario, run.label) and not facts.was_sent_back(
-            history, run.label, 0, run.began
-        )
+        is_original = not facts.was_sent_back(history, run.label, 0, run.began)
         # messages.md: "Its age for `give_up_after` counts from its due time."
-        waited = scenario.send_of(run.label).delay if scenario.flow_of(run.label).has_outbox else 0
+        waited = scenario.send_of(run.label).delay
         if is_original and not any(sent.at - 0.002 <= run.first_seen - waited <= sent.ended for sent in tries):
             yield f"{run.label} was sent at {tries[0].at:.3f}, and says {run.first_seen:.3f}"
 
@@ -130,7 +128,7 @@ def times_are_kept(scenario, history):
     """No message is handled before its delay or after its expiry. Without events, none comes late.
 
     messages.md: "On RabbitMQ, delivery can be about one second early or late."
-    messages.md: "Their messages are never early and keep their envelope."
+    messages.md: "Their messages are never early."
     messages.md: "it can be one `interval` late"
     messages.md: "A commit wakes the relay"
     messages.md: "A message that was sent with `expires_in=` is not handled after that time"

@@ -69,7 +69,9 @@ def verdict_of(scenario, history, run):
         return verdict
     if run.attempt >= flow.attempts:
         return "exhausted"
-    return "too_old" if flow.has_max_age and run.ended - run.first_seen >= MAX_AGE_SECONDS else "retry"
+    # messages.md: "After a replay, the age for `give_up_after` counts anew."
+    age = run.ended - max(run.first_seen, run.replayed_at)
+    return "too_old" if flow.has_max_age and age >= MAX_AGE_SECONDS else "retry"
 
 
 def _has_lost_transaction(run):
@@ -112,18 +114,13 @@ def has_next_step(history, run):
     return bool(run.step) and run.result == "ok" and route_so_far(run) not in routes
 
 
-def keeps_its_id(scenario, label):
-    # messages.md: "On RabbitMQ, the delivered message has a new id"
-    return not (passes_delay_queues(scenario, label) and scenario.send_of(label).delay)
-
-
 def passes_delay_queues(scenario, label):
     return scenario.is_rabbitmq and not scenario.flow_of(label).has_outbox
 
 
 def is_guarded(scenario, label):
     flow = scenario.flow_of(label)
-    return (flow.is_idempotent or is_once(flow)) and keeps_its_id(scenario, label)
+    return flow.is_idempotent or is_once(flow)
 
 
 def concurrency_of(flow):

@@ -1,0 +1,32 @@
+"""The schedulers of a released version and of this one deliver each other's messages."""
+
+from pathlib import Path
+
+import pytest
+
+import acemq
+from acemq import App, Topology
+from tests.app.conftest import rabbit_host as rabbit_host
+from tests.released.test_outbox_of_both_versions import program
+from tests.waiting import LIMIT_SECONDS
+
+DELAYING = Path(__file__).with_name("delaying.py").read_text()
+
+
+@pytest.mark.slow
+async def test_each_version_delivers_what_the_other_has_delayed(each_release, rabbit_host):
+    with program(each_release, rabbit_host, DELAYING) as (tell, said):
+        async with acemq.connect(rabbit_host) as mq:
+            await mq.declare(Topology().queue("due"))
+            tell("send")
+            assert said() == "done"
+            async with App(rabbit_host).lifespan():
+                theirs = await mq.pull("due", str, wait=LIMIT_SECONDS)
+            tell("deliver")
+            assert said() == "done"
+            await mq.send("due", "new", delay=3, message_id="m-1", headers={"tenant": "a"})
+            ours = await mq.pull("due", str, wait=LIMIT_SECONDS)
+    assert [(each.payload, each.type) for each in (theirs, ours)] == [
+        ("old", "ScheduledMessage"),
+        ("new", "ScheduledMessage"),
+    ]
