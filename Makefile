@@ -29,7 +29,7 @@ deck: $(VENV)/deck.stamp
 # Much of what tests do is wait for servers, so more of them run at once than there are cores. Each process starts with
 # neighbouring tests, which share their servers. tests/README.md says which tests are in which suite.
 PARALLEL := --numprocesses 4 --dist worksteal
-SHORT := not slow and not full
+SHORT := not slow and not full and not further_case
 
 # `ROTATING=1`, as in CI, adds a part of the other tests, and leaves out those of `make test-versions ROTATING=1`.
 test: $(VENV)/dev.stamp

@@ -13,6 +13,7 @@ from zlib import crc32
 from tests.versions.sets import ROOT, SETS, VersionSet
 
 PARTS = 80
+PARTS_OF_FURTHER_CASES = 5
 
 
 @dataclass(frozen=True)
@@ -34,6 +35,9 @@ class Rotation:
     def has(self, function: str) -> bool:
         """Whether a test function is in its part."""
         return crc32(function.encode()) % PARTS == self.number % PARTS
+
+    def has_further_case(self, test: str) -> bool:
+        return (crc32(test.encode()) + self.number) % PARTS_OF_FURTHER_CASES == 0
 
     def has_in_set(self, test: str, markers: set[str]) -> bool:
         """Whether it runs a test on its set of versions. Each scenario for SQL runs on one of two databases."""

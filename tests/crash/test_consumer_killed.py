@@ -47,6 +47,7 @@ async def queues(mq: AceMQ, name: str) -> AsyncIterator[dict[Kind, str]]:
 
 
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.sampled(1)
 async def test_kill_9_of_a_consumer_loses_nothing_and_every_attempt_is_counted(
     rabbit_url: str, mq: AceMQ, queues: dict[Kind, str], workers: Workers, kind: Kind
 ) -> None:

@@ -74,6 +74,7 @@ async def of_tenant(engine):
 
 @pytest.mark.parametrize("connect", [AsyncSession, bare, joined, of_tenant])
 @pytest.mark.parametrize("failure", ["raised", "retried", "compensated"])
+@pytest.mark.sampled(3)
 async def test_a_step_gets_the_lock_that_a_failed_one_would_have_released(jobs, postgres, caplog, connect, failure):
     has_charged, charges, runs = asyncio.Event(), [], []
 
@@ -212,6 +213,7 @@ async def test_no_connection_is_closed_under_the_thread_of_a_failed_step(jobs, s
 
 
 @pytest.mark.parametrize("case", ["slow", "no failure", "given"])
+@pytest.mark.sampled(1)
 async def test_a_lock_that_may_guard_a_step_is_kept(jobs, postgres, caplog, case):
     errors = [] if case == "no failure" else [OSError()]
 

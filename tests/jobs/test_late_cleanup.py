@@ -94,6 +94,7 @@ WITH_DRIVER = {
         (None, "failed step", False, []),
     ],
 )
+@pytest.mark.sampled(8)
 async def test_the_cleanup_waits_for_a_step_that_may_need_it(sim, database, kind, given, writer, is_caught, open_at):
     if kind == "driver":
         open_at = WITH_DRIVER.get((given, writer, is_caught), open_at)
@@ -120,6 +121,7 @@ async def test_the_cleanup_waits_for_a_step_that_may_need_it(sim, database, kind
     assert is_open == {at: at in open_at for at in (2, 40, 75)}
 
 
+@pytest.mark.sampled(1)
 async def test_a_step_that_has_rolled_back_is_not_blamed_for_a_later_transaction(sim, database):
     is_closed = []
 

@@ -64,6 +64,7 @@ async def final_state(sim, task):
 @pytest.mark.parametrize("has_sibling", [False, True])
 @pytest.mark.parametrize(("failures", "expected"), [(2, ("succeeded", 30)), (3, ("dead", 0))])
 @pytest.mark.parametrize("given", ["session", "object", "nothing"])
+@pytest.mark.sampled(6)
 async def test_only_the_attempt_that_succeeds_is_committed(
     sim, engine, session, given, failures, expected, has_sibling, pause
 ):
@@ -299,6 +300,7 @@ def driver():
         (Session, lambda each: each.info.update(events=[5]), False),
     ],
 )
+@pytest.mark.sampled(3)
 async def test_a_retry_stays_in_its_run_if_the_dependencies_are_unchanged(is_retried_in_run, dependency, act, expected):
     assert await is_retried_in_run(dependency, act) == expected
 

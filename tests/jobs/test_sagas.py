@@ -103,6 +103,7 @@ async def test_each_step_and_undo_function_has_the_time_of_the_policy(minutes):
         ({"retry": FOREVER, "timeout": 7.5 * MINUTE}, 8),
     ],
 )
+@pytest.mark.sampled(1)
 async def test_a_policy_needs_no_limit_of_attempts(shop, options, calls):
     jobs = Jobs(MemoryJobStore())
     shop.troubles = {"b": [AWAY] * 10 + [REFUSED], "-a": [AWAY] * 7}
@@ -309,6 +310,7 @@ class ConnectTimeoutError(Exception): ...
     ],
     ids=repr,
 )
+@pytest.mark.sampled(3)
 async def test_a_lost_answer_leaves_the_outcome_of_a_step_unknown_until_it_answers(jobs, harness, shop, errors, end):
     shop.troubles = {"b": list(errors)}
     job = await harness.run(await jobs.saga(shop.saga(), retry=TWICE).enqueue(ORDER))
@@ -653,6 +655,7 @@ async def test_each_store_tells_the_ends_of_sagas_from_other_deaths(request, kin
 @pytest.mark.parametrize(
     "kind", ["memory", "sqlite", "postgresql", "redis", pytest.param("mariadb", marks=pytest.mark.slow)]
 )
+@pytest.mark.sampled(1)
 async def test_the_retention_keeps_half_done_sagas_and_no_other_dead_job(request, kind, shop):
     async def namesake():
         raise AWAY

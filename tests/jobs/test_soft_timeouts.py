@@ -16,6 +16,7 @@ SOON = timedelta(milliseconds=300)
 
 
 @pytest.mark.parametrize("how", soft_tasks.BUSY)
+@pytest.mark.sampled(1)
 async def test_a_function_cleans_up_and_returns_and_its_child_gets_no_other_job(jobs, how):
     clean_up, pid = in_child(jobs, soft_tasks.clean_up, soft_timeout=SOON), in_child(jobs, soft_tasks.pid)
     async with jobs.work("default"):
@@ -60,6 +61,7 @@ async def test_a_job_that_ends_in_time_leaves_no_timer_for_the_next_one():
         (soft_tasks.after_the_function, "returned"),
     ],
 )
+@pytest.mark.sampled(1)
 async def test_the_exception_waits_for_the_code_of_the_function(function, outcome, tmp_path, caplog):
     async with Jobs(MemoryJobStore(), clock=(clock := MovableClock())) as jobs:
         task = in_child(jobs, function, soft_timeout=20)

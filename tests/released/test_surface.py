@@ -80,6 +80,7 @@ def new(tmp_path_factory):
     return surface_in(this)
 
 
+@pytest.mark.sampled(1)
 def test_nothing_that_programs_use_is_gone(each_release, new):
     old = surface_in(each_release)
 
@@ -105,6 +106,7 @@ sys.stdout.buffer.write(pickle.dumps([pickle.dumps(value) for value in (*classes
 """
 
 
+@pytest.mark.sampled(1)
 def test_what_the_released_version_pickled_is_read(each_release):
     pickled = subprocess.run(
         [sys.executable, "-W", "ignore", "-c", PICKLED], cwd=each_release, capture_output=True, check=True, timeout=60

@@ -41,12 +41,14 @@ from tests.simulation.search import AWS, MESSAGES
 
 
 @pytest.mark.parametrize("seed", MESSAGES.fixed_seeds)
+@pytest.mark.sampled(77)
 def test_the_guarantees_hold(seed):
     if failure := MESSAGES.failure_of(seed):
         pytest.fail(failure, pytrace=False)
 
 
 @pytest.mark.parametrize("seed", AWS.fixed_seeds)
+@pytest.mark.sampled(13)
 def test_the_guarantees_hold_on_aws(seed):
     if failure := AWS.failure_of(seed):
         pytest.fail(failure, pytrace=False)

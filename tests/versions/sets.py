@@ -47,7 +47,7 @@ class VersionSet:
     def has(self, test: str, markers: set[str]) -> bool:
         if test.startswith((VERSION_CHECKS, *self.tests)):
             return "slow" not in markers
-        return test.startswith(self.tests_without_server) and not markers & {"slow", "full", "services"}
+        return test.startswith(self.tests_without_server) and not markers & {"slow", "full", "further_case", "services"}
 
 
 VERSION_CHECKS = "tests/versions/test_running.py"

@@ -92,6 +92,7 @@ async def test_certificate_needs_the_address_that_a_node_announces(group):
     await assert_refused(url_of(group), tls_of(group), SecurityError, f"of {LOOPBACK}:.*mismatch.*server_name")
 
 
+@pytest.mark.sampled(1)
 async def test_unknown_authority_is_refused(group):
     await assert_refused(url_of(group), None, SecurityError, "of localhost:.*ca_file")
 
