@@ -92,7 +92,6 @@ class DbIdempotencyStore(TableStore):
     async def claim(self, key: str, /, *, lease: timedelta, fingerprint: bytes | None = None) -> IdempotencyClaim:
         """Claim the key for `lease`, in a transaction of its own."""
         key = check_claim_key(key)
-        note_worker(self._engine.sync_engine)
         if self._needs_age(key):
             await retry_transaction(self._note_age, _is_blocked)
         await self.purge_periodically()
@@ -138,6 +137,7 @@ class DbIdempotencyStore(TableStore):
         if self._claims_until_purge > 0:
             return
         self._claims_until_purge = _CLAIMS_PER_PURGE
+        note_worker(self._engine.sync_engine)  # A process that claims messages consumes them.
         with suppress(DBAPIError):  # the next purge deletes them
             # On SQLite, even a purge that deletes nothing would wait for the transactions of all handlers.
             if not self._tenants.to_purge and not await self._engine.run_urgently(self._has_expired):
