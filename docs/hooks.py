@@ -34,7 +34,7 @@ INTERNAL = {
 }
 """Members without an underscore that only acemq itself uses."""
 
-WITH_BASES = {"Consumer", "DbIdempotencyStore", "DbOffsetStore", "DbSchemaRegistry", "MessageStream"}
+WITH_BASES = {"Consumer", "DbIdempotencyStore", "DbOffsetStore", "DbOutboxStore", "DbSchemaRegistry", "MessageStream"}
 """Classes whose members are partly those of a base class that is not public."""
 
 API = re.compile(r"^<!-- from: api-\S+ -->\n(.*?)^<!-- end -->$", re.MULTILINE | re.DOTALL)

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Callable, Mapping, Sequence
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from typing import Any, TypeVar
 
 from msgspec.structs import replace
 from sqlalchemy import Connection, Engine, MetaData, Table, TextClause
 from sqlalchemy.dialects import registry
-from sqlalchemy.exc import DataError, DBAPIError, IntegrityError
+from sqlalchemy.exc import DBAPIError, IntegrityError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers import django
@@ -24,27 +24,24 @@ from acemq._drivers.sql.install_lock import stable_hash
 from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction, autoflush
 from acemq._drivers.sql.notifications import PostgresListener
 from acemq._drivers.sql.watch.engines import note_worker
-from acemq._util.checks import check_range, check_switch
+from acemq._util.checks import check_switch
 from acemq.core.clock import Duration, check_duration
 from acemq.core.envelope import from_millis, to_millis
-from acemq.core.headers import CORRELATION
 from acemq.core.security import CredentialsSource, Tls
 from acemq.core.topology import check_key
 from acemq.errors import ConfigurationError
 from acemq.stores import (
-    ERROR_LIMIT,
     MAX_ATTEMPTS,
     RELAY_LEASE,
     OutboxBatch,
     OutboxRecord,
-    OutboxStatus,
     check_id,
     check_target,
 )
-from acemq.stores.outbox import DISCARDED, UNCONFIRMED, check_max_attempts
-from acemq.stores.sql.outbox.headers import encode_headers
+from acemq.stores.outbox import UNCONFIRMED, check_max_attempts
 from acemq.stores.sql.outbox.inserts import OutboxInserts
 from acemq.stores.sql.outbox.leases import Leased, Mark, RowLeases
+from acemq.stores.sql.outbox.operator_calls import OutboxOperatorCalls
 from acemq.stores.sql.outbox.rows import read_record
 from acemq.stores.sql.outbox.statements import (
     DELAYED,
@@ -52,7 +49,6 @@ from acemq.stores.sql.outbox.statements import (
     SLOT_RANGES,
     TOKEN_TAGS,
     OutboxStatements,
-    text_parameter,
 )
 from acemq.stores.sql.outbox.writer import Execute, RowWriter
 from acemq.stores.sql.source import EngineSource
@@ -71,7 +67,7 @@ _MILLISECOND = timedelta(milliseconds=1)
 _COMMITS_BY_TABLE: dict[object, CommitNotifier] = {}
 
 
-class DbOutboxStore:
+class DbOutboxStore(OutboxOperatorCalls):
     """An outbox in a table of PostgreSQL, MySQL 8, MariaDB 10.6 or SQLite.
 
     `add` writes in the caller's transaction and never ends it: the record exists if and only if that transaction
@@ -150,10 +146,6 @@ class DbOutboxStore:
         """Rows whose `created_at` is too large for a time, such as microseconds. The next fetch retires them."""
         self._commits = _COMMITS_BY_TABLE.setdefault((database.identity, self._table.fullname), CommitNotifier())
 
-    @property
-    def _statements(self) -> OutboxStatements:
-        return self._leases.statements
-
     # Adding and cancelling records
 
     async def add(self, record: OutboxRecord, within: AsyncTransaction, /) -> bool:
@@ -203,6 +195,10 @@ class DbOutboxStore:
             return self._engine.callers.join_sync(within, lambda connection, _: self._cancel(id, connection))
         writer, execute = self._on_django(database)
         return writer.cancel(id, execute)
+
+    async def cancel_now(self, id: str, /) -> bool:
+        """Delete a delayed record as `cancel` does, in a transaction of its own."""
+        return await self._engine.run(functools.partial(self._cancel, id))
 
     def _add_sync(self, records: Sequence[OutboxRecord], within: SyncTransaction) -> int:
         database = django.database_of(within)
@@ -397,133 +393,7 @@ class DbOutboxStore:
         else:
             await self._commits.listen(wake)
 
-    # For an operator
-
-    async def pending_count(self) -> int:
-        return int(
-            await self._engine.run(lambda connection: connection.execute(self._statements.pending_count).scalar_one())
-        )
-
-    async def status(self) -> OutboxStatus:
-        # Programs wrote the times, so their clock is compared; that of the database may differ.
-        given = {"ceiling": self.max_attempts, "until": DELAYED + to_millis(datetime.now(UTC))}
-        row = await self._engine.run(lambda connection: connection.execute(self._statements.status, given).one())
-        oldest = None if row[2] is None else _age(row[2])
-        return OutboxStatus(int(row[0]), int(row[1]), oldest, int(row[3]))
-
-    async def oldest_age(self) -> timedelta | None:
-        """Return the age of the oldest pending record that is not retired."""
-        return (await self.status()).oldest
-
-    async def retired(self, most: int = 100, /) -> list[OutboxRecord]:
-        """Return records that failed `max_attempts` times, oldest first. Relays leave them alone until they are
-        released."""
-        return await self._list(self._statements.retired, most)
-
-    async def failing(self, most: int = 100, /) -> list[OutboxRecord]:
-        """Return records that have failed and are tried again, oldest first."""
-        return await self._list(self._statements.failing, most)
-
-    async def is_unattended(self, since: timedelta, /) -> bool:
-        """Whether a record has been due for this long, while none is leased and none was published in that time."""
-        statement = self._statements.is_unattended
-        given = {"ceiling": self.max_attempts, "since": since // _MILLISECOND}
-        return bool(await self._engine.run(lambda connection: connection.execute(statement, given).scalar_one()))
-
-    async def find(self, id: str, /) -> tuple[OutboxRecord, datetime | None] | None:
-        """Return the record, and when it was published or discarded. `None`: the store does not have it."""
-        given = {"id": self._text_parameter(id)}
-        row = await self._engine.run(lambda connection: connection.execute(self._statements.find, given).first())
-        return None if row is None else _record_and_end(row)
-
-    async def find_related(self, text: str, most: int, /) -> list[tuple[OutboxRecord, datetime | None]]:
-        """Return records with this key or correlation id, as `find` does. It reads the whole table."""
-        check_range("most", most, 1)
-        header = encode_headers({CORRELATION: text}).strip("{}")
-        given = {"key": self._text_parameter(text), "headers": header, "most": most}
-        rows = await self._engine.run(lambda connection: connection.execute(self._statements.find_related, given).all())
-        return [_record_and_end(row) for row in rows]
-
-    async def records_after(self, position: int, most: int, /) -> list[tuple[int, OutboxRecord, bool]]:
-        """Return the next records in their order, each with its position and whether it is published or discarded."""
-        check_range("most", most, 1)
-        given = {"after": position, "most": most}
-        rows = await self._engine.run(
-            lambda connection: connection.execute(self._statements.records_after, given).all()
-        )
-        return [(row.seq, read_record(row)[0], row.published_at is not None) for row in rows]
-
-    async def delete_published(self, ids: Sequence[str], /) -> int:
-        """Delete those of these records that are published or discarded, and return their number."""
-        return await self._execute(self._statements.delete_published, ids=[*map(self._text_parameter, ids)])
-
-    async def pending_with_key(self, key: str, /) -> int:
-        """Return the number of unpublished records with this key."""
-        statement = self._statements.pending_with_key
-        given = {"key": self._text_parameter(key)}
-        return int(await self._engine.run(lambda connection: connection.execute(statement, given).scalar_one()))
-
-    async def _list(self, statement: TextClause, most: int) -> list[OutboxRecord]:
-        check_range("most", most, 1)
-        given = {"ceiling": self.max_attempts, "most": most}
-        rows = await self._engine.run(lambda connection: connection.execute(statement, given).all())
-        return [read_record(row)[0] for row in rows]
-
-    async def release(self, id: str, /) -> bool:
-        """Set the attempts of a record back to 0, so that the next pass tries it. Returns False if no such record is
-        pending."""
-        released = await self._execute(self._statements.release, id=self._text_parameter(id))
-        if released:
-            await self._wake_relays()
-        return released == 1
-
-    async def count_published(self, since: datetime, until: datetime, /) -> int:
-        """Return the number of kept records that were published in this time. Discarded ones do not count."""
-        statement = self._statements.count_published
-        given = {"since": to_millis(since), "until": to_millis(until)}
-        return int(await self._engine.run(lambda connection: connection.execute(statement, given).scalar_one()))
-
-    async def release_published(self, since: datetime, until: datetime, after: int, most: int, /) -> Sequence[int]:
-        """Make the next of those records pending again, behind the position `after`. Return their positions."""
-        sql = self._statements
-        given = {"since": to_millis(since), "until": to_millis(until), "after": after, "most": most}
-        seqs = await self._engine.run(lambda connection: connection.execute(sql.find_published, given).scalars().all())
-        if seqs:
-            await self._execute(sql.release_published, seqs=seqs)
-            await self._wake_relays()
-        return seqs
-
-    async def cancel_now(self, id: str, /) -> bool:
-        """Delete a delayed record as `cancel` does, in a transaction of its own."""
-        return await self._engine.run(functools.partial(self._cancel, id))
-
-    async def discard(self, id: str, reason: str, /) -> bool:
-        """Give up a record that has failed, so that records behind it can be published.
-
-        It is kept like a published one, with the reason as its last error. Returns False if it has not failed, or if a
-        relay is trying it now. A record that the broker has left unconfirmed can always be discarded, but may arrive.
-        """
-        error = {"error": f"{DISCARDED}{reason}"}
-        discarded = await self._record_errors(error, self._statements.discard, id=self._text_parameter(id))
-        if discarded:
-            await self._wake_relays()
-        return discarded == 1
-
-    async def purge(self, *, before: datetime | None = None, batch: int = 1_000) -> int:
-        """Delete at most `batch` records that were published before `before` and return their number. Default: `keep`
-        ago."""
-        check_range("batch", batch, 1)
-        if before is not None and before.utcoffset() is None:
-            raise ConfigurationError(f"before={before.isoformat()} is naive; give it a time zone, for example UTC")
-        if before is None:
-            # This read has its own transaction: `with_savepoints()` refuses a write after a read whose result has
-            # changed.
-            now = await self._engine.run(lambda connection: connection.execute(self._statements.now).scalar_one())
-            limit = now - self._keep // _MILLISECOND
-        else:
-            limit = to_millis(before)
-        given = {"before": limit, "most": batch}
-        return await self._engine.run(lambda connection: connection.execute(self._statements.purge, given).rowcount)
+    # Connections
 
     def check_same(self, engine: AsyncEngine | Engine, what: str) -> None:
         """Refuse an engine of another database: `ConfigurationError`, beginning with `what`."""
@@ -580,52 +450,6 @@ class DbOutboxStore:
         await self._engine.check_table(self._table, self._home)
         if self._engine.kind == "mysql":
             await self._engine.check_table(self._metadata.tables[f"{self._table.fullname}_slots"], self._home)
-
-    # Running statements
-
-    async def _execute(self, statement: Any, **given: object) -> int:
-        with self._engine.translate_errors(self._table):
-            return await self._engine.run(lambda connection: connection.execute(statement, given).rowcount)
-
-    async def _record_errors(self, errors: Mapping[str, str], statement: Any, **given: object) -> int:
-        """Run the statement with error texts, by parameter. Characters that the database cannot store are escaped."""
-        kept = {name: _storable_error(error) for name, error in errors.items()}
-        try:
-            return await self._execute(statement, **kept, **given)
-        except (DataError, UnicodeEncodeError):
-            escaped = {name: _ascii_error(error) for name, error in kept.items()}
-            if escaped == kept:
-                raise
-            return await self._execute(statement, **escaped, **given)
-
-    async def _wake_relays(self) -> None:
-        if self._statements.notify is not None:
-            notify = self._statements.notify
-            await self._engine.run(lambda connection: connection.execute(notify).all())
-        self._commits.notify()
-
-    def _text_parameter(self, text: str) -> Any:
-        return text_parameter(self._engine.kind, text)
-
-
-def _record_and_end(row: Any) -> tuple[OutboxRecord, datetime | None]:
-    return read_record(row)[0], None if row.published_at is None else from_millis(row.published_at)
-
-
-def _age(written_at: Any) -> timedelta:
-    """Return the age; zero if another program has written a value that is not a time."""
-    try:
-        return max(datetime.now(UTC) - from_millis(int(written_at)), timedelta())
-    except (ValueError, OverflowError):
-        return timedelta()
-
-
-def _storable_error(error: str) -> str:
-    return error.replace("\0", "").encode(errors="replace").decode()[:ERROR_LIMIT]
-
-
-def _ascii_error(error: str) -> str:
-    return error.encode("ascii", "backslashreplace").decode()[:ERROR_LIMIT]
 
 
 def _check_record(record: OutboxRecord) -> OutboxRecord:
