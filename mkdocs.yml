@@ -43,6 +43,7 @@ nav:
           - patterns/outbox.md
           - patterns/idempotency.md
           - patterns/ordered.md
+          - patterns/held-keys.md
           - patterns/pipeline.md
           - patterns/replay.md
           - patterns/delayed-messages.md

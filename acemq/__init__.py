@@ -130,7 +130,7 @@ from acemq.mq import AceMQ, connect
 from acemq.patterns.once import UnitOfWork
 from acemq.patterns.ordered.builder import Ordered
 from acemq.patterns.ordered.consumer import OrderedConsumer
-from acemq.patterns.ordered.partition import Halt, OrderedCounters, PartitionFailure
+from acemq.patterns.ordered.partition import Halt, HeldKey, OrderedCounters, PartitionFailure
 from acemq.patterns.ordered.queue import OrderedQueue
 from acemq.patterns.outbox import BoundOutbox, BoundSyncOutbox, Outbox
 from acemq.patterns.outbox.publisher import RelayCounters, RelaySweep
@@ -376,6 +376,7 @@ __all__ = [
     "HeaderValue",
     "Health",
     "HealthPart",
+    "HeldKey",
     "Idempotency",
     "IdempotencyClaim",
     "IdempotencyConflictError",

@@ -29,6 +29,7 @@ MANY_LOCKS = "run jobs with 30 locks, 10 at once"
 OURS, BY_HAND, ALONE = "acemq", "SQLAlchemy and aio-pika", "the transactions alone"
 BATCHES = "a batch handler with a loop"
 BULK = "a batch handler with executemany"
+HELD = "hold_keys()"
 AWAITED = "awaited publishes"
 NO_LOCK = "without a lock"
 
@@ -41,6 +42,14 @@ TARGETS = (
     Target(name=f"{BACKLOG}, of {BY_HAND}", measure=BACKLOG, ours=OURS, peer=BY_HAND, at_least=1.3),
     Target(name=f"{BACKLOG}, {BATCHES}, of {BY_HAND}", measure=BACKLOG, ours=BATCHES, peer=BY_HAND, at_least=2.5),
     Target(name=f"{BACKLOG}, {BULK}, of {BY_HAND}", measure=BACKLOG, ours=BULK, peer=BY_HAND, at_least=2.5),
+    Target(
+        name=f"{BACKLOG}, {HELD}, processor time with the servers",
+        measure=BACKLOG,
+        ours=HELD,
+        peer=OURS,
+        figure=f"total_{_CPU}",
+        at_most=1.1,
+    ),
     Target(name=f"{HOT_KEY}, of {AWAITED}", measure=HOT_KEY, ours=OURS, peer=AWAITED, at_least=0.7),
     *(
         Target(name=f"{measure}, processor time", measure=measure, ours=OURS, peer=NO_LOCK, figure=_CPU, at_most=3)
@@ -101,6 +110,7 @@ def measures(
         }
         workers = {
             OURS: client("acemq_service", "backlog"),
+            HELD: client("acemq_service", "held"),
             BATCHES: client("acemq_service", "batches"),
             BULK: client("acemq_service", "bulk"),
             BY_HAND: client("aio_pika_service", "backlog", prefetch=_PREFETCH_BY_HAND),

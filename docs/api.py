@@ -53,7 +53,7 @@ SUBJECTS = {
     "commands-and-events": "Routes Bus Deliveries BusConsumers",
     "pipeline": "Pipeline RunningPipeline StepOptions PipelineCounters SlipForm",
     "routing-slip": "RoutingSlip Itinerary ItineraryStop Route",
-    "ordered": "Ordered OrderedQueue OrderedConsumer OrderedCounters PartitionFailure Halt",
+    "ordered": "Ordered OrderedQueue OrderedConsumer OrderedCounters PartitionFailure Halt HeldKey",
     "streams": "Stream StreamReader ReadOptions From StreamFailure StreamCounters OffsetStore DbOffsetStore "
     "MemoryOffsetStore SharedOffsetStore",
     "replay": "Replay ReplayResult ReplayStopReason MessageFault",

@@ -289,6 +289,11 @@ DIAGNOSTICS = {
         "A partition of an ordered queue waits at a message that failed. [Resume or skip "
         "it](../patterns/ordered.md#continue-a-halted-partition).",
     ),
+    telemetry.KEY_HELD: (
+        "error",
+        "A message has failed, and its key waits in the database. [Resume or skip "
+        "it](../patterns/held-keys.md#continue-a-held-key).",
+    ),
     telemetry.KEY_MISPLACED: (
         "warning",
         "A message is in the wrong partition for its key. Give all senders the same number of partitions.",

@@ -68,6 +68,13 @@ groups:
           summary: "A message has stopped the partition or the reader of {{ $labels.queue }}."
           runbook: docs/operations/command-line.md#what-is-wrong
 
+      - alert: AcemqKeysHeld
+        expr: max by (queue) (acemq_ordered_held_keys) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Keys of {{ $labels.queue }} wait in the database behind a failed message."
+          runbook: docs/patterns/held-keys.md#continue-a-held-key
+
       - alert: AcemqDeadLetters
         expr: |
           sum by (queue) (

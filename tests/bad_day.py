@@ -16,6 +16,8 @@ The simulation plays them in virtual time, and the soak with real servers. Each 
     await enqueue()           starts a job whose first run stays in a statement of its session
     job_runs()                the steps of that job so far: `begins`, `fails` and `succeeds`
     frozen(process)           an asynchronous block in which the process is frozen within a handler's transaction
+    keys_failing(keys)        a block in which the handlers fail for these keys; the queue has `hold_keys`
+    await kill(process)       ends it at once
 """
 
 import asyncio
@@ -31,6 +33,8 @@ EVEN_SECONDS = 30
 CALM_SECONDS = 15
 PATIENCE_SECONDS = 600
 LOOK_SECONDS = 0.5
+ATTEMPTS_SECONDS = 4
+"""Three attempts, one second apart, with time for their runs."""
 
 
 class Figure(msgspec.Struct, frozen=True):
@@ -52,8 +56,9 @@ def ledger_of(owner, partitions=PARTITIONS):
 
 
 class BadDay:
-    def __init__(self, stage, *, rate):
-        self._stage, self._rate = stage, rate
+    def __init__(self, stage, *, rate, keys=KEYS):
+        self._stage, self._rate, self._keys = stage, rate, keys
+        self._failing = []
         self._processes, self._figures, self._sent = [], [], {}
         self._is_over = False
 
@@ -127,6 +132,29 @@ class BadDay:
         self._note(f"{name}: standstill, s", await self._longest_standstill(began), 90)
         self._note(f"{name}: uneven shares afterwards, s", await self._until_even(), EVEN_SECONDS)
 
+    async def failing_keys(self, seconds):
+        """The first half is calm. In the second, and while the keys catch up, processes die, freeze, come and go."""
+        name, began = "five keys fail", time.time()
+        failing = [f"account-{number}" for number in range(5)]
+        with self._stage.keys_failing(failing):
+            self._failing = failing
+            await asyncio.sleep(seconds / 2)
+            standstill = await self._longest_standstill(began, but=failing)
+            self._note(f"{name}: standstill of the others, s", standstill, ATTEMPTS_SECONDS)
+            await self._replace_process()
+            await self._scale_to(3)
+            async with self._stage.frozen(self._processes[0]):
+                await asyncio.sleep(seconds / 6)
+            await self._scale_to(2)
+            await asyncio.sleep(began + seconds - time.time())
+            standstill = await self._longest_standstill(began, but=failing)
+            self._note(f"{name}: standstill of the others with kills and a freeze, s", standstill, 90)
+        repaired = time.time()
+        for _ in range(3):
+            await self._replace_process()
+            await asyncio.sleep(3)
+        self._note(f"{name}: standstill afterwards, s", await self._longest_standstill(repaired), 60)
+
     async def other_number(self):
         name, began = "a roll-out has another number of partitions", time.time()
         wrong = [await self._stage.start(count) for count in (2 * PARTITIONS, PARTITIONS // 2)]
@@ -147,6 +175,8 @@ class BadDay:
     async def _send_steadily(self, tasks):
         """A send that hangs delays only its own key, and counts as a standstill."""
         turns = defaultdict(asyncio.Lock)
+        keys = itertools.cycle(f"account-{number}" for number in range(self._keys))
+        numbers = defaultdict(itertools.count)
 
         async def send(key, number):
             self._sent[key, number] = time.time()
@@ -156,7 +186,10 @@ class BadDay:
         for count in itertools.count():
             if self._is_over:
                 return
-            tasks.create_task(send(f"account-{count % KEYS}", count // KEYS))
+            # Failing keys get each tenth message, so that many wait.
+            is_extra = self._failing and count % 10 == 0
+            key = self._failing[count // 10 % len(self._failing)] if is_extra else next(keys)
+            tasks.create_task(send(key, next(numbers[key])))
             await asyncio.sleep(1 / self._rate)
 
     async def _scale_to(self, count):
@@ -164,6 +197,10 @@ class BadDay:
             self._processes.append(await self._stage.start(PARTITIONS))
         await asyncio.gather(*map(self._stage.stop, self._processes[count:]))
         del self._processes[count:]
+
+    async def _replace_process(self):
+        await self._stage.kill(self._processes.pop(0))
+        await self._scale_to(len(self._processes) + 1)
 
     def _shares(self):
         return [self._stage.owned(process) for process in self._processes]
@@ -184,9 +221,10 @@ class BadDay:
             await asyncio.sleep(LOOK_SECONDS)
         return sum(before != after for before, after in itertools.pairwise(seen))
 
-    async def _longest_standstill(self, since):
+    async def _longest_standstill(self, since, but=()):
         """Wait for the messages so far. Return the longest time in which a key had work and no effect."""
-        sent, end = dict(self._sent), time.time() + PATIENCE_SECONDS
+        sent = {entry: at for entry, at in self._sent.items() if entry[0] not in but}
+        end = time.time() + PATIENCE_SECONDS
         while True:
             booked = {(key, number): at for key, number, at in await self._stage.bookings()}
             if sent.keys() <= booked.keys() or time.time() > end:

@@ -22,6 +22,7 @@ from acemq.errors import ConfigurationError, SchemaMissingError, TopologyError
 from acemq.jobs.jobs import Jobs, JobsOptions
 from acemq.jobs.stores.sql import DbJobStore
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore, with_savepoints
+from acemq.stores.sql.held import DbHeldStore
 
 log = logging.getLogger("acemq")
 
@@ -38,6 +39,7 @@ class ProgramDatabase(Protocol):
     """What `database=` gives an `App`. `AppDatabase` describes the methods."""
 
     inbox: DbIdempotencyStore
+    held: DbHeldStore
 
     @property
     def django_alias(self) -> str | None: ...
@@ -45,6 +47,7 @@ class ProgramDatabase(Protocol):
     def engine(self) -> AsyncEngine | Engine: ...
     @property
     def outbox(self) -> DbOutboxStore: ...
+    def use_held(self) -> None: ...
     def make_jobs(self, of_app: ConnectOptions, options: JobsOptions) -> Jobs: ...
     async def check(self, used: Container[object], within: float) -> None: ...
     def use_own_pools(self, used: Container[object]) -> None: ...
@@ -81,8 +84,9 @@ class AppDatabase:
             )
         self.engine = engine
         self.inbox = DbIdempotencyStore(engine)
+        self.held = DbHeldStore(engine)
         with_savepoints(self.inbox.engine)
-        self._stores: list[DbIdempotencyStore | DbOutboxStore | DbJobStore] = [self.inbox]
+        self._stores: list[DbIdempotencyStore | DbHeldStore | DbOutboxStore | DbJobStore] = [self.inbox]
         self._outbox: DbOutboxStore | None = None
 
     @property
@@ -91,6 +95,11 @@ class AppDatabase:
             self._outbox = DbOutboxStore(self.engine)
             self._stores.append(self._outbox)
         return self._outbox
+
+    def use_held(self) -> None:
+        """Note that the program needs the table of held keys."""
+        if self.held not in self._stores:
+            self._stores.append(self.held)
 
     def make_jobs(self, of_app: ConnectOptions, options: JobsOptions) -> Jobs:
         self._stores.append(store := DbJobStore(self.engine))
@@ -103,7 +112,7 @@ class AppDatabase:
                 if store in used:
                     await self._check(store)
 
-    async def _check(self, store: DbIdempotencyStore | DbOutboxStore | DbJobStore) -> None:
+    async def _check(self, store: DbIdempotencyStore | DbHeldStore | DbOutboxStore | DbJobStore) -> None:
         dialect = self.engine.dialect.name
         if not isinstance(store, DbJobStore):
             await store.check()
@@ -121,7 +130,7 @@ class AppDatabase:
         """
         note_worker(self.engine)
         for store in self._stores:
-            if store in used and not isinstance(store, DbIdempotencyStore):
+            if store in used and isinstance(store, DbOutboxStore | DbJobStore):
                 store.use_own_pool()
 
     async def create(self, owner: Any) -> None:

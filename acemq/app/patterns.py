@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar, Unpack, cast, ove
 from msgspec.structs import replace
 
 from acemq._util.aio import Opening
-from acemq._util.checks import needs_parentheses
+from acemq._util.checks import check_count, needs_parentheses
 from acemq.app.parts import Input, Part
 from acemq.core.ack import Ack
 from acemq.core.clock import Duration, check_duration, optional_duration
@@ -27,6 +27,7 @@ from acemq.core.topology import Topology
 from acemq.errors import AuthenticationError, ConfigurationError, ConnectionFailedError, PublishRefusedError
 from acemq.mq import AceMQ
 from acemq.patterns.ordered.builder import Ordered, check_keys_stay
+from acemq.patterns.ordered.held.gate import Holding
 from acemq.patterns.ordered.partition import PartitionFailure
 from acemq.patterns.ordered.queue import BATCH_SIZE, HOLD, OrderedQueue
 from acemq.patterns.pipeline import Pipeline, RunningPipeline, SlipForm, StepOptions
@@ -140,6 +141,9 @@ class AppOrdered(Generic[T]):
         if described.name in program.ordered_names:
             # With another number of partitions, one of them would send where the other does not consume.
             raise ConfigurationError(f"{name} is defined twice; call app.ordered() once, and import its result")
+        if program.database is not None:
+            described = replace(described, holding=Holding(program.database.held, program.database.inbox))
+        self._program = program
         self._part = _OrderedPart(program, name, described)
         program.ordered_names.add(described.name)
 
@@ -153,10 +157,38 @@ class AppOrdered(Generic[T]):
 
     def on_failure(self, mode: PartitionFailure, *, attempts: int = 3, delay: Duration = timedelta(seconds=1)) -> Self:
         """See `Ordered.on_failure`."""
-        part = self._part
-        described = part.described.on_failure(mode, attempts=attempts, delay=delay)
-        if part.handler is not None:
-            part.consume(OrderedQueue(described)).drop()  # This refuses it beside `retry=`.
+        return self._as_checked(self._part.described.on_failure(mode, attempts=attempts, delay=delay))
+
+    def hold_keys(self, at_most: int = 100) -> Self:
+        """Let a failed message and the later ones of its key wait in the database, while all other keys go on.
+
+        They are tried again by the rules of a halt. A partition still halts at a further key when `at_most` are held,
+        and when one key has 100,000 messages. With `at_most=0`, held keys are served and no new one is held.
+
+        The `App` needs `database=` and the table `acemq_held`, and the handler needs `once`.
+        """
+        check_count("at_most", at_most, least=0)
+        database = self._program.database_for("hold_keys()")
+        if self._program.options.get("interop"):
+            raise ConfigurationError(
+                "with interop=True, another library may consume the queue, and would pass the messages that "
+                "hold_keys() keeps in the database; leave out one of them"
+            )
+        self._as_checked(replace(self._part.described, holding=Holding(database.held, database.inbox, at_most)))
+        database.use_held()
+        self._program.add_inbox(database.held)
+        return self
+
+    def _as_checked(self, described: Ordered[T]) -> Self:
+        """Refuse a description whose options do not fit each other, or the handler."""
+        holds_keys = described.holding is not None and described.holding.at_most is not None
+        if holds_keys and described.failure is not PartitionFailure.STOP:
+            raise ConfigurationError(
+                f"hold_keys() takes over after the last attempt, and so does not fit {described.failure}; "
+                "leave out one of them"
+            )
+        if self._part.handler is not None:
+            self._part.consume(OrderedQueue(described)).drop()
         return self._as(described)
 
     def sharing(self, at_most: int | None = None, *, take_over_after: Duration = timedelta(seconds=15)) -> Self:

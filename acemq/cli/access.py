@@ -9,7 +9,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from acemq.cli import options as o
-from acemq.cli.finder import SourceFinder, close_outbox
+from acemq.cli.finder import SourceFinder, close_engine_of
 from acemq.cli.logs import printable
 from acemq.cli.output import Output
 from acemq.cli.settings import unnamed_database
@@ -139,6 +139,6 @@ class OutboxAccess(Access):
                         await store.check()
                     return await work(store)
             finally:
-                await close_outbox(store)
+                await close_engine_of(store)
 
         return asyncio.run(run())

@@ -14,10 +14,10 @@ import typer
 from acemq.cli.access import BrokerAccess
 from acemq.cli.command import NO_AUDIT, command
 from acemq.cli.exit_codes import ExitCode, PartlyDone, confirm
-from acemq.cli.finder import operator
+from acemq.cli.finder import close_engine_of, operator
 from acemq.cli.logs import printable
 from acemq.cli.options import By, Yes, bounds, duration
-from acemq.cli.output import Output
+from acemq.cli.output import Output, counted
 from acemq.errors import ConfigurationError, ConnectionFailedError
 from acemq.jobs import Jobs
 from acemq.jobs.lag import LATE_AFTER
@@ -26,15 +26,18 @@ from acemq.ops import control
 from acemq.ops.attention import remedies
 from acemq.ops.attention.progress import HANG_REMEDY, is_hanging
 from acemq.ops.control import ANSWER_WAIT, NO_ANSWER_TEXT, ControlResult, Processes
+from acemq.ops.held_keys import HeldKeys, held_store_of, read_held_keys
 from acemq.ops.partition_load import busiest_key, handler_time, remedy
-from acemq.patterns.control.messages import HaltStatus, plain
+from acemq.patterns.control.messages import HaltStatus, HeldKeyStatus, plain
 from acemq.patterns.ordered.partition import resume_command, skip_command
 
 consumers = typer.Typer(
     help="List, pause and resume the consumers of running processes.", no_args_is_help=True, rich_markup_mode=None
 )
 ordered = typer.Typer(
-    help="List partitions of ordered queues, and continue halted ones.", no_args_is_help=True, rich_markup_mode=None
+    help="List partitions of ordered queues, and continue halted ones and held keys.",
+    no_args_is_help=True,
+    rich_markup_mode=None,
 )
 
 Wait = Annotated[
@@ -45,7 +48,10 @@ Wait = Annotated[
 ]
 QueueName = Annotated[str, typer.Argument(metavar="QUEUE", help="A queue, or an ordered queue with all partitions.")]
 OrderedName = Annotated[str, typer.Argument(metavar="NAME", help="The ordered queue, such as ledger.")]
-Partition = Annotated[int, typer.Argument(metavar="PARTITION", help="Number of the partition.", **bounds(0))]
+Partition = Annotated[
+    int | None, typer.Argument(metavar="[PARTITION]", help="Number of a halted partition.", **bounds(0))
+]
+Key = Annotated[str | None, typer.Option("--key", metavar="KEY", help="A held key, in place of a partition.")]
 
 ACT_CODES = "0, 1, 2, 3, 4, 5"
 NEEDS_ALL = 'The processes need control="all", or ACEMQ_CONTROL=all.'
@@ -116,11 +122,11 @@ def _no_consumer(queue: str) -> str:
 
 @command(ordered, "ls", example="acemq ordered ls", without=["topology"])
 def list_partitions(broker: BrokerAccess, wait: Wait = ANSWER_WAIT) -> None:
-    """List the partitions with their processes. A halted one shows its message, and a late one its busiest key."""
+    """List the partitions with their processes. It shows each halt, each held key, and why a partition is late."""
     output = broker.output
-    found = broker.run(partial(control.read_processes, wait=wait))
+    found, held = broker.run(partial(_read_with_held_keys, broker, wait))
     partitions = found.partitions
-    output.json_items("ordered", partitions, answered=len(found.answers))
+    output.json_items("ordered", partitions, answered=len(found.answers), held_keys=held.keys)
     if partitions:
         rows = [(each.name, each.partition, each.state, each.process) for each in partitions]
         output.table(("NAME", "PARTITION", "STATE", "PROCESS"), rows, right=("PARTITION",))
@@ -130,13 +136,51 @@ def list_partitions(broker: BrokerAccess, wait: Wait = ANSWER_WAIT) -> None:
     for halt in found.halts:
         output.line()
         _show_halt(halt, output)
+    _show_held_keys(held, output)
     consumers = [each for answer in found.answers for each in answer.consumers]
     causes = {each.queue: each.blocked_by for each in consumers if each.blocked_by}
     causes |= {each.queue: f"the handler does not end; {HANG_REMEDY}" for each in consumers if is_hanging(each)}
     for partition in partitions:
         _show_if_late(partition, output, cause=causes.get(partition.queue))
-    if found.halts or not found.answers:
+    if found.halts or held.keys or held.gap or not found.answers:
         raise typer.Exit(ExitCode.ATTENTION)
+
+
+async def _read_with_held_keys(broker: BrokerAccess, wait: timedelta, mq: AceMQ) -> tuple[Processes, HeldKeys]:
+    found = await control.read_processes(mq, wait=wait)
+    try:
+        return found, await read_held_keys(broker.finder.program, found, broker.timeout)
+    finally:
+        if (store := held_store_of(broker.finder.program)) is not None:
+            await close_engine_of(store)
+
+
+def _show_held_keys(held: HeldKeys, output: Output) -> None:
+    for each in held.keys:
+        facts: list[tuple[str, object]] = [
+            ("key", each.key),
+            ("messages", each.messages),
+            ("since", each.since),
+            ("message", each.message_id),
+        ]
+        if each.error:
+            name = shlex.quote(each.name)
+            by_message = f"--message {shlex.quote(each.message_id)}"
+            by_key = by_message if each.key is None else f"--key {shlex.quote(each.key)}"
+            facts += [
+                ("error", each.error),
+                ("attempts", each.attempts),
+                ("retried", "by itself" if each.is_retried else "not by itself"),
+                ("try again", output.complete(f"acemq ordered resume {name} {by_key}")),
+                (
+                    "park" if each.is_undecodable else "dead-letter",
+                    output.complete(f"acemq ordered skip {name} {by_message}"),
+                ),
+            ]
+        output.line()
+        output.table(("HELD" if each.error else "CATCHING UP", f"{each.name}, partition {each.partition}"), facts)
+    if held.gap is not None:
+        output.line(f"This may not be all, as {held.gap}")
 
 
 def _show_if_late(partition: control.PartitionStatus, output: Output, *, cause: str | None) -> None:
@@ -162,6 +206,7 @@ def _show_halt(halt: HaltStatus, output: Output) -> None:
         ("error", halt.error),
         ("attempts", halt.attempts),
         ("since", halt.since),
+        ("behind it", None if halt.waiting is None else counted(halt.waiting, "message")),
         ("correct", "deploy a version that can decode it")
         if halt.is_undecodable
         else ("try again", output.complete(resume_command(halt.name, halt.partition))),
@@ -176,15 +221,18 @@ def _show_halt(halt: HaltStatus, output: Output) -> None:
 def resume_partition(
     broker: BrokerAccess,
     name: OrderedName,
-    partition: Partition,
+    partition: Partition = None,
+    key: Key = None,
+    message: Annotated[str | None, typer.Option(metavar="ID", help="Resume only at this message.")] = None,
     wait: Wait = ANSWER_WAIT,
     by: By = None,
 ) -> None:
-    """Try the message again at which a partition is halted."""
-    halt = _find_halt(broker, name, partition, wait)
-    act = partial(control.resume_partition, name=name, partition=partition, message_id=halt.message_id, wait=wait)
-    done = f"Resumed {name}, partition {partition}, at message {halt.message_id}"
-    note = "If the message fails again, the partition halts again; see `acemq ordered ls`."
+    """Try the message again at which a partition is halted or a key is held."""
+    halt = _find_stop(broker, name, partition, key, message, wait)
+    act = partial(control.resume_partition, name=name, partition=halt.partition, message_id=halt.message_id, wait=wait)
+    done = f"Resumed {name}, {_place_of(halt)}, at message {halt.message_id}"
+    consequence = "the key stays held" if isinstance(halt, HeldKeyStatus) else "the partition halts again"
+    note = f"If the message fails again, {consequence}; see `acemq ordered ls`."
     run_act(broker, by, act, done, _no_longer_halted(halt), note=note)
 
 
@@ -199,7 +247,8 @@ def resume_partition(
 def skip_message(
     broker: BrokerAccess,
     name: OrderedName,
-    partition: Partition,
+    partition: Partition = None,
+    key: Key = None,
     message: Annotated[
         str | None,
         typer.Option(metavar="ID", help="Skip only this message, so that the command is safe to repeat."),
@@ -208,14 +257,9 @@ def skip_message(
     wait: Wait = ANSWER_WAIT,
     by: By = None,
 ) -> None:
-    """Dead-letter or park the message at which a partition is halted. The partition continues with the next one."""
-    halt = _find_halt(broker, name, partition, wait)
-    if message is not None and plain(message) != halt.message_id:
-        raise ConfigurationError(
-            f"partition {partition} of {name!r} is halted at message {halt.message_id}, not at {message}; "
-            "see `acemq ordered ls`. Nothing was done"
-        )
-    what = f"message {halt.message_id} of {name}, partition {partition}"
+    """Dead-letter or park the message at which a partition is halted or a key is held. The next one follows."""
+    halt = _find_stop(broker, name, partition, key, message, wait)
+    what = f"message {halt.message_id} of {name}, {_place_of(halt)}"
     # Each advice names the message: the same command without it would skip the next one that halts the partition.
     naming = f"--message {shlex.quote(halt.message_id)}"
     verb, ending = ("Park", "parked") if halt.is_undecodable else ("Dead-letter", "dlq")
@@ -224,14 +268,59 @@ def skip_message(
     act = partial(
         control.skip_message,
         name=name,
-        partition=partition,
+        partition=halt.partition,
         message_id=halt.message_id,
         since=halt.since,
         wait=wait,
     )
-    note = f"The message is in {name}.{partition}.{ending}."
+    note = f"The message is in {name}.{halt.partition}.{ending}."
     silent = f"no process has answered the skip, which may be done; see `acemq ordered ls`, or repeat it with {naming}"
     run_act(broker, by, act, f"Skipped {what},", _no_longer_halted(halt), note=note, silent=silent)
+
+
+def _place_of(halt: HaltStatus) -> str:
+    is_named_key = isinstance(halt, HeldKeyStatus) and halt.key is not None
+    return f"key {halt.key!r}" if is_named_key else f"partition {halt.partition}"
+
+
+def _find_stop(
+    broker: BrokerAccess, name: str, partition: int | None, key: str | None, message: str | None, wait: timedelta
+) -> HaltStatus:
+    """Return the halt or the held key that the arguments name."""
+    if (partition, key, message) == (None, None, None) or None not in (partition, key):
+        raise ConfigurationError("give either the number of a halted partition or --key; see `acemq ordered ls`")
+    if partition is None:
+        halt = _find_held_key(broker, name, key, message, wait)
+    else:
+        halt = _find_halt(broker, name, partition, wait)
+    if message is not None and plain(message) != halt.message_id:
+        state = "held" if isinstance(halt, HeldKeyStatus) else "halted"
+        raise ConfigurationError(
+            f"{_place_of(halt)} of {name!r} is {state} at message {halt.message_id}, not at {message}; "
+            "see `acemq ordered ls`. Nothing was done"
+        )
+    return halt
+
+
+def _find_held_key(
+    broker: BrokerAccess, name: str, key: str | None, message: str | None, wait: timedelta
+) -> HaltStatus:
+    """A key that has halted its partition is found, too."""
+
+    def is_named(each: HaltStatus) -> bool:
+        return each.message_id == plain(message or "") if key is None else each.key == plain(key)
+
+    def stop_in(found: Processes) -> HaltStatus | None:
+        failed = (each for each in (*found.held_keys, *found.halts) if each.name == name and each.error)
+        return next(filter(is_named, failed), None)
+
+    found = broker.run(partial(control.read_processes, wait=wait, until=stop_in))
+    if (stop := stop_in(found)) is not None:
+        return stop
+    if not found.answers:
+        raise ConnectionFailedError(NO_ANSWER_TEXT)
+    what = f"a key of {name!r} at message {message}" if key is None else f"key {key!r} of {name!r} at a failed message"
+    raise ConfigurationError(f"no process that has answered holds {what}; see `acemq ordered ls`. Nothing was done")
 
 
 def _find_halt(broker: BrokerAccess, name: str, partition: int, wait: timedelta) -> HaltStatus:
@@ -260,7 +349,7 @@ def _find_halt(broker: BrokerAccess, name: str, partition: int, wait: timedelta)
 
 def _no_longer_halted(halt: HaltStatus) -> str:
     return (
-        f"no process that has answered still has the halt of partition {halt.partition} of {halt.name!r} at message "
+        f"no process that has answered still has the halt of {_place_of(halt)} of {halt.name!r} at message "
         f"{halt.message_id}; see `acemq ordered ls`"
     )
 

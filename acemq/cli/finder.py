@@ -34,6 +34,7 @@ from acemq.stores.outbox_names import full_outbox_name, outbox_names
 if TYPE_CHECKING:
     from acemq.app.parts import Part
     from acemq.app.program import Program
+    from acemq.stores.sql.held import DbHeldStore
     from acemq.stores.sql.outbox import DbOutboxStore
 
 T = TypeVar("T")
@@ -177,7 +178,7 @@ class SourceFinder:
     # The outbox
 
     def find_outbox(self) -> DbOutboxStore | None:
-        """Return the outbox, which `close_outbox` closes. Among those of an `App`, `--table` selects one."""
+        """Return the outbox, which `close_engine_of` closes. Among those of an `App`, `--table` selects one."""
         if self.own_outboxes:
             return self._first(self.own_outboxes, "outbox", "--table or --database")
         if tables := ", ".join(outbox_names(self.relayed)):
@@ -213,8 +214,8 @@ class SourceFinder:
         return stores[0] if stores else None
 
 
-async def close_outbox(store: DbOutboxStore) -> None:
-    """Close the idle connections of the outbox's engine, even if it is the application's.
+async def close_engine_of(store: DbOutboxStore | DbHeldStore) -> None:
+    """Close the idle connections of the store's engine, even if it is the application's.
 
     The next step of a command has another event loop.
     """

@@ -13,13 +13,14 @@ import typer
 from acemq.cli import options as o
 from acemq.cli import settings
 from acemq.cli.access import Access
-from acemq.cli.finder import SourceFinder, close_outbox
+from acemq.cli.finder import SourceFinder, close_engine_of
 from acemq.cli.programs import name_beside
 from acemq.errors import ConfigurationError
 from acemq.mq import AceMQ, connect
 from acemq.ops.attention.entries import NextStep
 from acemq.ops.attention.overview import Overview
 from acemq.ops.explain import Explanation
+from acemq.ops.held_keys import held_store_of
 from acemq.ops.sources import SOURCE_LIMIT, SourceName, Sources
 
 T = TypeVar("T")
@@ -102,7 +103,9 @@ class SourcesAccess(Access):
         further_outboxes = finder.own_outboxes[1:]
         outbox = finder.own_outboxes[0] if further_outboxes else finder.find_outbox()
         for store in () if outbox is None else (outbox, *further_outboxes):
-            closing.push_async_callback(close_outbox, store)
+            closing.push_async_callback(close_engine_of, store)
+        if (held := held_store_of(finder.program)) is not None:
+            closing.push_async_callback(close_engine_of, held)
         if broker is None and jobs is None and outbox is None:
             raise ConfigurationError(
                 "no broker, job store or database is named; give --app, --url, --jobs or --database, "

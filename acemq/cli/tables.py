@@ -28,15 +28,15 @@ if TYPE_CHECKING:
 
 tables = typer.Typer(help="Create and check the tables in a database.", no_args_is_help=True, rich_markup_mode=None)
 
-PartName = StrEnum("PartName", "messages jobs outbox idempotency schemas offsets")
-_ON_REQUEST = ("schemas", "offsets")
+PartName = StrEnum("PartName", "messages jobs outbox idempotency schemas offsets held")
+_ON_REQUEST = ("schemas", "offsets", "held")
 """Parts that few programs have. For a URL, they count only if `--only` names them."""
 Only = Annotated[
     list[PartName] | None,
     typer.Option(
         "--only",
         metavar="PART",
-        help="messages, jobs, outbox, idempotency, schemas or offsets. Repeatable. "
+        help="messages, jobs, outbox, idempotency, schemas, offsets or held. Repeatable. "
         "Default: the first four, or with --app all that it uses.",
     ),
 ]

@@ -31,6 +31,8 @@ def step_of(entry: Entry) -> StepLink:
             return StepLink("See the reader", address("queues", "broker", subject))
         case _, "halted":
             return StepLink("See the halt", address("queues", "ordered", subject))
+        case _, "held":
+            return StepLink("See the held keys", address("queues", "ordered", subject))
         case _, "dead letters":
             return StepLink("Review the messages", address("dead", source=subject))
         case _, "stalled":

@@ -18,7 +18,7 @@ from acemq.ops.jobs import QueueReport
 from acemq.ops.queue_activity import activity_of, consumers_by_queue
 from acemq.ops.trend import Trend
 
-_ABOUT_A_QUEUE = ("halted", "failing", "late", "unserved", "paused", "unknown")
+_ABOUT_A_QUEUE = ("halted", "held", "failing", "late", "unserved", "paused", "unknown")
 
 
 class ListedQueue(msgspec.Struct, frozen=True, kw_only=True):

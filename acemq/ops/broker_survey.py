@@ -23,6 +23,7 @@ from acemq.jobs.lag import LATE_AFTER
 from acemq.mq import AceMQ
 from acemq.ops.control import ANSWER_WAIT, Processes, read_processes
 from acemq.ops.depths import DepthReader
+from acemq.ops.held_keys import HeldKeys, read_held_keys
 from acemq.ops.queue_activity import consumers_by_queue
 from acemq.ops.queues import MAX_QUEUES, consumed_queues
 from acemq.ops.sources import Reading, Sources, SourceStatus, extra_seconds_of, read_each, reason_of
@@ -65,6 +66,7 @@ class BrokerSurvey(msgspec.Struct, frozen=True):
     transport: str = ""
     overdue: int = 0
     """Delayed messages that wait for a scheduler, while none runs."""
+    held: HeldKeys = HeldKeys()
 
 
 async def read_broker(sources: Sources, within: timedelta, *, waits_in_full: bool) -> Reading[BrokerSurvey] | None:
@@ -80,7 +82,8 @@ async def read_broker(sources: Sources, within: timedelta, *, waits_in_full: boo
     except Exception as error:  # Any error is reported, as it is for the other sources.
         reason = reason_of(error, within.total_seconds() + extra_seconds_of(mq))
         return Reading(SourceStatus("broker", "no answer", reason))
-    return Reading(connected.status, survey)
+    held = await read_held_keys(sources.program, survey.processes, within)
+    return Reading(connected.status, replace(survey, held=held))
 
 
 async def survey_broker(

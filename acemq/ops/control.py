@@ -28,7 +28,17 @@ from acemq.errors import AcemqError
 from acemq.jobs.values import Acted, Actor
 from acemq.ops.audit import audit_act
 from acemq.patterns.control import messages
-from acemq.patterns.control.messages import Act, ActAnswer, HaltStatus, Outcome, Process, ProcessStatus, Request, plain
+from acemq.patterns.control.messages import (
+    Act,
+    ActAnswer,
+    HaltStatus,
+    HeldKeyStatus,
+    Outcome,
+    Process,
+    ProcessStatus,
+    Request,
+    plain,
+)
 from acemq.patterns.ordered.samples import PartitionLoad
 from acemq.stores import check_offset
 
@@ -66,6 +76,7 @@ class PartitionStatus(msgspec.Struct, frozen=True, kw_only=True):
     lag: float | None = None
     """Seconds for which its oldest message has waited."""
     load: PartitionLoad | None = None
+    held_keys: tuple[HeldKeyStatus, ...] = ()
 
 
 class Processes(msgspec.Struct, frozen=True):
@@ -76,6 +87,12 @@ class Processes(msgspec.Struct, frozen=True):
     @property
     def halts(self) -> list[HaltStatus]:
         return [halt for each in self.answers for halt in each.halts]
+
+    @property
+    def held_keys(self) -> list[HeldKeyStatus]:
+        """The held keys, the oldest first. On SQS, several processes report the same ones."""
+        found = {(key.name, key.message_id, key.since): key for each in self.answers for key in each.held_keys}
+        return sorted(found.values(), key=lambda each: each.since)
 
     @property
     def queues(self) -> list[str]:
@@ -122,6 +139,9 @@ def _partitions_of(answer: ProcessStatus) -> list[PartitionStatus]:
                     halt=halt,
                     lag=active.lag if active else None,
                     load=active.load if active else None,
+                    held_keys=tuple(
+                        each for each in answer.held_keys if (each.name, each.partition) == (ordered.name, number)
+                    ),
                 )
             )
     return found
@@ -198,7 +218,7 @@ async def resume_partition(
     jobs: Jobs | None = None,
     wait: Duration = ANSWER_WAIT,
 ) -> ControlResult:
-    """Try the message again, if the partition is halted at it."""
+    """Try the message again, if it halts the partition or holds a key there."""
     return await _act(mq, _request("resume_partition", name, by, partition, message_id), by, jobs, wait)
 
 
@@ -213,7 +233,7 @@ async def skip_message(
     jobs: Jobs | None = None,
     wait: Duration = ANSWER_WAIT,
 ) -> ControlResult:
-    """Dead-letter or park the message, if the partition is halted at it. So a repeated call skips no second message.
+    """Dead-letter or park the message, if it halts the partition or holds a key. So a repeat skips no second one.
 
     `since`: that of the halt. With it, this also holds if the next message has the same id.
     """

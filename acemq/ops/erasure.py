@@ -25,11 +25,13 @@ from acemq.ops import bulk_jobs, bulk_messages, looks
 from acemq.ops.audit import audit_act
 from acemq.ops.broker_survey import dead_letter_depths, survey_broker
 from acemq.ops.bulk import MAX_ITEMS, BulkScope
+from acemq.ops.held_keys import held_store_of
 from acemq.ops.job_references import ids_referred_to
 from acemq.ops.mentions import Mention, PayloadReader
 from acemq.ops.sources import NamedOutbox, Sources, SourceStatus, read_each, read_outboxes, reason_of
 from acemq.ops.wording import counted
 from acemq.patterns.replay.sources import source_depths
+from acemq.stores.held import row_of
 from acemq.stores.outbox import OutboxErasing
 
 T = TypeVar("T")
@@ -83,6 +85,8 @@ class Erasure:
         outboxes = await read_outboxes(sources, lambda each: each.store.check(), within)
         for number, (outbox, reading) in enumerate(outboxes):
             await self._search_source(reading.status, partial(self._search_outbox, sources, number, outbox))
+        with self._noting_failure("The held messages were searched only in part"):
+            await self._search_held(sources)
         if sources.broker is not None:
             (broker,) = await read_each(sources, {"broker": sources.broker}, within)
             await self._search_source(broker.status, partial(self._search_broker, sources, within))
@@ -145,9 +149,7 @@ class Erasure:
         if not implements(store, OutboxErasing):
             self.gaps.append(f"Outbox {outbox.name} cannot list its records.")
             return
-        program = sources.program
-        codec = None if program is None else program.options.get("codec")
-        payloads = PayloadReader(Codecs.default() if codec is None else Codecs.of(codec))
+        payloads = _payload_reader(sources)
         published = f"published records of {outbox.name}", partial(_delete_records, number)
         pending = f"pending records of {outbox.name}", "wait for the relay, or discard those that have failed"
         after = -1
@@ -166,6 +168,30 @@ class Erasure:
             after = rows[-1][0]
         self._note_searched(f"outbox {outbox.name}", payloads)
 
+    # Held keys
+
+    async def _search_held(self, sources: Sources) -> None:
+        if (store := held_store_of(sources.program)) is None:
+            return
+        payloads = _payload_reader(sources)
+        after = -1
+        while page := await _in_time(store.after(after)):
+            for delivery in page:
+                row = row_of(delivery)
+                assert row is not None
+                fields: dict[str, object] = {
+                    "body": await payloads.read(delivery.body, delivery.content_type),
+                    "headers": delivery.headers,
+                    "key": row.key,
+                    "error": row.error,
+                }
+                if self._examine(
+                    f"held messages of {row.name}", "resume their key, or skip them", row.message_id, fields
+                ):
+                    self._note_stored_payload(delivery.body)
+                after = row.seq
+        self._note_searched("held messages", payloads)
+
     # The broker
 
     async def _search_broker(self, sources: Sources, within: timedelta) -> None:
@@ -174,6 +200,8 @@ class Erasure:
         survey = await survey_broker(mq, sources, wait=within, within=timedelta(seconds=CALL_SECONDS))
         if sources.topology is None and not sources.queues:
             self.gaps.append("The queues of a stopped service are unknown; name them by --app or --topology.")
+        if survey.processes.held_keys and held_store_of(sources.program) is None:
+            self.gaps.append("The messages of held keys were not searched; give the --app that holds them.")
         if survey.unread:
             self.gaps.append(f"The dead letters of these queues were not read: {', '.join(survey.unread)}.")
         for source, depth in dead_letter_depths(survey, sources).items():
@@ -234,6 +262,11 @@ class Erasure:
                 self._examine("schedules", "remove them", each.name, fields)
             after = schedules[-1].name
         self._note_searched("jobs and schedules", payloads)
+
+
+def _payload_reader(sources: Sources) -> PayloadReader:
+    codec = None if sources.program is None else sources.program.options.get("codec")
+    return PayloadReader(Codecs.default() if codec is None else Codecs.of(codec))
 
 
 async def _check_store(jobs: Jobs) -> None:

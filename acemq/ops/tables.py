@@ -22,6 +22,7 @@ from acemq.jobs import Jobs
 from acemq.jobs.stores.sql import DbJobStore
 from acemq.ops.databases import reaching
 from acemq.stores.sql import DbIdempotencyStore, DbOffsetStore, DbOutboxStore, DbSchemaRegistry
+from acemq.stores.sql.held import DbHeldStore
 
 _STORES: dict[str, type[Any]] = {
     "jobs": DbJobStore,
@@ -29,6 +30,7 @@ _STORES: dict[str, type[Any]] = {
     "idempotency": DbIdempotencyStore,
     "schemas": DbSchemaRegistry,
     "offsets": DbOffsetStore,
+    "held": DbHeldStore,
 }
 
 
@@ -47,7 +49,7 @@ class TableOwner(Protocol):
 
 
 Part: TypeAlias = tuple[str, TableOwner]
-"""`messages`, `jobs`, `outbox`, `idempotency`, `schemas` or `offsets`, and the owner of its tables."""
+"""`messages`, `jobs`, `outbox`, `idempotency`, `schemas`, `offsets` or `held`, and the owner of its tables."""
 
 
 class TablesReport(msgspec.Struct, frozen=True):

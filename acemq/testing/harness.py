@@ -210,7 +210,7 @@ class MessageHarness:
         """Move the clock, by `bound` at most, until all messages are settled, and no job or record is due within it.
 
         Jobs and delayed outbox records that are due later stay in their stores. Dead-lettered and parked messages do
-        not count, nor do those of a halted partition, or of a queue that the `App` only sends to. Raises
+        not count, nor do those of a halted partition, a held key, or a queue that the `App` only sends to. Raises
         `AssertionError` with the open messages.
         """
         await self._run_until_idle(self._timeline(), check_duration("bound", bound, zero=True))
@@ -334,6 +334,12 @@ class MessageHarness:
             or not (each.queue.endswith(_FAILURE_SUFFIXES) or (each.queue in outgoing and each.state == "ready"))
         )
         open = [f"{count} {state} in {queue!r}" for (queue, state), count in counts.items() if queue not in halted]
+        open += [
+            f"held key {key.key!r} of {each.queue!r} has not caught up"
+            for each in partitions
+            for key in each.held_keys
+            if not key.error
+        ]
         readers = [each for each in self._runtime.consumers if isinstance(each, StreamConsumer)]
         open += [
             each.halted or f"a reader of stream {each.queue!r} has entries to handle"

@@ -11,6 +11,7 @@ from acemq.core.clock import Clock, waits_for_clock
 from acemq.core.connection import Runtime
 from acemq.core.consuming.consumer import Consumer
 from acemq.core.transport import Delivery
+from acemq.patterns.ordered.consumer import PartitionConsumer
 from acemq.testing.outboxes import PacedRelays
 from acemq.testing.patience import Patience
 from acemq.testing.recording import Log
@@ -63,6 +64,9 @@ class MessageWork:
                 for worker, work in consumer._workers.running.items():  # pyright: ignore[reportPrivateUsage]
                     if not (waits_for_clock(worker) or (isinstance(work, Delivery) and self._log.is_looping(work))):
                         busy[work, *_attempt_of(worker)] = f"handler {consumer.handler} of {consumer.queue!r}"
+            held = consumer.head.held_worker if isinstance(consumer, PartitionConsumer) else None
+            if held is not None and held.task is not None and not (held.task.done() or waits_for_clock(held.task)):
+                busy[held, held.running, self.progress] = f"the held keys of {consumer.queue!r}"
         return busy
 
 

@@ -46,6 +46,8 @@ class WithAcemq:
         async def book_in_bulk(orders: list[Order], unit: acemq.UnitOfWork) -> None:
             await ledger.book_in_bulk(unit.session, orders)
 
+        if task.job == "held":
+            self._queue.hold_keys()
         if task.job == "bulk":
             self._queue.consume_batches()(book_in_bulk)
         elif task.job == "batches":

@@ -192,7 +192,7 @@ def serve_with(messaging: Callable[[Ledger], Messaging]) -> None:
         ledger = Ledger(task)
         return ledger.open(messaging(ledger))
 
-    serve_bursts(dict.fromkeys(("serve", "backlog", "batches", "bulk"), open_ledger))
+    serve_bursts(dict.fromkeys(("serve", "backlog", "held", "batches", "bulk"), open_ledger))
 
 
 class NoMessaging:

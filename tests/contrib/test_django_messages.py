@@ -86,7 +86,7 @@ def test_the_tests_of_the_project_pass_and_leave_its_real_outbox_alone(bank):
     bank.manage("migrate", "--run-syncdb")
     bank.manage("shell", "-c", CLIENT + "client.post('/deposits/real/1')")
     output = bank.manage("test", "bank", "branch.message_tests", "--noinput", BANK_APP="branch.messages.app")
-    assert "Ran 37 tests" in output
+    assert "Ran 39 tests" in output
     bank.manage("test", "branch.bare_tests")
     assert bank.count("acemq_outbox") == bank.count("acemq_outbox WHERE published_at IS NULL") == 1
 
@@ -172,3 +172,18 @@ async def test_the_commands_and_the_deck_see_messages_and_jobs(bank):
 def test_a_worker_warns_of_an_app_that_the_settings_do_not_name(bank):
     (bank.folder / "unnamed.py").write_text("from branch.settings import *\ndel ACEMQ_APP")
     assert "No handler and no relay" in bank.manage("acemq", "run", "--help", DJANGO_SETTINGS_MODULE="unnamed")
+
+
+@pytest.mark.parametrize("database", SERVERS)
+async def test_a_held_key_outlasts_its_worker(bank):
+    bank.environment |= {"BANK_APP": "branch.messages.app", "BANK_LOCKED": "1"}
+    bank.manage("migrate", "--run-syncdb")
+    send = "with transaction.atomic(): outbox.bind_sync(connection).send_many(transfers, range(1, 8))"
+    bank.manage("shell", "-c", f"from branch.messages import *\n{send}")
+    with bank.worker():
+        await until(lambda: bank.count("acemq_held") == 4 and bank.count("bank_booking") == 3)
+    assert "HELD" in bank.manage("acemq", "ordered", "ls", code=1)
+    bank.environment["BANK_LOCKED"] = ""
+    with bank.worker():
+        await until(lambda: bank.count("acemq_held") == 0)
+    assert execute(bank.url, "SELECT cents FROM bank_booking ORDER BY id") == [2, 4, 6, 1, 3, 7]

@@ -397,3 +397,20 @@ async def test_each_tenant_has_its_claims_in_its_own_database(load, monkeypatch,
         assert sorted(each.payload for each in await h.mq.pull_many("invoices", str, most=5)) == ["acme", "zenith"]
     for engine in service.engines.values():
         await engine.dispose()
+
+
+@pytest.mark.full
+async def test_an_overdrawn_account_holds_only_itself(load, db):
+    module = load("held_ledger")
+    await module.app.create_tables()
+    async with db.engine.begin() as connection:
+        await connection.exec_driver_sql("CREATE TABLE accounts (id TEXT, cents INT CHECK (cents >= 0))")
+        await connection.exec_driver_sql("INSERT INTO accounts VALUES ('ada', 0)")
+    async with MessageHarness(module.app) as h:
+        await module.ledger.send_many([module.Entry("ada", -1), module.Entry("ada", 5)])
+        await h.run_until_idle()
+        ledger = await module.ledger.declared()
+        assert ([(each.key, each.messages) for each in ledger.held_keys], ledger.halted_partitions) == (
+            [("ada", 2)],
+            {},
+        )

@@ -45,6 +45,7 @@ TROUBLES = {
     "hung handlers": ("AcemqLate", {LAG: GROWS_OLD, series("queue_lag_seconds", "standby"): ZERO}),
     "all messages fail": ("AcemqFailing", {ACKED: STOPS_GROWING, RETRIED: GROWS_FAST}),
     "five failures of a new type": ("AcemqFailing", {RETRIED: "_x21 5x59"}),
+    "held key": ("AcemqKeysHeld", {series("ordered_held_keys"): BECOMES_ONE}),
     "halt": ("AcemqHalted", {series("ordered_halted"): BECOMES_ONE}),
     "first dead letter": ("AcemqDeadLetters", {DEAD_LETTERS: BECOMES_ONE}),
     "dead letter before the first scrape": ("AcemqDeadLetters", {DEAD_LETTERS: BEGINS_LATER}),

@@ -21,8 +21,9 @@ from acemq.jobs.stores.registry import needing_sql
 with needing_sql("An App with a database"):
     from acemq.app.database import checking_tables
     from acemq.contrib.django.address import VENDORS
-    from acemq.contrib.django.message_stores import DjangoInbox, DjangoOutbox, migrate_advice
+    from acemq.contrib.django.message_stores import DjangoHeld, DjangoInbox, DjangoOutbox, DjangoStore, migrate_advice
     from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
+    from acemq.stores.sql.held import DbHeldStore
     from acemq.stores.sql.tables import SLOTS
 
 
@@ -48,7 +49,9 @@ class DjangoDatabase:
         self.django_alias = alias
         inbox = DjangoInbox(alias)
         outbox = DjangoOutbox(alias)
-        self.stores = (inbox, outbox)
+        self.stores: list[DjangoStore[Any]] = [inbox, outbox]
+        self._held = DjangoHeld(alias)
+        self.held = cast("DbHeldStore", self._held)
         self.inbox = cast("DbIdempotencyStore", inbox)
         self.outbox = cast("DbOutboxStore", outbox)
 
@@ -61,6 +64,10 @@ class DjangoDatabase:
 
     def _tables_error(self) -> ConfigurationError:
         return ConfigurationError(f"Django creates the tables of this App. {migrate_advice(self.django_alias)}")
+
+    def use_held(self) -> None:
+        if self._held not in self.stores:
+            self.stores.append(self._held)
 
     def make_jobs(self, of_app: ConnectOptions, options: JobsOptions) -> Jobs:
         if options:
@@ -89,7 +96,7 @@ class DjangoDatabase:
         """Each thread has its own connection, which Django replaces after `CONN_MAX_AGE`."""
 
     async def close(self) -> None:
-        for store in self.stores:
+        for store in {*self.stores, self._held}:
             await store.close()
 
     def create_tables(self) -> bool:

@@ -1,4 +1,4 @@
-"""The outbox and the inbox in a database of Django.
+"""The outbox, the inbox and the held keys in a database of Django.
 
 An `App` is made on import, and a test runner replaces the databases later. So each call chooses its store anew. Writes
 use Django's connection. A relay or an operator has connections of its own, which no test can use.
@@ -30,10 +30,12 @@ from acemq.core.clock import Clock
 from acemq.core.idempotency import RefusalAnswer
 from acemq.errors import ConfigurationError, TopologyError
 from acemq.stores import MAX_ATTEMPTS, IdempotencyClaim, OutboxRecord
+from acemq.stores.held import HELD_TABLE
 from acemq.stores.memory import MemoryIdempotencyStore
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
+from acemq.stores.sql.held import DbHeldStore
 
-S = TypeVar("S", DbOutboxStore, DbIdempotencyStore)
+S = TypeVar("S", DbOutboxStore, DbIdempotencyStore, DbHeldStore)
 
 _HOUSEKEEPING = ("purge_periodically",)
 """Calls that a test leaves out. They would use its connection at any time, also while a handler waits for them."""
@@ -185,6 +187,26 @@ class DjangoInbox(DjangoStore[DbIdempotencyStore]):
     def _store_of_test(self, connection: object, clock: Clock) -> object:
         """`idempotency=` claims a message on its arrival, when the test may be using the connection."""
         return MemoryIdempotencyStore(clock=clock)
+
+
+class DjangoHeld(DjangoStore[DbHeldStore]):
+    name = HELD_TABLE
+
+    def __init__(self, alias: str) -> None:
+        super().__init__(alias, DbHeldStore)
+
+    async def exists(self) -> bool:
+        """A test has no other build whose keys it would have to look for."""
+        return not is_testing() and await self.table_owner.exists()
+
+    def has_key_on(self, *args: Any) -> bool:
+        return self._writer.has_key_on(*args)
+
+    def has_partition_on(self, *args: Any) -> bool:
+        return self._writer.has_partition_on(*args)
+
+    def remove_on(self, *args: Any) -> bool:
+        return self._writer.remove_on(*args)
 
 
 class DjangoOutbox(DjangoStore[DbOutboxStore]):

@@ -215,6 +215,8 @@ class Checks:
             return _status(
                 "degraded", f"{where}: messages to be retried use up the prefetch; see their failures, or raise it"
             )
+        if consumer.held_problem is not None:
+            return _status("degraded", f"{where}: {consumer.held_problem}")
         if consumer.state is ConsumerState.PAUSED:
             return _status("up", f"{where}: paused")
         idle = await self._idle_for(consumer) if link.blocked is None else 0.0

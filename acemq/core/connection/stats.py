@@ -182,6 +182,7 @@ class Statistics:
             halted,
             tuple(self._telemetry.outboxes.values()),
             lags,
+            {each.queue: held for each in self._consumers if (held := each.held_reading) is not None},
         )
 
     def sample(self, run_background: Callable[[Coroutine[Any, Any, None], str], object]) -> None:

@@ -25,6 +25,7 @@ from acemq.core.consuming.any_consumer import AnyConsumer
 from acemq.core.consuming.atomic_batches import AtomicBatches, AtomicBatchProcessor
 from acemq.core.consuming.atomic_handlers import (
     AtomicHandler,
+    Gate,
     atomic_batch_handler,
     atomic_handler,
     check_one_claim,
@@ -80,6 +81,7 @@ __all__ = [
     "Decision",
     "DrainResult",
     "Environment",
+    "Gate",
     "HandlerCall",
     "HandlerTimeLimit",
     "InternalConsumer",

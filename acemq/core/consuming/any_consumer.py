@@ -14,6 +14,7 @@ from acemq.core.consuming.lag import LagMeter
 from acemq.core.consuming.settler import Settler
 from acemq.core.consuming.shutdown import DrainResult, ShutdownOnce, Stage
 from acemq.core.consuming.subscriber import ConsumerState, Subscriber
+from acemq.core.telemetry.gauges import HeldReading
 from acemq.core.transport import Delivery, Depth, SubscriptionPhase, SubscriptionState
 
 
@@ -67,6 +68,16 @@ class AnyConsumer(Closable):
     @property
     def halted(self) -> str | None:
         """Reason why it is halted. `None`: it is not."""
+        return None
+
+    @property
+    def held_reading(self) -> HeldReading | None:
+        """The numbers of its held keys. `None`: it consumes no partition."""
+        return None
+
+    @property
+    def held_problem(self) -> str | None:
+        """Why messages wait in the table of held keys. That may last for days, so it hides no other problem."""
         return None
 
     @property

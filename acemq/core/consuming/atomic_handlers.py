@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable
-from typing import Any
+from typing import Any, TypeAlias
 
+from acemq.core.ack import Ack
 from acemq.core.codec import PayloadType
 from acemq.core.consuming.adapter import with_wrapper
 from acemq.core.consuming.handler import ClaimRow
@@ -14,6 +15,9 @@ from acemq.core.message import Message, callable_name
 from acemq.errors import ConfigurationError
 
 _INNER_ATTRIBUTE = "acemq_inner_handler"
+
+Gate: TypeAlias = Callable[[Message[Any], Any], Ack | None]
+"""Gets a claimed message and the connection of its transaction. An `Ack` ends the run, which is rolled back."""
 
 
 class AtomicHandler(ABC):
@@ -25,6 +29,14 @@ class AtomicHandler(ABC):
     @abstractmethod
     def for_batches(self, payload: Any) -> Callable[[Any], Any]:
         """Return a handler that takes a `Batch` or one `Message`. Raises `HandlerTypeError` if there can be none."""
+
+    @abstractmethod
+    def with_gate(self, gate: Gate) -> Callable[[Any], Any]:
+        """Return a handler that asks the gate between the claim and the call."""
+
+    @abstractmethod
+    def always_claims_in(self, inbox: object) -> bool:
+        """Whether each claim is made in this store, whatever the message is."""
 
     @abstractmethod
     def claims_like(self, idempotency: Idempotency) -> bool:

@@ -199,11 +199,22 @@ class MessageProcessor(Processor):
         return decide(result, message.envelope.attempt, policy, age, self.runner.handler)
 
     def record_try(
-        self, message: Message[Any], decision: Decision, span: Span | None, began: float, *, attempt: int, halts: bool
+        self,
+        message: Message[Any],
+        decision: Decision,
+        span: Span | None,
+        began: float,
+        *,
+        attempt: int,
+        halts: bool,
+        target: str | None = None,
     ) -> None:
-        """Count and log an attempt after which the message keeps its place. `halts`: it waits for an operator."""
+        """Count and log an attempt that settles no delivery of the broker.
+
+        `halts`: the message waits for an operator. `target`: the queue that has got a copy of it.
+        """
         outcome = "retried" if halts else decision.outcome.counter
-        handled = SettlementResult(outcome, None, decision.reason, message.attempt, decision.delay, landed=True)
+        handled = SettlementResult(outcome, target, decision.reason, message.attempt, decision.delay, landed=True)
         if not halts:
             self.settler.recorder.log_retry(decision, message.delivery, attempt)
             with within_span(span):

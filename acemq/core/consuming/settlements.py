@@ -66,7 +66,7 @@ class Settlements:
         self._name = subscriber.name
         self._counters = settler.recorder.counters
         self._keeps_order, self._before_dead_letter = keeps_order, before_dead_letter
-        self._refusals = refusals
+        self.refusals = refusals
         self._tasks: dict[asyncio.Task[bool], Delivery] = {}
         self._tasks_without_copy: set[asyncio.Task[bool]] = set()
         """The tasks in `_tasks` that need neither a copy nor a wait."""
@@ -143,10 +143,10 @@ class Settlements:
     async def settle(self, decision: Decision, message: Message[Any], span: Span | None, began: float) -> None:
         """Settle a message. Return when the worker may go on. `began`: start of the handling by `time.perf_counter`."""
         if decision.outcome.copy != "none":
-            if self._refusals is not None and message.delivery not in self._taken_back:
+            if self.refusals is not None and message.delivery not in self._taken_back:
                 # The worker waits for this, because its next message may be the duplicate.
                 with suppress(Interrupted):  # The settlement meets the same stop, and gives the message back.
-                    decision = await self._refusals.remember(decision, message)
+                    decision = await self.refusals.remember(decision, message)
             self.start(decision, message, span, began)
         elif message.delivery.lease_until is not None and not self._keeps_order:
             settling = self.start(decision, message, span, began)
@@ -183,8 +183,8 @@ class Settlements:
             self._poison.blame(delivery)
         try:
             with trace.use_span(span) if span else _NO_SPAN:
-                if is_given_up and self._refusals is not None:
-                    decision = await self._refusals.remember(decision, message)
+                if is_given_up and self.refusals is not None:
+                    decision = await self.refusals.remember(decision, message)
                 handled, _ = await self._settler.apply(
                     decision, delivery, extra_prefetch=self._extra_prefetch, groups=self._groups
                 )

@@ -21,6 +21,15 @@ class OutboxReading(msgspec.Struct, frozen=True):
     retired: int
 
 
+class HeldReading(msgspec.Struct, frozen=True):
+    """The held keys of one partition."""
+
+    keys: int
+    messages: int
+    oldest: float
+    """Seconds for which the oldest message has been held."""
+
+
 class GaugeSnapshot(msgspec.Struct, frozen=True):
     """Values of one connection for the gauges. Reading them needs no I/O, and works in the thread of any exporter."""
 
@@ -34,6 +43,7 @@ class GaugeSnapshot(msgspec.Struct, frozen=True):
     outboxes: tuple[OutboxReading, ...] = ()
     lags: Mapping[str, float] = {}
     """Seconds that the oldest message of each consumed queue has waited."""
+    held: Mapping[str, HeldReading] = {}
 
 
 Source: TypeAlias = Callable[[], GaugeSnapshot]
@@ -59,6 +69,9 @@ class Gauges:
         gauge("acemq.queue.depth", self._depths)
         gauge("acemq.queue.lag", partial(self._worst_by_queue, "lags"), "s")
         gauge("acemq.ordered.halted", partial(self._worst_by_queue, "halted"))
+        gauge("acemq.ordered.held.keys", partial(self._worst_by_queue, "held", "keys"))
+        gauge("acemq.ordered.held.messages", partial(self._worst_by_queue, "held", "messages"))
+        gauge("acemq.ordered.held.oldest", partial(self._worst_by_queue, "held", "oldest"), "s")
         gauge("acemq.outbox.oldest", partial(self._worst_outbox, "oldest"), "s")
         gauge("acemq.outbox.retired", partial(self._worst_outbox, "retired"))
 
@@ -101,11 +114,11 @@ class Gauges:
                     if count is not None:
                         yield Observation(count, {"queue": queue, "state": state, "transport": transport})
 
-    def _worst_by_queue(self, what: str) -> Iterator[Observation]:
+    def _worst_by_queue(self, what: str, field: str | None = None) -> Iterator[Observation]:
         worst: dict[str, float] = {}
         for source in tuple(self._sources.values()):
             for queue, value in getattr(source(), what).items():
-                worst[queue] = max(worst.get(queue, 0), value)
+                worst[queue] = max(worst.get(queue, 0), value if field is None else getattr(value, field))
         for queue, value in worst.items():
             yield Observation(value, {"queue": queue})
 

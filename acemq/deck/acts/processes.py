@@ -19,6 +19,7 @@ from acemq.ops.control import NO_ANSWER_TEXT, ControlResult
 SKIP_WORDS = "skip 1"
 _NOT_CONSUMED = "No process that has answered consumes this queue. Nothing was changed."
 _NOT_HALTED = "The partition is no longer halted at this message. Nothing was changed."
+_NOT_HELD = "No process holds a key at this message any more. Nothing was changed."
 _NOT_STOPPED = "No reader is stopped at this offset any more. Nothing was changed."
 MAX_OFFSET = 2**63 - 2
 
@@ -38,11 +39,18 @@ async def _resume_partition(visit: Visit) -> Response:
     return await _send(visit, partial(control.resume_partition, partition=partition, message_id=id), done, _NOT_HALTED)
 
 
+async def _resume_key(visit: Visit) -> Response:
+    partition, id = _halt_named(visit)
+    done = "The key is resumed in {}. If the message fails again, it stays held."
+    return await _send(visit, partial(control.resume_partition, partition=partition, message_id=id), done, _NOT_HELD)
+
+
 async def _skip_form(visit: Visit) -> ActForm:
     name = visit.fields.required("queue")
     (partition, id) = _halt_named(visit)
-    halt = (await visit.snapshot()).processes.halt_of(name, partition)
-    if halt is None or halt.message_id != id:
+    processes = (await visit.snapshot()).processes
+    stops = {(each.name, each.partition, each.message_id): each for each in (*processes.held_keys, *processes.halts)}
+    if (halt := stops.get((name, partition, id))) is None:
         raise HTTPException(409, _NOT_HALTED)
     ending = "parked" if halt.is_undecodable else "dlq"
     return ActForm(
@@ -121,6 +129,7 @@ ACTS = {
     "pause-consumers": SingleAct(_pause),
     "resume-consumers": SingleAct(_resume),
     "resume-partition": SingleAct(_resume_partition),
+    "resume-key": SingleAct(_resume_key),
     "skip-message": SingleAct(_skip, _skip_form, "purge"),
     "resume-reader": SingleAct(_resume_reader),
     "skip-entry": SingleAct(_skip_entry, _skip_entry_form, "purge"),

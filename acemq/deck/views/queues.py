@@ -18,6 +18,7 @@ async def show_broker_queue(visit: Visit, name: str) -> Response:
         raise HTTPException(404, f"Neither the topology nor a process that has answered has a queue {name!r}.")
     names = row.parts or (row.name,)
     processes = found.processes
+    held = () if found.overview.broker is None else found.overview.broker.held.keys
     consumers = [(each.process, one) for each in processes.answers for one in each.consumers if one.queue in names]
     stops = [(each.process, one) for each in processes.answers for one in each.stopped_readers if one.stream == name]
     return visit.page(
@@ -28,6 +29,8 @@ async def show_broker_queue(visit: Visit, name: str) -> Response:
         states={one.state for process, one in consumers if process.control == "all"},
         refusing=list(dict.fromkeys(process for process, _ in consumers if process.control != "all")),
         halts=visit.window([each for each in processes.halts if each.name == row.name], "halts_from", 10),
+        held_keys=visit.window([each for each in held if each.name == row.name], "held_from", 10),
+        owners={each.partition: each.process for each in processes.partitions if each.name == row.name},
         stops=visit.window(stops, "stops_from", 10),
         partitions=visit.window([each for each in processes.partitions if each.name == row.name], "partitions_from"),
         numbers=found.broker_queues,

@@ -11,10 +11,12 @@ from acemq.core.topology import SCHEDULE_QUEUE
 from acemq.ops.attention.entries import Entry, Findings, NextStep
 from acemq.ops.attention.progress import Expected, listed, progress_findings
 from acemq.ops.broker_survey import BrokerQueue, BrokerSurvey
+from acemq.ops.held_keys import summary
 from acemq.ops.queue_activity import consumers_by_queue
 from acemq.ops.sources import Sources
 from acemq.ops.wording import counted, quoted
 from acemq.patterns.control.messages import ConsumerStatus, HaltStatus
+from acemq.patterns.ordered.partition import behind_text
 
 
 def broker_findings(survey: BrokerSurvey, sources: Sources) -> Findings:
@@ -22,6 +24,7 @@ def broker_findings(survey: BrokerSurvey, sources: Sources) -> Findings:
     by_queue = consumers_by_queue(survey.processes)
     entries = [
         *_halts(survey),
+        *_held_keys(survey),
         *_stopped_readers(survey),
         *(entry for each in survey.queues for entry in _dead_letters(each, by_queue.get(each.queue, ()), survey.at)),
         *progress.entries,
@@ -46,9 +49,24 @@ def broker_findings(survey: BrokerSurvey, sources: Sources) -> Findings:
 def _halts(survey: BrokerSurvey) -> Iterator[Entry]:
     for halt in survey.processes.halts:
         detail = f"{halt.name}, partition {halt.partition}, at message {quoted(halt.message_id)}: {quoted(halt.error)}"
+        if halt.waiting:
+            detail += f"; {behind_text(halt.waiting)}"
         if halt.is_retried:
             detail += "; it is retried at least once a minute"
         yield Entry("broker", "halted", halt.name, detail, step_for(halt), max(survey.at - halt.since, timedelta()))
+
+
+def _held_keys(survey: BrokerSurvey) -> Iterator[Entry]:
+    """An outage holds many keys at once, so an ordered queue has one entry, which shows its oldest."""
+    for name in sorted({each.name for each in survey.held.keys}):
+        oldest, *others = sorted((each for each in survey.held.keys if each.name == name), key=attrgetter("since"))
+        detail = f"{name}, {summary(oldest)}"
+        if others:
+            messages = counted(sum(each.messages for each in others), "message")
+            detail += f"; {counted(len(others), 'more key')} with {messages}"
+        yield Entry("broker", "held", name, detail, NextStep("ordered ls"), max(survey.at - oldest.since, timedelta()))
+    if survey.held.gap is not None:
+        yield Entry("broker", "unknown", "", survey.held.gap, NextStep("ordered ls"))
 
 
 def step_for(halt: HaltStatus) -> NextStep:

@@ -13,6 +13,7 @@ from acemq.ops.sources import SourceName
 What: TypeAlias = Literal[
     "no answer",
     "halted",
+    "held",
     "dead letters",
     "retired",
     "half done",
@@ -29,7 +30,7 @@ What: TypeAlias = Literal[
     "unknown",
 ]
 """The kinds of entry, in the order of the attention list."""
-STOPPED: frozenset[What] = frozenset({"no answer", "halted", "dead letters", "retired", "half done", "stalled"})
+STOPPED: frozenset[What] = frozenset({"no answer", "halted", "held", "dead letters", "retired", "half done", "stalled"})
 
 
 class NextStep(msgspec.Struct, frozen=True):

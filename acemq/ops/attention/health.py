@@ -32,6 +32,8 @@ def _news_in(part: HealthPart, answer: ProcessStatus, others: Sequence[Entry]) -
         return None
     if part.detail.startswith(NO_SCHEDULER_TEXT) and any(each.subject == SCHEDULE_QUEUE for each in others):
         return None
+    if any(f"of {held.name!r} is held since" in part.detail for held in answer.held_keys):
+        return None
     relays = (f"outbox {each.subject}" for each in others if each.source == "outbox")
     if part.status == "degraded" and part.name.partition(" (")[0] in relays:  # its records are retired or late
         return part.detail if BROKER_TEXT in part.detail else None

@@ -14,6 +14,7 @@ from acemq.errors import ConfigurationError
 from acemq.jobs.stores.rules import storable
 from acemq.ops.broker_survey import read_broker
 from acemq.ops.explain.broker import traces_in_broker
+from acemq.ops.explain.held import traces_of_held_keys
 from acemq.ops.explain.history import Event, Explanation, Leads, Standing, Trace
 from acemq.ops.explain.jobs import trace_of_job, trace_of_related_jobs
 from acemq.ops.explain.outbox import trace_of_record, trace_of_related_records
@@ -47,6 +48,7 @@ async def explain(sources: Sources, id: str, *, within: Duration = SOURCE_LIMIT)
     answering = [outbox for outbox, reading in outboxes if reading.value is not None]
     traces += await asyncio.gather(*(trace_of_related_records(each, id, within) for each in answering))
     if sources.broker and broker and broker.value is not None:
+        traces += await traces_of_held_keys(broker.value, sources, _leads(id, traces), within)
         traces += await traces_in_broker(await sources.broker(), broker.value, sources, _leads(id, traces))
     if sources.jobs is not None and job_store[0].status.state == "read":
         traces.append(await trace_of_related_jobs(sources.jobs, _leads(id, traces), within))

@@ -86,11 +86,13 @@ def _on_partition(request: Request, consumers: ConsumerRegistry) -> _Work | None
     if request.partition is None:
         return None
     consumer = consumers.ordered_queues.get(request.target)
-    if not isinstance(consumer, OrderedConsumer) or (halt := consumer.halts.get(request.partition)) is None:
+    if not isinstance(consumer, OrderedConsumer):
         return None
-    if plain(halt.message_id) != request.message_id or request.since not in (None, halt.since):
-        return None
-    return partial(_resume if request.action == "resume_partition" else _skip, consumer, halt)
+    for halt in (*consumer.halts.values(), *consumer.held_keys):
+        is_named = (halt.partition, plain(halt.message_id)) == (request.partition, request.message_id)
+        if is_named and request.since in (None, halt.since):
+            return partial(_resume if request.action == "resume_partition" else _skip, consumer, halt)
+    return None
 
 
 async def _resume(consumer: OrderedConsumer, halt: Halt) -> int:

@@ -22,7 +22,7 @@ from acemq.errors import AcemqError
 from acemq.patterns.control import messages
 from acemq.patterns.control.acts import act
 from acemq.patterns.control.messages import ActAnswer, Addressed, Process, ProcessStatus, Request, plain
-from acemq.patterns.control.status import status_of
+from acemq.patterns.control.status import count_behind_halts, status_of
 from acemq.patterns.private_queue import PrivateQueue
 
 log = logging.getLogger("acemq")
@@ -112,9 +112,12 @@ class Listener:
     async def _report(self, request: Request) -> None:
         consumers = self._runtime.consumers
         checks = self._tasks.start(self._runtime.checks.ask(HEALTH_LIMIT), "checks health for an operator")
-        if await _is_slow(checks):
-            await self._answer(request, status_of(self._process, consumers, None))
-        await self._answer(request, status_of(self._process, consumers, await checks))
+        counts = self._tasks.start(count_behind_halts(self._runtime, HEALTH_LIMIT), "counts messages for an operator")
+        if await _is_slow(checks, counts):
+            await self._answer(
+                request, status_of(self._process, consumers, None, counts.result() if counts.done() else {})
+            )
+        await self._answer(request, status_of(self._process, consumers, await checks, await counts))
 
     async def _act_once(self, request: Request) -> None:
         acting = self._acts.get(request.id)
@@ -144,6 +147,6 @@ class Listener:
             log.warning("%s: %s", messages.EXCHANGE, text)
 
 
-async def _is_slow(work: asyncio.Task[object]) -> bool:
-    await asyncio.wait({work}, timeout=FIRST_ANSWER_SECONDS)
-    return not work.done()
+async def _is_slow(*work: asyncio.Task[object]) -> bool:
+    _, pending = await asyncio.wait(work, timeout=FIRST_ANSWER_SECONDS)
+    return bool(pending)

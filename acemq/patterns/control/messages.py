@@ -134,6 +134,14 @@ class HaltStatus(msgspec.Struct, frozen=True, kw_only=True):
     since: datetime
     is_undecodable: bool = False
     is_retried: bool = False
+    waiting: int | None = None
+    """Messages behind this one. `None`: the process does not know."""
+
+
+class HeldKeyStatus(HaltStatus, frozen=True, kw_only=True):
+    """A `HeldKey`. An act names its first message, as it names that of a halt."""
+
+    messages: int
 
 
 class OrderedStatus(msgspec.Struct, frozen=True, kw_only=True):
@@ -155,6 +163,7 @@ class ProcessStatus(msgspec.Struct, frozen=True, kw_only=True):
     consumers: tuple[ConsumerStatus, ...]
     ordered: tuple[OrderedStatus, ...]
     halts: tuple[HaltStatus, ...]
+    held_keys: tuple[HeldKeyStatus, ...] = ()
     stopped_readers: tuple[ReaderStop, ...] = ()
     pipelines: Mapping[str, tuple[str, ...]] = {}
     """The queues of the steps of each pipeline, in their order."""

@@ -2,17 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+import asyncio
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from datetime import timedelta
 
 from msgspec.structs import asdict, replace
 
 from acemq._util.urls import without_secrets
-from acemq.core.connection import Health, HealthPart
+from acemq.core.connection import Health, HealthPart, Runtime
 from acemq.core.consuming import AnyConsumer, Consumer, ConsumerRegistry, ConsumerState, InternalConsumer
 from acemq.core.transport import SubscriptionPhase
-from acemq.patterns.control.messages import ConsumerStatus, HaltStatus, OrderedStatus, Process, ProcessStatus, plain
+from acemq.errors import AcemqError
+from acemq.patterns.control.messages import (
+    ConsumerStatus,
+    HaltStatus,
+    HeldKeyStatus,
+    OrderedStatus,
+    Process,
+    ProcessStatus,
+    plain,
+)
 from acemq.patterns.ordered.consumer import OrderedConsumer, PartitionConsumer
-from acemq.patterns.ordered.partition import Halt
+from acemq.patterns.ordered.partition import Halt, HeldKey
 from acemq.patterns.ordered.samples import PartitionLoad
 from acemq.patterns.streams.reader import StreamConsumer
 
@@ -20,14 +32,21 @@ MAX_ERROR_CHARS = 240
 """Most characters in each of a consumer's last errors. One answer has those of all consumers of a process."""
 
 
-def status_of(process: Process, consumers: ConsumerRegistry, health: Health | None) -> ProcessStatus:
+def status_of(
+    process: Process, consumers: ConsumerRegistry, health: Health | None, behind_halts: Mapping[str, int]
+) -> ProcessStatus:
     ordered = [each for each in consumers.ordered_queues.values() if isinstance(each, OrderedConsumer)]
     return ProcessStatus(
         process=process,
         health=None if health is None else tuple(map(_health_part, health.parts)),
         consumers=tuple(map(_consumer_status, of_program(consumers))),
         ordered=tuple(_ordered_status(each, consumers) for each in ordered),
-        halts=tuple(_halt_status(each.name, halt) for each in ordered for halt in each.halts.values()),
+        halts=tuple(
+            _halt_status(each.name, halt, behind_halts.get(each.queues[halt.partition]))
+            for each in ordered
+            for halt in each.halts.values()
+        ),
+        held_keys=tuple(held_key_status(each.name, held) for each in ordered for held in each.held_keys),
         pipelines=consumers.pipelines,
         stopped_readers=tuple(
             replace(stop, error=plain(without_secrets(stop.error)))
@@ -106,7 +125,23 @@ def _ordered_status(ordered: OrderedConsumer, consumers: ConsumerRegistry) -> Or
     )
 
 
-def _halt_status(name: str, halt: Halt) -> HaltStatus:
+async def count_behind_halts(runtime: Runtime, within: timedelta) -> dict[str, int]:
+    """Return how many messages wait behind each halt, by queue, as far as the broker answers in time."""
+    halted = [each for each in runtime.consumers if isinstance(each, PartitionConsumer) and each.halt is not None]
+    counts: dict[str, int] = {}
+    with suppress(AcemqError, TimeoutError):
+        async with asyncio.timeout(within.total_seconds()):
+            for each in halted:
+                counts[each.queue] = each.behind_halt((await runtime.topology.depth(each.queue)).ready)
+    return counts
+
+
+def held_key_status(name: str, held: HeldKey) -> HeldKeyStatus:
+    halt = _halt_status(name, held, held.messages - 1)
+    return HeldKeyStatus(**asdict(replace(halt, error=halt.error[:MAX_ERROR_CHARS])), messages=held.messages)
+
+
+def _halt_status(name: str, halt: Halt, waiting: int | None) -> HaltStatus:
     return HaltStatus(
         name=name,
         partition=halt.partition,
@@ -117,4 +152,5 @@ def _halt_status(name: str, halt: Halt) -> HaltStatus:
         since=halt.since,
         is_undecodable=halt.is_undecodable,
         is_retried=halt.is_retried,
+        waiting=waiting,
     )

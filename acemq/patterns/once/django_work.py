@@ -9,6 +9,7 @@ from datetime import timedelta
 from typing import Any, Self, TypeVar
 
 from django.db import DatabaseError, Error, connections, transaction
+from sqlalchemy import Connection
 
 from acemq._drivers.django import watches
 from acemq._drivers.sql.borrowed_connection import borrow
@@ -126,6 +127,11 @@ class DjangoWork:
         watch = watches.get(self._alias)
         with nullcontext() if watch is None else watch.claiming(watch.state_of(self._database.connection)):
             return self.inbox.claim_new_on(borrow(self._database.connection), keys, retention)
+
+    async def on_connection(self, call: Callable[[Connection], T]) -> T:
+        watch = watches.get(self._alias)
+        with nullcontext() if watch is None else watch.claiming(watch.state_of(self._database.connection)):
+            return call(borrow(self._database.connection))
 
     async def drop_connection(self) -> None:
         await self.roll_back()

@@ -15,7 +15,7 @@ from acemq._util.aio import in_own_thread
 from acemq._util.aio.no_loop import run_at_once
 from acemq.core.ack import DUPLICATE, UNCLAIMED, Ack
 from acemq.core.clock import Duration, check_duration
-from acemq.core.consuming import CURRENT_CALL, AtomicHandler, Batch, ClaimRow, in_time, is_accepted
+from acemq.core.consuming import CURRENT_CALL, AtomicHandler, Batch, ClaimRow, Gate, in_time, is_accepted
 from acemq.core.dependencies.loop_task import LoopTask
 from acemq.core.message import Message
 from acemq.core.telemetry import text_of
@@ -48,6 +48,7 @@ class Once(AtomicHandler, Generic[T]):
         key: Callable[[Message[Any]], str],
         retention: Duration,
         encode_result: EncodeResult | None = None,
+        gate: Gate | None = None,
     ) -> None:
         database.check_function(function)
         DJANGO_QUERIES.install()  # the connection of a test belongs to the thread that imports the handlers
@@ -58,6 +59,7 @@ class Once(AtomicHandler, Generic[T]):
         self.claim_key = key
         self._database = database
         self._encode_result = encode_result
+        self._gate = gate
         self._keeps_refusals = keeps_refusals(database.inbox)
         self._retention = check_duration("retention", retention)
 
@@ -72,6 +74,12 @@ class Once(AtomicHandler, Generic[T]):
         """Return a handler that commits the function's result to the outbox, and then returns it."""
         function = self._function.for_pipeline()
         return type(self)(function, self._database, key=key, retention=self._retention, encode_result=encode_result)
+
+    def with_gate(self, gate: Gate) -> Self:
+        return type(self)(self._function, self._database, key=self.claim_key, retention=self._retention, gate=gate)
+
+    def always_claims_in(self, inbox: object) -> bool:
+        return self._database.inbox is inbox and self._function.stages().has_fixed_session
 
     @property
     def lacks_outbox(self) -> bool:
@@ -131,7 +139,14 @@ class Once(AtomicHandler, Generic[T]):
         for _ in range(MAX_RUNS):
             try:
                 return await MessageClaim(
-                    self._function, self._database, place, message, by_key, self._retention, self._encode_result
+                    self._function,
+                    self._database,
+                    place,
+                    message,
+                    by_key,
+                    self._retention,
+                    self._encode_result,
+                    self._gate,
                 ).handle()
             except Exception as error:
                 if untouched is not None and not has_lost_database and is_connection_lost(error):

@@ -17,6 +17,7 @@ from acemq.core.consuming import (
     MAX_STORE_CALL_SECONDS,
     Batch,
     ClaimFailures,
+    Gate,
     in_time,
     is_accepted,
 )
@@ -49,6 +50,7 @@ class MessageClaim:
         by_key: Mapping[str, Message[Any]],
         retention: timedelta,
         encode_result: EncodeResult | None = None,
+        gate: Gate | None = None,
     ) -> None:
         """`encode_result`: given for the step of a pipeline, which may return data."""
         self._function, self._database, self._place = function, database, place
@@ -60,6 +62,7 @@ class MessageClaim:
         self._stages = function.stages()
         self._work = database.new_work(function, self._stages)
         self._encode_result = encode_result
+        self._gate = gate
         self._hops = RunHops(self._work, function.name)
         self._failures = CURRENT_CLAIM_FAILURES.get()
         self._row: InboxRow | None = None
@@ -98,9 +101,15 @@ class MessageClaim:
                 inbox = await self._work.choose(values)
                 await self._purge_of_tenant(inbox)
                 claims = await self._claim_all()
+                turned_away = None
+                if self._gate is not None and claims[self._key].answer == "claimed":
+                    turned_away = await self._work.on_connection(partial(self._gate, self._message))
             except Exception as error:
                 return await self._put_off(error)
             self._note(partial(self._count_answers, claims))
+        if turned_away is not None:
+            await self._work.roll_back()
+            return turned_away
         for claim in claims.values():
             if isinstance(claim, OnceClaim) and claim.refused_as is not None:
                 # This also ends a batch, whose messages are then tried one at a time.

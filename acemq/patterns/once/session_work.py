@@ -8,6 +8,7 @@ from contextlib import suppress
 from datetime import timedelta
 from typing import TYPE_CHECKING, Self, TypeVar
 
+from sqlalchemy import Connection
 from sqlalchemy.exc import UnboundExecutionError
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
@@ -138,6 +139,9 @@ class SessionWork:
             return claim(session)
         with watch.claiming(watch.ensure_marked(writing_connection(session).connection)):
             return claim(session)
+
+    async def on_connection(self, call: Callable[[Connection], T]) -> T:
+        return await self.run_sync(lambda session: call(writing_connection(session)))
 
     async def drop_connection(self) -> None:
         await self._in_session(lambda session: session.invalidate())

@@ -48,6 +48,10 @@ class Work(Protocol):
         """Claim further keys in one statement. Those that the result lacks are left to `claim`."""
         ...
 
+    async def on_connection(self, call: Callable[[Connection], T]) -> T:
+        """Run statements of acemq in the transaction of the claim."""
+        ...
+
     async def drop_connection(self) -> None:
         """Keep later runs from using the connection of a failed claim."""
 

@@ -21,6 +21,8 @@ from acemq.core.retry import RetryPolicy
 from acemq.core.topology import Topology
 from acemq.errors import ConfigurationError
 from acemq.patterns.ordered.count import check_change
+from acemq.patterns.ordered.held.fence import check_held_keys
+from acemq.patterns.ordered.held.gate import Holding
 from acemq.patterns.ordered.keys import check_count, queues_of
 from acemq.patterns.ordered.partition import PartitionFailure
 from acemq.patterns.ordered.queue import OrderedQueue
@@ -47,6 +49,8 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
     moves_keys: bool = False
     has_failure_mode: bool = False
     """Whether `on_failure` was called."""
+    holding: Holding | None = None
+    """An `App` with a database sets this."""
 
     if not TYPE_CHECKING:
         __await__ = __aenter__ = __aexit__ = described(".declare()")
@@ -137,6 +141,11 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
 
 async def check_keys_stay(described: Ordered[T]) -> None:
     """Raise `PartitionCountError` if creating the missing partitions would move keys, unless that is allowed."""
+    if described.holding is not None:
+        runtime = runtime_of(described.connection)
+        queues = queues_of(described.name, described.count)
+        if not await runtime.topology.exists(queues[-1]) and await runtime.topology.exists(queues[0]):
+            await check_held_keys(runtime, described.holding, described.name, described.count, serves=False)
     if not described.moves_keys:
         await check_change(runtime_of(described.connection), described.name, described.count)
 

@@ -9,15 +9,19 @@ from typing import Any
 
 from acemq._util.aio import Closable, Opening
 from acemq._util.aio.deadline import Deadline
-from acemq.core.clock import Duration, optional_duration
+from acemq._util.urls import without_secrets
+from acemq.core.clock import Duration, MovableClock, optional_duration
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.consuming import Consumer, DrainResult, MessageProcessor, ShutdownOnce
 from acemq.core.message import Message
+from acemq.core.telemetry.gauges import HeldReading
 from acemq.core.transport import Sink, Subscription
 from acemq.errors import CapabilityError
 from acemq.patterns.ordered.build_watch import BuildWatch
 from acemq.patterns.ordered.head_queue import PartitionSubscription
-from acemq.patterns.ordered.partition import Halt, PartitionContext, halt_text
+from acemq.patterns.ordered.held.fence import HeldFence, check_held_keys
+from acemq.patterns.ordered.held.gate import Holding
+from acemq.patterns.ordered.partition import Halt, HeldKey, PartitionContext, halt_text, held_text
 from acemq.patterns.ordered.processor import PartitionProcessor
 from acemq.patterns.ordered.served import ServedPartitions
 from acemq.patterns.ordered.sharing import AllPartitions, Balancer, Sharing
@@ -70,7 +74,29 @@ class PartitionConsumer(Consumer):
     @property
     def halted(self) -> str | None:
         halt = self.halt
-        return None if halt is None else halt_text(self.head.partition, halt)
+        return None if halt is None else halt_text(self.head.partition, halt, self.behind_halt(self.lag.backlog))
+
+    def behind_halt(self, ready: int) -> int:
+        """Return how many messages wait behind the halted one, if the broker has so many ready."""
+        return max(self.held + len(self.head.in_work) + ready - 1, 0)
+
+    @property
+    def held_keys(self) -> list[HeldKey]:
+        worker = self.head.held_worker
+        return worker.registry.keys if worker is not None and self.owns else []
+
+    @property
+    def held_reading(self) -> HeldReading:
+        keys = self.held_keys
+        oldest = (self._env.clock.now() - keys[0].since).total_seconds() if keys else 0.0
+        return HeldReading(len(keys), sum(each.messages for each in keys), max(oldest, 0.0))
+
+    @property
+    def _running_from_table(self) -> Mapping[Message[Any], asyncio.Task[Any]]:
+        worker = self.head.held_worker
+        if worker is None or worker.running is None or worker.task is None:
+            return {}
+        return {worker.running: worker.task}
 
     @property
     def blocked_by(self) -> str | None:
@@ -78,7 +104,7 @@ class PartitionConsumer(Consumer):
 
     @property
     def holders(self) -> Mapping[Message[Any], asyncio.Task[Any]]:
-        return self.head.in_work
+        return {**self.head.in_work, **self._running_from_table}
 
     def held_by(self, message: Message[Any]) -> str:
         partition = self.head.partition
@@ -88,11 +114,26 @@ class PartitionConsumer(Consumer):
 
     @property
     def in_flight(self) -> int:
-        return super().in_flight - self.head.held
+        return super().in_flight - self.head.held + len(self._running_from_table)
 
     @property
     def degraded_by(self) -> str | None:
         return self.head.samples.problem
+
+    @property
+    def held_problem(self) -> str | None:
+        worker = self.head.held_worker
+        if worker is not None and worker.problem is not None:
+            return worker.problem
+        if keys := self.held_keys:
+            further = f". {len(keys):,} keys of this partition are held" if keys[1:] else ""
+            return without_secrets(held_text(self.head.partition.name, keys[0])) + further
+        return None
+
+    def resume(self) -> None:
+        super().resume()
+        if self.head.held_worker is not None:
+            self.head.held_worker.wake()
 
     def sample(self) -> list[str]:
         self.head.samples.begin_second()
@@ -108,15 +149,20 @@ class OrderedConsumer(Closable):
         *,
         connection: Connection,
         queues: tuple[str, ...],
-        opening: Callable[[int], Opening[PartitionConsumer]],
+        opening: Callable[[int, HeldFence | None], Opening[PartitionConsumer]],
         sharing: Sharing | None,
         closed: Callable[[], object],
+        holding: Holding | None = None,
+        has_once: bool = False,
     ) -> None:
         self.name = name
         self._runtime = runtime_of(connection)
         self.queues = queues
         self._closed = closed
-        self._served = served = ServedPartitions(self._runtime, name, queues, opening)
+        self._holding = holding
+        self._has_once = has_once
+        self._fence: HeldFence | None = None
+        self._served = served = ServedPartitions(self._runtime, name, queues, lambda at: opening(at, self._fence))
         self._own = served.consumers
         self._share = AllPartitions(served) if sharing is None else Balancer(self._runtime, served, sharing)
         self._builds = BuildWatch(self._runtime, served, self._share.take_over_seconds, self._share.wake)
@@ -139,19 +185,30 @@ class OrderedConsumer(Closable):
         return self._builds.halts | {number: each.halt for number, each in self._own.items() if each.halt is not None}
 
     @property
+    def held_keys(self) -> list[HeldKey]:
+        """The held keys of the partitions that this process consumes, the oldest first."""
+        return sorted((key for each in self._own.values() for key in each.held_keys), key=lambda each: each.since)
+
+    @property
     def offered_queues(self) -> list[str]:
         """The queues of the halted partitions that are offered to other builds at this moment."""
         return [self.queues[number] for number in self._builds.halts]
 
     def try_again(self, halt: Halt) -> bool:
-        """Try the halted messages of a partition again. False: it is no longer halted."""
+        """Try the halted messages of a partition, or a held key, again. False: it is no longer halted."""
+        if isinstance(halt, HeldKey):
+            worker = self._own[halt.partition].head.held_worker
+            return worker is not None and worker.try_again(halt)
         if halt.partition in self._builds.halts:
             self._builds.withdraw(halt.partition)
             return True
         return self._own[halt.partition].head.try_again()
 
     async def skip(self, halt: Halt) -> str | None:
-        """Skip a halted message and return its id. `None`: it no longer halts its partition in this process."""
+        """Skip a halted message and return its id. `None`: it no longer halts its partition or its key here."""
+        if isinstance(halt, HeldKey):
+            worker = self._own[halt.partition].head.held_worker
+            return None if worker is None else await worker.skip(halt)
         if halt.partition in self._builds.halts:
             await self._builds.withdraw(halt.partition).wait()
         consumer = self._own.get(halt.partition)
@@ -163,6 +220,8 @@ class OrderedConsumer(Closable):
         if not self._runtime.scope_rules.may_consume(self.name):
             return
         try:
+            if self._holding is not None:
+                await self._check_held_keys(self._holding)
             await self._share.start()
         except BaseException:
             await self.close(timedelta())
@@ -173,6 +232,17 @@ class OrderedConsumer(Closable):
             self._runtime.run_background(watch.run(), f"watches the claims of {self.name}"),
             self._runtime.run_background(self._builds.run(), f"offers {self.name} to other builds"),
         ]
+        if self._fence is not None:
+            self._loops.append(self._runtime.run_background(self._fence.run(), f"looks for held keys of {self.name}"))
+
+    async def _check_held_keys(self, holding: Holding) -> None:
+        """Refuse a build that would pass held messages. Where they can still appear, each takeover asks again."""
+        has_table = await check_held_keys(self._runtime, holding, self.name, len(self.queues), serves=True)
+        # Without an answer, only a handler that needs the database anyway is made to wait for it.
+        may_have_table = self._has_once if has_table is None else has_table
+        is_harness = isinstance(self._runtime.clock, MovableClock)
+        if holding.at_most is None and may_have_table and not is_harness:
+            self._fence = HeldFence(self._runtime, holding, self._served, self._share.wake)
 
     def pause(self) -> None:
         """Start no more handlers in any partition, also not for a retry. Running handlers continue.

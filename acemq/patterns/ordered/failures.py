@@ -201,11 +201,14 @@ class Failures:
         failed.cancel_timer()
         self._on_due(failed)
 
-    def halt(self, failed: FailedMessage, decision: Decision, key: str | None) -> None:
-        """Halt the partition, or leave it halted. The decision is kept for a `skip`."""
+    def halt(self, failed: FailedMessage, decision: Decision, key: str | None, *, is_passing: bool = False) -> None:
+        """Halt the partition, or leave it halted. The decision is kept for a `skip`.
+
+        `is_passing`: the cause ends by itself, so the message is tried again in every mode.
+        """
         partition = self._partition
         case = decision.outcome.case
-        is_retried = partition.retries_halts and case in (Case.EXHAUSTED, Case.TOO_OLD)
+        is_retried = is_passing or partition.retries_after(case)
         offered = partition.offered_halts.get(partition.number)
         is_back = offered is not None and offered.message_id == failed.message_id
         earlier = partition.offered_halts.pop(partition.number) if is_back else failed.halt
@@ -217,7 +220,7 @@ class Failures:
             partition.number,
             failed.message_id,
             key,
-            _error_of(decision),
+            error_of(decision),
             failed.tries,
             since=self._clock.now() if earlier is None else earlier.since,
             is_undecodable=case is Case.UNDECODABLE,
@@ -264,7 +267,7 @@ class Failures:
         return await shielded(failed.skipping)
 
 
-def _error_of(decision: Decision) -> str:
+def error_of(decision: Decision) -> str:
     reason = decision.reason or "no reason given"
     match decision.outcome.case:
         case Case.UNDECODABLE:

@@ -6,16 +6,21 @@ import shlex
 from collections.abc import Callable
 from datetime import datetime, timedelta
 from enum import Enum, auto
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 
 from acemq.core.codec.formats import ENCRYPTED, media_type
 from acemq.core.connection import Control
+from acemq.core.consuming import Case
 from acemq.core.message import Message
 from acemq.patterns.ordered.head_queue import Ensure
 from acemq.patterns.ordered.keys import KeyHashes, given_key_in
 from acemq.patterns.ordered.scheduler import HandlerPermits
+
+if TYPE_CHECKING:
+    from acemq.patterns.ordered.held.fence import HeldFence
+    from acemq.patterns.ordered.held.gate import HeldGate
 
 
 class PartitionFailure(Enum):
@@ -50,6 +55,16 @@ class Halt(msgspec.Struct, frozen=True):
     """Whether the partition tries it again by itself, at least once a minute. The halt ends when it succeeds."""
 
 
+class HeldKey(Halt, frozen=True):
+    """A key whose messages wait in the database. The fields of `Halt` are those of its first message.
+
+    `since` is the time at which that message was stored. `error` is empty while the key catches up.
+    """
+
+    messages: int = 1
+    """The number of its messages, including the first."""
+
+
 class OrderedCounters(msgspec.Struct):
     """The counters of one ordered queue in this process."""
 
@@ -68,6 +83,7 @@ class PartitionContext(msgspec.Struct, frozen=True):
 
     name: str
     number: int
+    partitions: int
     count: int | None
     """Number of partitions that all senders must have. `None`: `repartitioning` allows any."""
     failure: PartitionFailure
@@ -87,8 +103,16 @@ class PartitionContext(msgspec.Struct, frozen=True):
     ensure: Ensure
     batch_size: int
     """The most messages that one call of the handler gets."""
+    gate: HeldGate | None = None
+    """Set with `hold_keys`."""
+    fence: HeldFence | None = None
+    """Set without `hold_keys`, if another build may have held keys."""
     offered_halts: dict[int, Halt] = msgspec.field(default_factory=dict[int, Halt])
     """The halts at which partitions were offered to other builds. One that comes back is not a new halt."""
+
+    def retries_after(self, case: Case) -> bool:
+        """Whether a message that has halted its partition or key with this outcome is tried again by itself."""
+        return self.retries_halts and case in (Case.EXHAUSTED, Case.TOO_OLD)
 
     def plain_key_in(self, message: Message[Any]) -> str | None:
         """Return the key of a message that is not encrypted. Only a failure shows the key of any other."""
@@ -105,7 +129,7 @@ class PartitionContext(msgspec.Struct, frozen=True):
             return None
 
 
-def halt_text(partition: PartitionContext, halt: Halt) -> str:
+def halt_text(partition: PartitionContext, halt: Halt, waiting: int = 0) -> str:
     """Return why a partition is halted, and what an operator can do with this process."""
     name = partition.name
     number = partition.number
@@ -123,7 +147,24 @@ def halt_text(partition: PartitionContext, halt: Halt) -> str:
         ways = f"It is tried again at least once a minute. To try it now: {resume}; to skip it and continue"
     else:
         ways = f"To try it again: {resume}; to skip it and continue"
+    if waiting:
+        ways = f"{behind_text(waiting)}. {ways}"
     return f"partition {number} of {name!r} is halted by message {halt.message_id}{key}: {halt.error}. {ways}: {skip}"
+
+
+def behind_text(waiting: int) -> str:
+    return "1 message waits behind it" if waiting == 1 else f"{waiting:,} messages wait behind it"
+
+
+def held_text(name: str, held: HeldKey) -> str:
+    """Return why a key is held, and how that ends."""
+    key = "a key" if held.key is None else f"key {held.key!r}"
+    messages = "1 message" if held.messages == 1 else f"{held.messages:,} messages"
+    text = f"{key} of {name!r} is held since {held.since:%Y-%m-%d %H:%M:%S} UTC with {messages}"
+    if not held.error:
+        return f"{text}, and is catching up"
+    way = "It is tried again by itself" if held.is_retried else "It waits for an operator"
+    return f"{text}, by message {held.message_id}: {held.error}. {way}; see `acemq ordered ls`"
 
 
 def resume_command(name: str, partition: int) -> str:

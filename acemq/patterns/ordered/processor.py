@@ -51,6 +51,9 @@ from acemq.core.transport import (
 from acemq.errors import DecodeError
 from acemq.patterns.ordered.failures import KEEPS_PLACE, FailedMessage, Failures
 from acemq.patterns.ordered.head_queue import PartitionSubscription
+from acemq.patterns.ordered.held.gate import BEHIND_HELD
+from acemq.patterns.ordered.held.intake import WAITS_IN_TABLE, awaits_table
+from acemq.patterns.ordered.held.worker import HeldWorker
 from acemq.patterns.ordered.partition import Halt, PartitionContext, PartitionFailure
 from acemq.patterns.ordered.redelivery import Redelivery
 from acemq.patterns.ordered.samples import PartitionLoad, RunSamples
@@ -82,6 +85,8 @@ class PartitionProcessor(Processor):
         self.samples = RunSamples(messages.env, partition)
         self.in_work: dict[Message[Any], asyncio.Task[Any]] = {}
         """The messages that are being claimed, handled or acknowledged, each with its worker."""
+        self.held_worker = None if partition.gate is None else HeldWorker(messages, partition, partition.gate)
+        self._fence = None if partition.fence is None else partition.fence.of(partition.number, messages)
         self._messages = messages
         self._admission = messages.admission
         self._runner = messages.runner
@@ -162,6 +167,8 @@ class PartitionProcessor(Processor):
         return self.samples.summary(waits_for_keys=waits and permits is not None and permits.has_free)
 
     def next_work(self) -> Delivery | None:
+        if self._fence is not None and not self._fence.is_open:
+            return None
         if self._scheduler is None:
             return self._messages.next_work()
         return self._scheduler.next_work() if self._others_ended is None else None
@@ -189,6 +196,8 @@ class PartitionProcessor(Processor):
     def subscription_changed(self, state: SubscriptionState) -> None:
         phase = state.phase
         self.owns = phase in (SubscriptionPhase.ACTIVE, SubscriptionPhase.PAUSED)
+        if (follower := self.held_worker or self._fence) is not None:
+            follower.note_ownership(owns=self.owns)
         if phase is SubscriptionPhase.WAITING:
             self._failures.note_standby()
         if self.owns == self._reported_ownership or not (self.owns or phase is SubscriptionPhase.WAITING):
@@ -311,6 +320,8 @@ class PartitionProcessor(Processor):
         self.in_work[message] = worker
         try:
             decision = await self._run_handler(message, span, began, worker)
+            if decision is not None and self.held_worker is not None and self._may_hold(decision, delivery):
+                decision = await self.held_worker.intake.hold(message, self._settler.recorder.redact(decision))
         finally:
             del self.in_work[message]
             if sampled is not None:
@@ -330,11 +341,18 @@ class PartitionProcessor(Processor):
         if self._subscriber.state is ConsumerState.CLOSED:
             return None
         if not self._settlements.record_if_plain(result, message, span, began):
-            return self._decide(result, message)
+            return WAITS_IN_TABLE if result is BEHIND_HELD else self._decide(result, message)
         await self._settlements.acknowledge(message.delivery)
         if self._failures.by_key:
             self._failures.note_settled(message.delivery, is_skipped=False)
         return None
+
+    def _may_hold(self, decision: Decision, delivery: Delivery) -> bool:
+        if KEEPS_PLACE.get(decision.outcome.case) != "halt":
+            return decision is WAITS_IN_TABLE
+        failed = self._failures.of(delivery)
+        is_skipped = failed is not None and failed.skipping is not None
+        return not (is_skipped or self._settlements.is_taken_back(delivery))
 
     async def _settle_or_block(
         self, decision: Decision, message: Message[Any], span: Span | None, began: float
@@ -430,7 +448,7 @@ class PartitionProcessor(Processor):
         if failed.skipping is not None:
             return failed  # an operator has decided during this try
         if KEEPS_PLACE[case] == "halt":
-            self._failures.halt(failed, decision, self.partition.key_in(message))
+            self._failures.halt(failed, decision, self.partition.key_in(message), is_passing=awaits_table(decision))
             return failed
         if case is Case.RETRY:
             self._failures.retry_after(failed, self._settler.policy.jittered(decision.delay))
@@ -580,9 +598,13 @@ class PartitionProcessor(Processor):
     # Stopping
 
     def drain(self) -> None:
+        if self.held_worker is not None:
+            self.held_worker.stop()
         self._end_waits(self._waits)
 
     async def flush(self, deadline: Deadline) -> None:
+        if self.held_worker is not None:
+            await self.held_worker.finish(deadline)
         subscription = self._subscriber.subscription
         if subscription is None or any(each.may_crash for each in self._failures):
             return
@@ -594,6 +616,8 @@ class PartitionProcessor(Processor):
 
     def close(self) -> None:
         self.owns = False
+        if self.held_worker is not None:
+            self.held_worker.cancel()
         for failed in self._failures:
             self._failures.forget(failed)
         if self._scheduler is not None:

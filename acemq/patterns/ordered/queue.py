@@ -20,7 +20,14 @@ from acemq._util.inspection import implements
 from acemq.core.clock import Duration, check_duration
 from acemq.core.codec import Codecs
 from acemq.core.connection import Connection, runtime_of
-from acemq.core.consuming import BatchFunction, ConsumeOptions, adapt_handler, atomic_batch_handler, check_prefetch
+from acemq.core.consuming import (
+    BatchFunction,
+    ConsumeOptions,
+    adapt_handler,
+    atomic_batch_handler,
+    atomic_handler,
+    check_prefetch,
+)
 from acemq.core.headers import Headers
 from acemq.core.idempotency import IN_ORDER_CLAIM_LEASE, with_default_lease
 from acemq.core.message import HandlerFunction, callable_name
@@ -51,8 +58,10 @@ from acemq.errors import (
 from acemq.patterns.ordered.consumer import OrderedConsumer, PartitionConsumer
 from acemq.patterns.ordered.count import CountCheck, waiting_in
 from acemq.patterns.ordered.head_queue import MAX_PREFETCH
+from acemq.patterns.ordered.held.fence import HeldFence
+from acemq.patterns.ordered.held.gate import HeldGate
 from acemq.patterns.ordered.keys import KeyHashes, hash_of, key_headers, partition_of, queues_of
-from acemq.patterns.ordered.partition import Halt, OrderedCounters, PartitionContext
+from acemq.patterns.ordered.partition import Halt, HeldKey, OrderedCounters, PartitionContext
 from acemq.patterns.ordered.scheduler import HandlerPermits
 from acemq.patterns.outbox.targets import ordered_target
 from acemq.stores import Idempotency, IdempotencyStore
@@ -97,6 +106,10 @@ class OrderedQueue(Generic[T]):
         self._count = None if described.moves_keys else CountCheck(self._runtime, self.name, described.count)
         self._consumer: OrderedConsumer | None = None
         self._has_warned_of_prefetch = False
+        self._hashes = KeyHashes(self.name, self._encoder.codecs)
+        self._gate: HeldGate | None = None
+        if described.holding is not None and described.holding.at_most is not None:
+            self._gate = HeldGate(self.name, described.holding, self._hashes, lambda each: hash_of(self._key_of(each)))
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r} of {len(self.queues)} partitions>"
@@ -267,8 +280,9 @@ class OrderedQueue(Generic[T]):
         SQS has no standby: it gives a partition's next messages to any process, once the earlier ones are settled. A
         halted message is kept there for 12 h.
         """
+        adapted = adapt_handler(handler, self._described.payload)
         return self._consume(
-            adapt_handler(handler, self._described.payload),
+            adapted if self._gate is None else self._gate.guard(handler, idempotency),
             prefetch=self._prefetch_for(concurrency, prefetch),
             retry=retry,
             handler_timeout=handler_timeout,
@@ -292,6 +306,10 @@ class OrderedQueue(Generic[T]):
         Unless it accepts them all, its transaction is rolled back, and each is tried in a batch of its own, as by
         `consume`. `handler_timeout` is for a batch. Default `prefetch`: twice `most`, and on RabbitMQ at least 256.
         """
+        if self._gate is not None:
+            raise ConfigurationError(
+                f"hold_keys() of {self.name!r} decides about each message alone, so it takes no batches; use consume()"
+            )
         check_count("most", most, most=MAX_PREFETCH // 2)
         atomic = atomic_batch_handler(handler, self._described.payload)
         if atomic is None:
@@ -344,11 +362,13 @@ class OrderedQueue(Generic[T]):
         first = PartitionContext(
             name=self.name,
             number=0,
+            partitions=len(self.queues),
             count=None if self._described.moves_keys else self._described.count,
             failure=self._described.failure,
             hold=hold,
             key_of=self._key_of,
-            hashes=KeyHashes(self.name, self._encoder.codecs),
+            hashes=self._hashes,
+            gate=self._gate,
             counters=self._counters,
             control=self._runtime.control,
             interop=self._runtime.interop,
@@ -358,8 +378,8 @@ class OrderedQueue(Generic[T]):
             batch_size=batch_size,
         )
 
-        def opening(number: int) -> Opening[PartitionConsumer]:
-            make = partial(PartitionConsumer, partition=replace(first, number=number))
+        def opening(number: int, fence: HeldFence | None = None) -> Opening[PartitionConsumer]:
+            make = partial(PartitionConsumer, partition=replace(first, number=number, fence=fence))
             return self._runtime.create_consumer(
                 make, self.queues[number], self._described.payload, handler, options, in_place=True
             )
@@ -377,6 +397,8 @@ class OrderedQueue(Generic[T]):
                 opening=opening,
                 sharing=self._described.share,
                 closed=lambda: alone.pop(self.name, None),
+                holding=self._described.holding,
+                has_once=atomic_handler(handler) is not None,
             )
             self._consumer = alone[self.name] = consumer
             await consumer.start()
@@ -441,28 +463,57 @@ class OrderedQueue(Generic[T]):
         """The halted partitions among those that this process consumes."""
         return {} if self._consumer is None else self._consumer.halts
 
-    def resume(self, partition: int | None = None) -> None:
-        """Try the halted message again, from its first attempt. `None`: in all partitions that are halted here.
+    @property
+    def held_keys(self) -> list[HeldKey]:
+        """The keys that `hold_keys` holds in the partitions of this process, the oldest first."""
+        return [] if self._consumer is None else self._consumer.held_keys
 
-        Raises `ConfigurationError` for a partition that is not halted here.
+    def resume(self, partition: int | None = None, *, key: str | None = None) -> None:
+        """Try the message that halts a partition or holds a key again, from its first attempt. Default: all of them.
+
+        Raises `ConfigurationError` for a partition that is not halted here, or a key that is not held here.
         """
+        if key is not None:
+            consumer, stop = self._stop_of(key, partition)
+            consumer.try_again(stop)
+            return
+        if partition is None and self._consumer is not None:
+            for held in self.held_keys:
+                self._consumer.try_again(held)
         for number in self.halted_partitions if partition is None else (partition,):
             consumer, halt = self._halted(number)
             consumer.try_again(halt)
 
-    async def skip(self, partition: int) -> str:
-        """Dead-letter the halted message and return its id. The partition then goes on with the next one.
+    async def skip(self, partition: int | None = None, *, key: str | None = None) -> str:
+        """Dead-letter the message that halts a partition or holds a key, and return its id. The next one follows.
 
         A message that cannot be decoded is parked instead.
 
-        Raises `ConfigurationError` for a partition that is not halted here, and `ClosedError` if its message was
-        released.
+        Raises `ConfigurationError` for a partition that is not halted here or a key that is not held here, and
+        `ClosedError` if the message was released.
         """
-        consumer, halt = self._halted(partition)
+        if key is not None:
+            consumer, halt = self._stop_of(key, partition)
+        elif partition is not None:
+            consumer, halt = self._halted(partition)
+        else:
+            raise ConfigurationError("skip() needs the number of a halted partition, or key= with a held key")
         skipped = await consumer.skip(halt)
         if skipped is None:
-            raise self._not_halted(partition)
+            raise self._not_halted(halt.partition) if key is None else self._not_held(key)
         return skipped
+
+    def _stop_of(self, key: str, partition: int | None) -> tuple[OrderedConsumer, Halt]:
+        """Return the held key, or else the halt at a message with this key."""
+        for each in (*self.held_keys, *self.halted_partitions.values()):
+            if self._consumer is not None and each.key == key and partition in (None, each.partition):
+                return self._consumer, each
+        raise self._not_held(key)
+
+    def _not_held(self, key: str) -> AcemqError:
+        return ConfigurationError(
+            f"no failed message holds key {key!r} of {self.name!r} in this process; see held_keys"
+        )
 
     def _halted(self, partition: int) -> tuple[OrderedConsumer, Halt]:
         if partition not in range(len(self.queues)):

@@ -134,6 +134,32 @@ def offsets_table(name: str, metadata: MetaData, schema: str | None = None) -> T
     )
 
 
+def held_table(name: str, metadata: MetaData, schema: str | None = None) -> Table:
+    return Table(
+        name,
+        metadata,
+        Column("seq", BigInteger().with_variant(Integer, "sqlite"), primary_key=True),
+        Column("name", _key_type(255), nullable=False),
+        Column("partition_number", Integer, nullable=False),
+        Column("partition_count", Integer, nullable=False),
+        Column("key_hash", BigInteger, nullable=False),
+        Column("order_key", Text),
+        Column("message_id", Text, nullable=False),
+        Column("held_at", BigInteger, nullable=False),
+        Column("last_error", Text, nullable=False),
+        Column("attempts", Integer, nullable=False),
+        Column("crashes", Integer, nullable=False),
+        Column("body_size", BigInteger, nullable=False),
+        Column("body", LargeBinary().with_variant(mysql.LONGBLOB, *_MYSQL), nullable=False),
+        Column("headers", Text().with_variant(mysql.LONGTEXT, *_MYSQL), nullable=False),
+        Column("properties", Text, nullable=False),
+        Index(f"{name}_order", "key_hash", "name", "seq"),
+        Index(f"{name}_keys", "partition_number", "name", "key_hash", "seq"),
+        schema=schema,
+        **_MYSQL_OPTIONS,
+    )
+
+
 def claims_table(name: str, metadata: MetaData, schema: str | None = None) -> Table:
     return Table(
         name,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from acemq import AceMQ, JsonCodec
+from acemq.app import program_of
 from acemq.core.connection.connection import opening
 from acemq.core.transport_registry import transport_for
 from tests.simulation.memory.broker import payload_in
@@ -12,6 +13,11 @@ from tests.simulation.scenario import Stream
 
 def connect(world, name):
     return opening(_Connection(world, name))
+
+
+def start_app(world, name, app):
+    """Return the run of an `App` on the broker of the world."""
+    return program_of(app).start_on(_Connection(world, name))
 
 
 class _Connection(AceMQ):

@@ -12,6 +12,7 @@ from sqlalchemy import create_engine
 from sqlalchemy.ext.asyncio import create_async_engine
 
 from acemq import DbIdempotencyStore, DbOutboxStore, with_savepoints
+from acemq.stores.sql.held import DbHeldStore
 
 BUSY_SECONDS = 30
 """Longest wait for another writer."""
@@ -32,7 +33,7 @@ class Database:
         self._connections = {}
         """Connections by the loop that has opened them."""
         engine = create_engine(f"sqlite:///{self._path}")
-        tables = DbOutboxStore(engine).create_table_sql() + DbIdempotencyStore(engine).create_table_sql()
+        tables = "".join(each(engine).create_table_sql() for each in (DbOutboxStore, DbIdempotencyStore, DbHeldStore))
         self._own = self._connect()
         self._own.executescript(f"PRAGMA journal_mode = WAL; {tables} {EFFECTS}")
 
@@ -81,6 +82,10 @@ class Database:
     def forget_publishes(self):
         """Let the relays send all records again, as they do with a batch after a crash."""
         self._own.executescript("UPDATE acemq_outbox SET published_at = NULL")
+
+    def held(self):
+        """Return the ids of the messages of held keys."""
+        return self._column("SELECT message_id FROM acemq_held")
 
     def _column(self, query):
         with closing(self._own.execute(query)) as rows:

@@ -17,7 +17,7 @@ from acemq import Ack, App, ClosedError, ConfigurationError, DbOutboxStore, Hand
 from acemq.contrib import django as contrib
 from acemq.contrib.django.testing import TaskHarness
 from acemq.testing import MessageHarness
-from branch.messages import app, archive_outbox, batches, commits, endings, outbox, shares
+from branch.messages import app, archive_outbox, batches, commits, endings, locked, outbox, shares, transfers
 
 logging.getLogger("acemq").addHandler(logging.NullHandler())
 NOTHING, ALL = (0, 0, 0, 0), (1, 1, 1, 1)
@@ -53,6 +53,17 @@ class OnceCases:
         assert self.effects() == NOTHING
         self.harness.run_until_idle()
         assert self.effects() == ALL
+
+    def test_a_failing_key_is_held_and_then_runs_in_order(self):
+        booked = Booking.objects.order_by("id").values_list("cents", flat=True)
+        locked.add("1")
+        with transaction.atomic():
+            outbox.bind_sync(connection).send_many(transfers, range(1, 8))
+        self.harness.run()
+        assert list(booked.all()) == [2, 4, 6]
+        locked.clear()
+        self.harness.advance(timedelta(minutes=1))
+        assert list(booked.all()) == [2, 4, 6, 1, 3, 7]
 
     def test_a_duplicate_changes_nothing(self):
         self.charge()

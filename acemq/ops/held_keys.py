@@ -1,0 +1,65 @@
+"""The held keys of ordered queues: as running processes report them, and from the table where none does."""
+
+from __future__ import annotations
+
+import asyncio
+from datetime import timedelta
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from acemq.ops.control import Processes
+from acemq.ops.sources import reason_of
+from acemq.ops.wording import counted, quoted
+from acemq.patterns.control.messages import HeldKeyStatus
+from acemq.patterns.control.status import held_key_status
+from acemq.patterns.ordered.partition import HeldKey
+from acemq.stores.held import StoredKey
+
+if TYPE_CHECKING:
+    from acemq.app.program import Program
+    from acemq.stores.sql.held import DbHeldStore
+
+
+class HeldKeys(msgspec.Struct, frozen=True):
+    keys: tuple[HeldKeyStatus, ...] = ()
+    gap: str | None = None
+    """Why some may be missing."""
+
+
+def held_store_of(program: Program | None) -> DbHeldStore | None:
+    """Return the store of an `App` that has `hold_keys`."""
+    if program is None or program.database is None or program.database.held not in program.inboxes:
+        return None
+    return program.database.held
+
+
+async def read_held_keys(program: Program | None, processes: Processes, within: timedelta) -> HeldKeys:
+    """The broker looks empty while a key is held, so the table is read for the partitions that have no owner."""
+    keys = processes.held_keys
+    store = held_store_of(program)
+    if program is None or store is None:
+        return HeldKeys(tuple(keys))
+    served = {(each.name, each.partition) for each in processes.partitions if each.process is not None}
+    whole = {name for name, _ in served} - {each.name for each in processes.partitions if each.process is None}
+    try:
+        async with asyncio.timeout(within.total_seconds()):
+            for name in sorted(program.ordered_names - whole):
+                keys += [_status(each) for each in await store.keys(name) if (name, each.first.partition) not in served]
+    except Exception as error:  # The store raises the errors of its driver.
+        return HeldKeys(tuple(keys), f"the held keys could not be read: {reason_of(error, within.total_seconds())}")
+    return HeldKeys(tuple(keys))
+
+
+def _status(stored: StoredKey) -> HeldKeyStatus:
+    row = stored.first
+    held = HeldKey(
+        row.partition, row.message_id, row.key, row.error, row.attempts, row.held_at, messages=stored.messages
+    )
+    return held_key_status(row.name, held)
+
+
+def summary(held: HeldKeyStatus) -> str:
+    key = "an unnamed key" if held.key is None else f"key {quoted(held.key)}"
+    cause = f"at message {quoted(held.message_id)}: {quoted(held.error)}" if held.error else "which is catching up"
+    return f"{key} with {counted(held.messages, 'message')}, {cause}"

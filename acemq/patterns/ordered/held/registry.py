@@ -1,0 +1,144 @@
+"""The held keys of one partition as its owner knows them, and when each is tried again."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from math import inf
+
+from msgspec.structs import replace
+
+from acemq._util.aio import Pauses
+from acemq.core.consuming import Case, Decision, Environment
+from acemq.core.telemetry import KEY_HELD, Diagnostic
+from acemq.errors import AcemqError
+from acemq.patterns.ordered.failures import HALT_PAUSE_SECONDS, error_of
+from acemq.patterns.ordered.held.gate import HeldGate, within_limit
+from acemq.patterns.ordered.keys import queue_of
+from acemq.patterns.ordered.partition import HeldKey, PartitionContext, held_text
+from acemq.stores.held import HeldRow, StoredKey
+
+_MAX_PARTITIONS = 2**31 - 1
+
+
+class KeyState:
+    """One held key, with the tries of its first message in this process."""
+
+    def __init__(self, stored: StoredKey) -> None:
+        self.messages = stored.messages
+        self.key = stored.first.key
+        self.is_inherited = True
+        """Whether no message of it has run here. The first may have crashed the last owner."""
+        self.skipping: asyncio.Future[str | AcemqError | None] | None = None
+        self.move_to(stored.first)
+
+    def move_to(self, row: HeldRow) -> None:
+        """Note that another message is the first now."""
+        self.first = row
+        self.decision: Decision | None = None
+        """The decision that a skip applies."""
+        self.end_skip(None)
+        self.start_anew()
+
+    def start_anew(self) -> None:
+        self.tries = 0
+        self.due_at = -inf
+        """By the monotonic clock. It is infinite while the key waits for an operator."""
+        self.pauses = Pauses(*HALT_PAUSE_SECONDS)
+        self.is_reported = False
+
+    def end_skip(self, skipped: str | AcemqError | None) -> None:
+        """Answer an operator who waits, with the id of the message or the reason why it is still there."""
+        if self.skipping is not None:
+            self.skipping.set_result(skipped)
+            self.skipping = None
+
+
+class HeldRegistry:
+    def __init__(
+        self, env: Environment, partition: PartitionContext, gate: HeldGate, on_change: Callable[[], None]
+    ) -> None:
+        self.by_hash: dict[int, KeyState] = {}
+        self.lock = asyncio.Lock()
+        """Keeps a row from being added between a read of the table and its effect here."""
+        self._env = env
+        self._partition = partition
+        self._store = gate.store
+        self._on_change = on_change
+
+    @property
+    def keys(self) -> list[HeldKey]:
+        """The keys, the oldest first. The thread of a metrics exporter reads this, too."""
+        return sorted(map(self.describe, self.by_hash.copy().values()), key=lambda each: each.since)
+
+    def describe(self, state: KeyState) -> HeldKey:
+        first = state.first
+        return HeldKey(
+            self._partition.number,
+            first.message_id,
+            state.key,
+            first.error,
+            first.attempts,
+            first.held_at,
+            is_undecodable=state.decision is not None and state.decision.outcome.case is Case.UNDECODABLE,
+            is_retried=state.due_at < inf,
+            messages=max(state.messages, 1),
+        )
+
+    def find(self, held: HeldKey) -> KeyState | None:
+        """Return the state of a key, unless it has moved on to another message."""
+        for state in self.by_hash.values():
+            if (state.first.message_id, state.first.held_at, state.key) == (held.message_id, held.since, held.key):
+                return state
+        return None
+
+    async def read_table(self) -> None:
+        """Learn of keys that other processes have held or ended. The caller has the `lock`."""
+        partition = self._partition
+        # A start without its database cannot refuse a lower number of partitions, so the last takes the rest.
+        is_last = partition.number == partition.partitions - 1
+        numbers = range(partition.number, _MAX_PARTITIONS if is_last else partition.number + 1)
+        found = {each.first.key_hash: each for each in await within_limit(self._store.keys(partition.name, numbers))}
+        for key_hash, state in self.by_hash.items():
+            if key_hash not in found:
+                state.due_at = -inf  # The worker finds no row, and forgets the key.
+        for key_hash, stored in found.items():
+            state = self.by_hash.setdefault(key_hash, KeyState(stored))
+            state.messages = stored.messages
+            if stored.first.seq != state.first.seq:
+                state.due_at = -inf
+        self._on_change()
+
+    def forget(self, state: KeyState) -> None:
+        state.end_skip(None)
+        del self.by_hash[state.first.key_hash]
+
+    def note_failure(self, state: KeyState, decision: Decision, tries: int) -> None:
+        """Set the next try of a key whose first message has failed, by the rules of a halt."""
+        partition = self._partition
+        case = decision.outcome.case
+        now = self._env.clock.monotonic()
+        state.tries = tries
+        state.is_inherited = False
+        crashes = state.first.crashes if case is Case.DELIVERY_LIMIT else 0
+        state.first = replace(state.first, error=error_of(decision), attempts=tries, crashes=crashes)
+        if case is Case.RETRY:
+            assert decision.policy is not None
+            state.due_at = now + decision.policy.jittered(decision.delay).total_seconds()
+            return
+        is_retried = partition.retries_after(case)
+        state.decision = decision
+        state.due_at = now + state.pauses.next() if is_retried else inf
+        if not (is_retried and state.is_reported):
+            state.is_reported = True
+            self._env.report(
+                Diagnostic(
+                    KEY_HELD,
+                    "error",
+                    held_text(partition.name, self.describe(state)),
+                    queue_of(partition.name, partition.number),
+                    message_id=state.first.message_id,
+                    attempt=tries,
+                    failure=decision.error,
+                )
+            )

@@ -1,0 +1,313 @@
+"""Runs the messages of one partition's held keys, one at a time, while this process owns the partition."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from math import inf
+from typing import Any
+
+from msgspec.structs import replace
+from opentelemetry.trace import Span
+
+from acemq._util.aio import Deadline, shielded
+from acemq._util.urls import without_secrets
+from acemq.core.ack import Ack
+from acemq.core.clock import InterruptibleSleep, MovableClock
+from acemq.core.consuming import Case, Decision, MessageProcessor, decide, give_up
+from acemq.core.message import Message
+from acemq.core.transport import Delivery, Published
+from acemq.errors import AcemqError, ClosedError, DecodeError
+from acemq.patterns.ordered.failures import KEEPS_PLACE
+from acemq.patterns.ordered.held.gate import HeldGate, within_limit
+from acemq.patterns.ordered.held.intake import HeldIntake
+from acemq.patterns.ordered.held.registry import HeldRegistry, KeyState
+from acemq.patterns.ordered.partition import HeldKey, PartitionContext
+from acemq.stores.held import row_of
+
+log = logging.getLogger("acemq")
+
+READ_AGAIN_SECONDS = 30.0
+"""Pause between two reads of the table. A former owner can add a row late, and on SQS all processes are owners."""
+PAUSE_AFTER_ERROR_SECONDS = 5.0
+_MIN_PUT_OFF_SECONDS = 1.0
+_CANCEL_SECONDS = 0.1
+_SHORTEST_SLEEP_SECONDS = 0.001
+_LONGEST_SLEEP_SECONDS = 86_400.0
+
+
+class HeldWorker:
+    """The keys take turns, each for one page of its messages."""
+
+    def __init__(self, messages: MessageProcessor, partition: PartitionContext, gate: HeldGate) -> None:
+        self.registry = HeldRegistry(messages.env, partition, gate, self.wake)
+        self.intake = HeldIntake(messages.env, partition, gate, self.registry)
+        self.task: asyncio.Task[None] | None = None
+        self.running: Message[Any] | None = None
+        self.problem: str | None = None
+        """Why the table cannot be read or changed."""
+        self._messages = messages
+        self._partition = partition
+        self._store = gate.store
+        self._settler = messages.settler
+        self._clock = messages.env.clock
+        self._sleep = InterruptibleSleep(self._clock)
+        self._owns = False
+        self._is_stopping = False
+        self._read_at = -inf
+
+    # Events of the consumer
+
+    def note_ownership(self, *, owns: bool) -> None:
+        if owns and not self._owns:
+            self._read_at = -inf
+        self._owns = owns
+        if owns and self.task is None:
+            self.task = self._messages.runner.create_task(self._run(), f"{self._messages.subscriber.name} held keys")
+        self.wake()
+
+    def wake(self) -> None:
+        self._sleep.end()
+
+    def stop(self) -> None:
+        """Start no further message."""
+        self._is_stopping = True
+        self.wake()
+
+    async def finish(self, deadline: Deadline) -> None:
+        """Let the running message end. Whenever this is cut off, its row stays."""
+        if self.task is None:
+            return
+        if self.running is not None or self.problem is None:
+            await deadline.wait_for(asyncio.wait({self.task}))
+        self.cancel()
+        await asyncio.wait({self.task}, timeout=_CANCEL_SECONDS)
+
+    def cancel(self) -> None:
+        if self.task is not None:
+            self.task.cancel()
+
+    # Decisions of an operator
+
+    def try_again(self, held: HeldKey) -> bool:
+        """Try the first message of a key again, from its first attempt. False: it is no longer the first."""
+        if (state := self.registry.find(held)) is None:
+            return False
+        state.start_anew()
+        state.is_inherited = False  # It runs whatever its number of crashes is.
+        self._partition.counters.resumed += 1
+        self.wake()
+        return True
+
+    async def skip(self, held: HeldKey) -> str | None:
+        """Dead-letter or park the failed first message of a key, and return its id. `None`: it has ended otherwise."""
+        state = self.registry.find(held)
+        if state is None or not state.first.error or self._is_stopping:
+            return None
+        if state.skipping is None:
+            state.skipping = asyncio.get_running_loop().create_future()
+        self.wake()
+        skipped = await shielded(state.skipping)
+        if isinstance(skipped, AcemqError):
+            raise skipped
+        return skipped
+
+    # Taking turns
+
+    async def _run(self) -> None:
+        try:
+            while not self._is_stopping:
+                try:
+                    await self._step()
+                except Exception as error:
+                    self._note_problem(error)
+        finally:
+            self._give_up_skips()
+
+    async def _step(self) -> None:
+        now = self._clock.monotonic()
+        if not self._owns:
+            self._give_up_skips()
+            await self._sleep.pause(_LONGEST_SLEEP_SECONDS)
+            return
+        states = self.registry.by_hash.values()
+        skipped = next((each for each in states if each.skipping is not None), None)
+        next_due = min(states, key=lambda each: each.due_at, default=None) if self._may_start else None
+        if skipped is not None:
+            await self._skip(skipped)
+        elif self._read_at <= now:
+            await self._read_table()
+        elif next_due is not None and next_due.due_at <= now:
+            await self._take_turn(next_due)
+        else:
+            until = min(self._read_at, inf if next_due is None else next_due.due_at)
+            await self._sleep.pause(min(max(until - now, _SHORTEST_SLEEP_SECONDS), _LONGEST_SLEEP_SECONDS))
+            return
+        self.problem = None
+
+    @property
+    def _may_start(self) -> bool:
+        return self._owns and not self._is_stopping and not self._messages.subscriber.buffer.paused
+
+    async def _read_table(self) -> None:
+        self._read_at = self._clock.monotonic() + PAUSE_AFTER_ERROR_SECONDS
+        async with self.registry.lock:
+            await self.registry.read_table()
+        # A test harness has no second process, and may advance its clock by months.
+        is_alone = isinstance(self._clock, MovableClock)
+        self._read_at = inf if is_alone else self._clock.monotonic() + READ_AGAIN_SECONDS
+
+    async def _take_turn(self, state: KeyState) -> None:
+        try:
+            for delivery in await self._first_messages(state):
+                self._move_to(state, delivery)
+                if state.skipping is not None or not await self._try_with_permit(state, delivery):
+                    return
+            state.due_at = self._clock.monotonic()
+        except Exception:
+            state.due_at = self._clock.monotonic() + PAUSE_AFTER_ERROR_SECONDS
+            raise
+
+    async def _first_messages(self, state: KeyState) -> list[Delivery]:
+        """Read the next messages of a key, and forget a key that has none. One that has failed is read alone."""
+        name = self._partition.name
+        async with self.registry.lock:
+            page = await within_limit(
+                self._store.first_of_key(name, state.first.key_hash, alone=bool(state.first.error))
+            )
+            if not page:
+                self.registry.forget(state)
+                log.info("key %r of %r is no longer held", state.key, name)
+        return page
+
+    def _move_to(self, state: KeyState, delivery: Delivery) -> None:
+        row = row_of(delivery)
+        assert row is not None
+        if (row.seq, row.message_id) != (state.first.seq, state.first.message_id):
+            state.move_to(row)
+
+    def _note_problem(self, error: Exception) -> None:
+        cause = without_secrets(self._messages.env.report.named(error).partition("\n")[0])
+        if self.problem is None and not self._is_stopping:
+            log.warning("the held keys of %r cannot be read or moved: %s", self._messages.subscriber.queue, cause)
+        self.problem = f"its held keys cannot be read or moved: {cause}"
+
+    # One message
+
+    async def _try_with_permit(self, state: KeyState, delivery: Delivery) -> bool:
+        """Try a message as soon as `concurrency` allows it. Return whether it has left the table."""
+        permits = self._partition.permits
+        if permits is None:
+            return self._may_start and await self._try(state, delivery)
+        request = permits.request()
+        try:
+            await request
+            return self._may_start and await self._try(state, delivery)
+        finally:
+            permits.release(request)
+
+    async def _try(self, state: KeyState, delivery: Delivery) -> bool:
+        message: Message[Any] = Message(None, delivery, self._clock)
+        decision = await self._count_start(state) if state.is_inherited else None
+        if decision is None:
+            message, decision = await self._decode(delivery)
+        attempt = state.tries + 1
+        message.count_as(attempt)
+        state.key = state.key or self._partition.key_in(message)
+        span, began = self._messages.start_observing(message)
+        decision = self._settler.recorder.redact(decision or await self._run_handler(message, span))
+        case = decision.outcome.case
+        effect = "halt" if case in (Case.UNDECODABLE, Case.DELIVERY_LIMIT) else KEEPS_PLACE.get(case)
+        if effect is None:
+            await self._end(state, message, decision, span, began)
+            return True
+        self._messages.record_try(message, decision, span, began, attempt=attempt, halts=effect == "halt")
+        if case in (Case.IN_PROGRESS, Case.RELEASED):
+            state.due_at = self._clock.monotonic() + (decision.delay.total_seconds() or _MIN_PUT_OFF_SECONDS)
+        else:
+            self.registry.note_failure(state, decision, attempt)
+            await within_limit(self._store.update(state.first))
+        return False
+
+    async def _count_start(self, state: KeyState) -> Decision | None:
+        """Do what a broker's count of deliveries does. After a crash, the message at fault is the first of its key."""
+        limit = self._messages.poison.max_deliveries
+        if limit is not None and state.first.crashes >= limit:
+            return give_up(Case.DELIVERY_LIMIT, f"{limit} deliveries without an outcome")
+        await within_limit(self._store.update(replace(state.first, crashes=state.first.crashes + 1)))
+        state.is_inherited = False
+        return None
+
+    async def _decode(self, delivery: Delivery) -> tuple[Message[Any], Decision | None]:
+        """Return the message, with a decision if it must not reach the handler."""
+        admission = self._messages.admission
+        message = admission.check(delivery)
+        if isinstance(message, Decision):
+            return Message(None, delivery, self._clock), message
+        failure = await self._messages.try_decoding(message) if admission.is_async else None
+        if isinstance(failure, DecodeError):
+            return message, give_up(Case.UNDECODABLE, failure)
+        return message, self._decide(failure, message) if isinstance(failure, Ack) else None
+
+    async def _run_handler(self, message: Message[Any], span: Span | None) -> Decision:
+        assert self.task is not None
+        self.running = message
+        try:
+            return self._decide(await self._messages.runner.run(message, span, self.task), message)
+        finally:
+            self.running = None
+
+    def _decide(self, result: object, message: Message[Any]) -> Decision:
+        policy = self._settler.policy
+        age = None if policy.max_age is None else message.age
+        return decide(result, message.attempt, policy, age, self._messages.runner.handler)
+
+    async def _end(
+        self, state: KeyState, message: Message[Any], decision: Decision, span: Span | None, began: float
+    ) -> None:
+        """Apply a final decision. The row goes last, so a crash can repeat a dead letter, but cannot lose it."""
+        refusals = self._messages.settlements.refusals
+        if refusals is not None:
+            decision = await refusals.remember(decision, message)
+        target = None if decision.outcome.copy == "none" else await self._publish_copy(message, decision)
+        if decision.outcome.case is not Case.ACCEPTED:  # Otherwise the handler's commit has removed the row.
+            await within_limit(self._store.remove(state.first))
+        state.messages -= 1
+        state.first = replace(state.first, error="")
+        self._messages.record_try(message, decision, span, began, attempt=message.attempt, halts=False, target=target)
+
+    async def _publish_copy(self, message: Message[Any], decision: Decision) -> str:
+        copier = self._settler.copier
+        copy = copier.build(decision, message.delivery, message.envelope.replace(attempt=message.attempt))
+        result = await copier.detour_if_down(copy, await copier.publish(copy, message.delivery, keep_all=False))
+        if result.outcome is not Published.ROUTED:
+            raise AcemqError(f"{copy.routing_key!r} has not taken message {message.id}: {result.error}")
+        return copy.routing_key
+
+    # Skipping
+
+    async def _skip(self, state: KeyState) -> None:
+        try:
+            if page := await self._first_messages(state):
+                self._move_to(state, page[0])
+            if state.skipping is None:
+                return  # The message has ended meanwhile.
+            first = state.first
+            decision = state.decision or give_up(Case.EXHAUSTED, first.error, attempts=first.attempts)
+            message: Message[Any] = Message(None, page[0], self._clock)
+            if decision.outcome.case is not Case.DELIVERY_LIMIT:  # Decoding may be what crashes the process.
+                message, _ = await self._decode(page[0])
+            message.count_as(max(first.attempts, 1))
+            await self._end(state, message, decision, self._messages.open_span(message), time.perf_counter())
+        except Exception as error:
+            cause = self._messages.env.report.named(error).partition("\n")[0]
+            state.end_skip(AcemqError(f"the skip of message {state.first.message_id} has not ended: {cause}"))
+            raise
+        self._partition.counters.skipped += 1
+        state.end_skip(first.message_id)
+        state.start_anew()
+
+    def _give_up_skips(self) -> None:
+        for state in self.registry.by_hash.values():
+            state.end_skip(ClosedError(f"message {state.first.message_id} was released before it was skipped"))

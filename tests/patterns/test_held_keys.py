@@ -1,0 +1,375 @@
+"""`hold_keys`: a failed key waits in the database, and the others go on."""
+
+import asyncio
+import gc
+import time
+import tracemalloc
+from collections import deque
+from typing import Annotated
+
+import pytest
+from sqlalchemy import MetaData, create_engine, event, text
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.orm import Session
+
+from acemq import (
+    Ack,
+    App,
+    ConfigurationError,
+    Depends,
+    EncryptedCodec,
+    FatalError,
+    JsonCodec,
+    Keyring,
+    MemoryIdempotencyStore,
+    Message,
+    PartitionCountError,
+    PartitionFailure,
+    TopologyError,
+    UnitOfWork,
+)
+from acemq.patterns.ordered.held import fence, intake
+from acemq.testing import MessageHarness
+from acemq.transports.memory import Profile
+from tests.patterns.held_bank import HeldBank
+from tests.stores.places import url_for
+from tests.waiting import until, until_async
+
+ON_EACH_DATABASE = pytest.mark.parametrize("engine", ["sqlite", "postgresql", "mariadb"], indirect=True)
+
+
+@pytest.fixture
+async def engine(request, tmp_path):
+    engine = create_async_engine(url_for(getattr(request, "param", "sqlite"), request, tmp_path))
+    yield engine
+    await engine.dispose()
+
+
+async def execute(engine, statement):
+    async with engine.begin() as connection:
+        result = await connection.execute(text(statement))
+        return result.all() if result.returns_rows else None
+
+
+async def hold(engine, entries="a1 a2", **options):
+    """Leave held messages behind, as a process that has ended."""
+    bank = await HeldBank(engine, **options).create(a1=FatalError("closed"))
+    async with MessageHarness(bank.app) as h:
+        await bank.send(entries)
+        await h.run_until_idle()
+
+
+@ON_EACH_DATABASE
+@pytest.mark.parametrize(
+    ("concurrency", "profile"), [(None, Profile.RABBITMQ_4), (4, Profile.AWS)], ids=["one", "four"]
+)
+async def test_a_failing_key_stops_only_itself_and_then_runs_in_order(engine, concurrency, profile, diagnostics):
+    bank = HeldBank(engine, consume={"concurrency": concurrency}, on_diagnostic=diagnostics.append)
+    await bank.create(a1=OSError("away \x00 😀"))
+    async with MessageHarness(bank.app, profile=profile) as h:
+        await bank.send("a1 b1 a2 a2 b2 a3")
+        await h.run_until_idle()
+        assert (await bank.booked(), await bank.held()) == ("b1 b2", [("a", "m-a1", await bank.rows())])
+        assert bank.runs.count("a1") == 3
+        await h.advance(100)
+        assert 3 < bank.runs.count("a1") < 10
+        assert "key 'a' of 'ledger' is held" in str(await h.mq.health())
+        bank.answers.clear()
+        await h.advance(40)
+        assert (await bank.booked(), await bank.held(), await bank.rows()) == ("b1 b2 a1 a2 a3", [], 0)
+        assert (await h.mq.health()).status == "up"
+    assert [each.name for each in diagnostics if each.level == "error"] == ["acemq.partition.key.held"]
+
+
+@ON_EACH_DATABASE
+async def test_an_operator_resumes_and_skips_and_each_refusal_is_remembered(engine):
+    bank = await HeldBank(engine).create(a1=FatalError("closed"), a2=Ack.reject("no credit"), a3=FatalError("closed"))
+    async with MessageHarness(bank.app) as h:
+        queue = await bank.ledger.declared()
+        await bank.send("a1 a2 a3 a4", headers={"tenant": b"\xff"})
+        await h.advance(600)
+        assert bank.runs == ["a1"]
+        assert await queue.skip(key="a") == "m-a1"
+        await h.run_until_idle()
+        assert await bank.held() == [("a", "m-a3", 2)]
+        letters = await h.dead_letters("ledger", str)
+        assert [(each.id, each.headers["tenant"]) for each in letters] == [("m-a1", b"\xff"), ("m-a2", b"\xff")]
+        bank.answers.clear()
+        queue.resume(key="a")
+        await bank.send("a1 a2")
+        await h.run_until_idle()
+        assert await bank.booked() == "a3 a4"
+        await h.mq.replay("ledger.0.dlq").run()
+        await h.run_until_idle()
+        assert await bank.booked() == "a3 a4 a1 a2"
+        with pytest.raises(ConfigurationError, match="no failed message holds key 'a'"):
+            await queue.skip(key="a")
+
+
+async def test_beyond_the_limit_of_keys_the_partition_halts(engine):
+    bank = await HeldBank(engine, at_most=1).create(a1=OSError("away"), b1=OSError("away"))
+    async with MessageHarness(bank.app) as h:
+        await bank.send("a1 b1 c1")
+        await h.advance(20)
+        halt = (await bank.ledger.declared()).halted_partitions[0]
+        assert (halt.key, "at_most=1" in halt.error, await bank.booked()) == ("b", True, "")
+        del bank.answers["a1"]
+        await h.advance(90)
+        assert (await bank.booked(), await bank.held()) == ("a1 c1", [("b", "m-b1", 1)])
+
+
+@pytest.mark.parametrize("cause", ["full key", "failing table"])
+async def test_a_message_that_the_table_does_not_take_halts_until_it_does(engine, monkeypatch, cause):
+    bank = await HeldBank(engine).create(a1=FatalError("closed"))
+    bank.ledger.on_failure(PartitionFailure.STOP)
+    if cause == "full key":
+        monkeypatch.setattr(intake, "MAX_MESSAGES_PER_KEY", 2)
+    else:
+        refuse = "WHEN new.message_id = 'm-a3' BEGIN SELECT RAISE(ABORT, 'disk full'); END"
+        await execute(engine, f"CREATE TRIGGER refuse BEFORE INSERT ON acemq_held {refuse}")
+    async with MessageHarness(bank.app) as h:
+        queue = await bank.ledger.declared()
+        await bank.send("a1 a2 a3 b1")
+        await h.run_until_idle()
+        assert (queue.halted_partitions[0].message_id, await bank.rows()) == ("m-a3", 2)
+        bank.answers.clear()
+        queue.resume(key="a")
+        await h.advance(10)
+        assert await bank.booked() == "a1 a2 a3 b1"
+
+
+async def test_a_message_without_the_header_of_its_key_does_not_pass(engine):
+    bank = await HeldBank(engine).create(a1=FatalError("closed"))
+    async with MessageHarness(bank.app) as h:
+        await bank.send("a1")
+        await h.mq.send_many("ledger.0", ["a2", "b1", ""])
+        await h.run_until_idle()
+        assert (await bank.booked(), await bank.rows()) == ("b1", 2)
+        assert "does not tell its key" in (await bank.ledger.declared()).halted_partitions[0].error
+
+
+async def test_a_held_message_expires(engine):
+    bank = await HeldBank(engine).create(a1=OSError("away"))
+    async with MessageHarness(bank.app) as h:
+        await bank.send("a1")
+        await bank.send("a2", expires_in=10)
+        await bank.send("a3")
+        await h.advance(20)
+        bank.answers.clear()
+        await h.advance(40)
+        assert (await bank.booked(), len(await h.dead_letters("ledger", str))) == ("a1 a3", 1)
+
+
+async def test_the_table_shows_nothing_of_an_encrypted_message(engine):
+    codec = EncryptedCodec(JsonCodec(), Keyring({"k": bytes(32)}, current="k"))
+    await hold(engine, "a1 a-salary", codec=codec)
+    rows = await execute(engine, "SELECT order_key, body FROM acemq_held")
+    assert [(key, b"salary" in body) for key, body in rows] == [(None, False)] * 2
+    without_keys = HeldBank(engine)
+    async with MessageHarness(without_keys.app) as h:
+        await h.run_until_idle()
+        assert [each.is_undecodable for each in (await without_keys.ledger.declared()).held_keys] == [True]
+    bank = HeldBank(engine, codec=codec, at_most=0)
+    async with MessageHarness(bank.app) as h:
+        await h.run_until_idle()
+        assert await bank.booked() == "a1 a-salary"
+
+
+async def test_a_held_message_that_ends_its_process_again_and_again_waits_for_an_operator(engine, name):
+    await hold(engine)
+    await execute(engine, "UPDATE acemq_held SET crashes = 14")
+    bank = await HeldBank(engine, f"memory://{name}", close_timeout=0.05).create(a1=asyncio.Event().wait)
+    async with bank.app.lifespan():
+        await until(lambda: bank.runs)
+    bank.answers.clear()
+    async with MessageHarness(bank.app) as h:
+        await h.advance(100)
+        queue = await bank.ledger.declared()
+        assert (bank.runs, "as after crashes" in queue.held_keys[0].error) == (["a1"], True)
+        queue.resume()
+        await h.run_until_idle()
+        assert await bank.booked() == "a1 a2"
+
+
+async def test_a_stop_lets_the_running_held_message_end_and_starts_no_other(engine, name):
+    await hold(engine)
+    bank = await HeldBank(engine, f"memory://{name}").create(a1=lambda: asyncio.sleep(0.3))
+    async with bank.app.lifespan():
+        await until(lambda: bank.runs)
+    assert (await bank.booked(), await bank.rows()) == ("a1", 1)
+
+
+async def test_a_plain_function_with_a_synchronous_session(engine):
+    await hold(engine)
+    plain = create_engine(engine.url.set(drivername="sqlite"))
+    app, seen = App(database=plain), []
+    ledger = app.ordered("ledger", str).partitions(1).keyed_by(lambda entry: entry[0])
+
+    def get_session():
+        with Session(plain) as session:
+            yield session
+
+    @ledger.consume()
+    @app.once()
+    def book(entry: str, session: Annotated[Session, Depends(get_session)]) -> None:
+        seen.append(entry)
+
+    ledger.hold_keys()
+    async with MessageHarness(app) as h:
+        await ledger.send("a3")
+        await h.run_until_idle()
+    assert seen == ["a1", "a2", "a3"]
+
+
+# Turning it on and off
+
+
+@ON_EACH_DATABASE
+async def test_a_build_that_would_pass_held_messages_does_not_start(engine):
+    await hold(engine)
+    with pytest.raises(ConfigurationError, match=r"has a held key, and this build lacks hold_keys\(\)"):
+        await MessageHarness(HeldBank(engine, at_most=None).app).__aenter__()
+    with pytest.raises(PartitionCountError, match="Go back to 1"):
+        await MessageHarness(HeldBank(engine, partitions=2).app).__aenter__()
+    async with MessageHarness(HeldBank(engine, name="Ledger", at_most=None).app):
+        pass
+
+
+async def test_no_partition_is_added_while_a_key_is_held(engine, name):
+    await hold(engine)
+    bank = HeldBank(engine, f"memory://{name}")
+    larger = HeldBank(engine, f"memory://{name}", partitions=2)
+    larger.ledger.repartitioning()
+    async with bank.app.lifespan(consume=False):
+        with pytest.raises(PartitionCountError, match="has held keys"):
+            await larger.app.lifespan(consume=False).__aenter__()
+        assert not await bank.app.mq.exists("ledger.1")
+
+
+async def test_a_running_build_without_the_option_takes_over_no_held_key(engine, name, monkeypatch):
+    monkeypatch.setattr(fence, "ASK_AGAIN_SECONDS", 0.02)
+    bank = await HeldBank(engine, f"memory://{name}").create(a1=FatalError("closed"))
+    without = HeldBank(create_async_engine(engine.url), f"memory://{name}", at_most=None)
+
+    async def refuses():
+        return "lacks hold_keys()" in str(await without.app.mq.health())
+
+    holding = bank.app.lifespan()
+    await holding.__aenter__()
+    async with without.app.lifespan():
+        await bank.send("a1")
+        await until_async(bank.held)
+        await holding.__aexit__(None, None, None)
+        await without.send("a2")
+        await until_async(refuses)
+        assert without.runs == []
+        bank.answers.clear()
+        async with bank.app.lifespan():
+            await until_async(lambda: bank.has_booked("a1 a2"))
+        await without.send("a3")
+        await until_async(lambda: bank.has_booked("a1 a2 a3"))
+
+
+async def test_only_a_program_with_the_option_needs_the_table_and_asks_it(engine):
+    statements = []
+    event.listen(engine.sync_engine, "before_cursor_execute", lambda *given: statements.append(given[2]))
+    without = await HeldBank(engine, at_most=None).create()
+    assert "acemq_held" not in [each.name for each in without.app.tables(MetaData())]
+    with pytest.raises(TopologyError, match="no table 'acemq_held'"):
+        await MessageHarness(HeldBank(engine).app).__aenter__()
+    for bank, expected in ((without, 0), (await HeldBank(engine).create(), 1)):
+        async with MessageHarness(bank.app) as h:
+            await h.run_until_idle()
+            statements.clear()
+            await bank.send(f"a{expected}")
+            await h.run_until_idle()
+            assert sum("acemq_held" in each for each in statements) == expected
+
+
+# Bad input
+
+
+@pytest.mark.parametrize("is_first", [True, False], ids=["before the handler", "after it"])
+@pytest.mark.parametrize(
+    ("mistake", "said"),
+    [
+        ("database", "has no database"),
+        ("once", r"put @app.once\(\)"),
+        ("batches", "takes no batches"),
+        ("interop", "interop=True"),
+        ("limit", "at_most=-1 must be"),
+        ("skip", "does not fit PartitionFailure.SKIP"),
+        ("tenants", "chooses its session by the message"),
+        ("idempotency", "no idempotency="),
+    ],
+)
+async def test_a_declaration_that_cannot_work_is_refused(engine, mistake, said, is_first):
+    app = App(database=None if mistake == "database" else engine, interop=mistake == "interop")
+    ledger = app.ordered("ledger", str)
+
+    async def of_tenant(message: Message) -> AsyncSession: ...
+    async def by_tenant(entry: str, session: Annotated[AsyncSession, Depends(of_tenant)]): ...
+    async def book(given, unit: UnitOfWork): ...
+
+    def add_handler():
+        if mistake == "skip":
+            ledger.on_failure(PartitionFailure.SKIP)
+        elif mistake == "once":
+            ledger.consume()(lambda entry: None)
+        elif mistake == "batches":
+            ledger.consume_batches()(app.once()(book))
+        elif mistake == "tenants":
+            ledger.consume()(app.once()(by_tenant))
+        elif mistake == "idempotency":
+            ledger.consume(idempotency=MemoryIdempotencyStore())(app.once()(book))
+
+    steps = [lambda: ledger.hold_keys(at_most=-1 if mistake == "limit" else 1), add_handler]
+    with pytest.raises(ConfigurationError, match=said):
+        [step() for step in (steps if is_first else reversed(steps))]
+
+
+@pytest.mark.full
+async def test_a_long_key_is_read_in_small_pages(engine):
+    async def collect():
+        gc.collect()
+
+    bank = await HeldBank(engine).create(a1=FatalError("closed"))
+    async with bank.app.lifespan():
+        await bank.send("a1")
+        await bank.ledger.send_many(["a" * 400_000] * 60)
+        queue = await bank.ledger.declared()
+        await until(lambda: [each.messages for each in queue.held_keys] == [61])
+        bank.answers, bank.runs = {"a" * 400_000: collect}, deque(maxlen=1)
+        tracemalloc.start()
+        try:
+            queue.resume()
+            await until(lambda: not queue.held_keys)
+            assert tracemalloc.get_traced_memory()[1] < 15_000_000
+        finally:
+            tracemalloc.stop()
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(1_200)
+@pytest.mark.parametrize("engine", ["postgresql"], indirect=True)
+async def test_ten_thousand_messages_catch_up_while_more_arrive_at_a_third_of_the_rate(engine):
+    bank = await HeldBank(engine).create(a0=FatalError("closed"))
+    async with bank.app.lifespan():
+        queue = await bank.ledger.declared()
+        began = time.monotonic()
+        await bank.ledger.send_many(["b"] * 500)
+        await until(lambda: len(bank.runs) == 500)
+        pause = 3 * (time.monotonic() - began) / 500
+        for sent in range(500, 10_001, 500):
+            await bank.ledger.send_many(f"a{number}" for number in range(sent - 500, sent))
+            await until(lambda sent=sent: [each.messages for each in queue.held_keys] == [sent])
+        bank.answers.clear()
+        queue.resume()
+        began = time.monotonic()
+        while queue.held_keys:
+            await bank.ledger.send(f"a{sent}")
+            sent += 1
+            await asyncio.sleep(began + (sent - 10_000) * pause - time.monotonic())
+        print(f"{sent - 10_000:,} more have arrived in {time.monotonic() - began:.0f} s")
+        await until(lambda: bank.runs[-1] == f"a{sent - 1}")
+    assert (await bank.booked()).split()[500:] == [f"a{number}" for number in range(sent)]
