@@ -1,0 +1,128 @@
+"""With `once`, what each handler on a message's way writes and passes on happens once, through any crash."""
+
+import asyncio
+from contextlib import asynccontextmanager
+
+import pytest
+from sqlalchemy import text
+
+import acemq
+from examples.flights.flights import read_rows
+from examples.flights.tables import known
+from tests.crash.process import ROOT
+from tests.crash.whole_way import PARTITIONS, STEPS, TABLES, Airline, Plan
+from tests.stores.places import url_for
+from tests.waiting import until_async
+
+FLIGHTS = read_rows(ROOT / "examples/flights/data/flights-2013-01.csv")
+FLOWN = [each for each in FLIGHTS if known(each.dep_time)]
+EXPECTED = {
+    "steps": sorted(
+        [(each.key, "parse") for each in FLIGHTS] + [(each.key, step) for each in FLOWN for step in STEPS[1:]]
+    ),
+    "bookings": sorted(
+        (each.key, cents * int(each.distance), balance * int(each.distance))
+        for each in FLOWN
+        for cents, balance in ((3, 3), (-1, 2))
+    ),
+}
+PATIENCE_SECONDS = 600
+
+
+class Journey:
+    """The processes of the service, and a view of its tables."""
+
+    def __init__(self, plan, workers):
+        self._plan, self._workers = plan, workers
+        self.airline = Airline(plan)
+        self.running = []
+
+    def start_process(self):
+        self.running.append(self._workers.run("tests.crash.whole_way", self._plan))
+
+    def replace_oldest(self):
+        self.running.pop(0).kill()
+        self.start_process()
+
+    async def send_flights(self):
+        await self.airline.app.create_tables()
+        async with self.airline.sessions.begin() as session:
+            for table, columns in TABLES.items():
+                await session.execute(text(f"CREATE TABLE {table} {columns}"))
+            await session.execute(text("CREATE INDEX bookings_of_flight ON bookings (flight)"))
+        # The flights leave the outbox bit by bit, so that each kill meets some on every part of the way.
+        for second in range(60):
+            async with self.airline.sessions.begin() as session:
+                for flight in FLIGHTS[second::60]:
+                    await self.airline.outbox.bind(session).send(self.airline.entrance, flight, delay=second + 1)
+
+    async def tables(self):
+        return {table: sorted(map(tuple, await self._select(f"* FROM {table}"))) for table in TABLES}
+
+    async def until_written(self, share):
+        async def is_written():
+            await asyncio.sleep(0.1)
+            rows = [(await self._select(f"count(*) FROM {table}"))[0][0] for table in TABLES]
+            assert all(each.is_running for each in self.running), self.running[0].last_words()
+            return sum(rows) >= share * sum(map(len, EXPECTED.values()))
+
+        await until_async(is_written, within=PATIENCE_SECONDS)
+
+    async def finish(self):
+        """Duplicates come last, when the leases of the killed processes have ended."""
+        await self.until_written(1)
+        parts = ("entrance", *STEPS, *(f"ledger.{number}" for number in range(PARTITIONS)))
+        calm_looks = 0
+
+        async def is_over():
+            nonlocal calm_looks
+            await asyncio.sleep(1)
+            depths = [await mq.depth(f"{self._plan.name}.{part}") for part in parts]
+            is_busy = any(each.ready or each.held or each.delayed for each in depths)
+            calm_looks = 0 if is_busy or await self.airline.outbox.store.pending_count() else calm_looks + 1
+            return calm_looks > 4  # This outlasts the delay.
+
+        async with acemq.connect(self._plan.url) as mq:
+            await until_async(is_over, within=PATIENCE_SECONDS)
+        for process in self.running:
+            process.ask_to_end()
+        assert {await process.ended() for process in self.running} == {0}, self.running[0].last_words()
+
+    async def _select(self, what):
+        async with self.airline.engine.connect() as connection:
+            return (await connection.execute(text(f"SELECT {what}"))).all()
+
+
+@asynccontextmanager
+async def journey_on(url, database, workers):
+    journey = Journey(Plan(url, workers.record, database, "flights"), workers)
+    try:
+        await journey.send_flights()
+        journey.start_process()
+        journey.start_process()
+        yield journey
+    finally:
+        await journey.airline.engine.dispose()
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(1800)
+@pytest.mark.parametrize("kills", [0, 30])
+@pytest.mark.parametrize("kind", ["postgresql", "sqlite"])
+async def test_the_tables_after_kills_equal_those_of_a_calm_run(kind, kills, workers, request, tmp_path):
+    """RabbitMQ is the broker beside PostgreSQL. SQLite is its own broker, and has no server to restart."""
+    broker = request.getfixturevalue("start_rabbitmq")() if kind == "postgresql" else None
+    url = broker.url if broker else f"sqlite:///{tmp_path}/broker.db"
+    database = url_for(kind, request, tmp_path) + ("" if broker else "?timeout=30")
+    async with journey_on(url, database, workers) as journey:
+        for kill in range(kills):
+            await journey.until_written((kill + 1) / (kills + 2))
+            if broker and kill == kills // 3:
+                for process in journey.running:
+                    await process.ready()  # A start without a broker fails.
+                broker.kill()
+                await asyncio.to_thread(broker.start)
+            journey.replace_oldest()
+        await journey.finish()
+
+        assert await journey.tables() == EXPECTED
