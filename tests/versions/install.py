@@ -22,7 +22,7 @@ class CannotInstall(Exception):
 
 def install_program(program: Program) -> Path:
     """Return the `bin` folder of a program. Clones share it, and only the first one installs it."""
-    folder = _programs_folder()
+    folder = programs_folder()
     prefix = folder / f"{program.name}-{program.version}".lower()
     with (folder / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -61,7 +61,7 @@ def install_libraries(versions: VersionSet) -> Path:
     return environment / "bin" / "python"
 
 
-def _programs_folder() -> Path:
+def programs_folder() -> Path:
     """Not in the clone: under root, the databases run as other users, who may have no access to it."""
     default = Path(tempfile.gettempdir()) / f"acemq-versions-{os.geteuid()}"
     folder = Path(os.environ.get("ACEMQ_VERSIONS_DIR") or default).absolute()
