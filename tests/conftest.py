@@ -27,6 +27,8 @@ from tests.pooler import pooler_of
 from tests.proxy import Proxy
 from tests.services import (
     CannotBeHad,
+    Kafka,
+    KafkaCluster,
     MariaDB,
     PostgreSQL,
     Prometheus,
@@ -80,6 +82,8 @@ OBTAIN: dict[str, Callable[[], Server]] = {
     "start_redis": RedisServer.obtain,
     "redis_cluster": RedisServer.obtain,
     "redis_sentinels": RedisServer.obtain,
+    "kafka": Kafka.obtain,
+    "kafka_cluster": Kafka.obtain,
     "needs_prometheus": lambda: Prometheus.obtain(()),
 }
 """Fixtures that need a real server, and how it is had."""
@@ -305,6 +309,19 @@ def redis_cluster_url(redis_cluster: RedisCluster) -> str:
 def redis_sentinels() -> Iterator[RedisSentinels]:
     with _or_skip(RedisSentinels.obtain) as servers:
         yield servers
+
+
+@pytest.fixture(scope="session")
+def kafka() -> Iterator[Kafka]:
+    """The node that all tests share. A test that kills it starts it again."""
+    with _or_skip(Kafka.obtain) as server:
+        yield server
+
+
+@pytest.fixture(scope="module")
+def kafka_cluster() -> Iterator[KafkaCluster]:
+    with _or_skip(KafkaCluster) as cluster:
+        yield cluster
 
 
 @pytest.fixture

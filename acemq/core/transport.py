@@ -7,7 +7,7 @@ returns a copy with changed fields.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Literal, Protocol, runtime_checkable
@@ -341,6 +341,10 @@ class Capabilities(msgspec.Struct, frozen=True, kw_only=True):
     max_batch: int | None = None
     max_batch_bytes: int | None = None
     depth: Literal["exact", "ready", "approximate", "none"] = "none"
+    shares_messages: bool = True
+    """Any consumer can get any waiting message. False: a message waits for the process that has its partition."""
+    free_names: bool = True
+    """A name can have any characters, and a queue and an exchange can have the same one."""
     notes: tuple[str, ...] = ()
     """Plain sentences for a report."""
 
@@ -475,6 +479,15 @@ class Sink(Protocol):
     def deliver(self, batch: Sequence[Delivery], /) -> None: ...
     def lost(self, batch: Sequence[Delivery], by: LostBy, /) -> None: ...
     def changed(self, state: SubscriptionState, /) -> None: ...
+
+
+@runtime_checkable
+class KnowsWork(Protocol):
+    """Optional part of a sink. With it, a transport can let running handlers end before another process takes over."""
+
+    def in_work(self) -> Iterable[Delivery]:
+        """Return the deliveries whose handlers have not ended, even if they are lost."""
+        ...
 
 
 class Subscription(Protocol):
@@ -685,6 +698,26 @@ class Clustered(Protocol):
 
     async def is_unavailable(self, queue: str) -> bool:
         """Whether the queue exists on a node that is down. False if the broker cannot be asked."""
+        ...
+
+
+PARTITION_KEY = "x-acemq-partition-key"
+"""A header for a transport that `DividesTopics`, which does not store it: a key, or the hash of a secret one."""
+
+
+@runtime_checkable
+class DividesTopics(Protocol):
+    """Optional part of a transport whose broker has partitions of its own, and divides them among the processes.
+
+    An ordered queue is then one topic, and each of its queues has `part_of`.
+    """
+
+    def hash_key(self, key: bytes, /) -> int:
+        """Return the number whose remainder is the key's partition, as the broker's other clients do. No I/O."""
+        ...
+
+    async def count_partitions(self, topic: str, /) -> int:
+        """Return the number of partitions of another program's topic. Raises `TopologyError` if it is missing."""
         ...
 
 

@@ -38,6 +38,7 @@ TRANSPORTS = {
     "redis": Known(schemes=("redis", "rediss"), messaging_system="redis", tls_scheme="rediss"),
     "sql": Known(schemes=("sqlite", "postgresql", "mariadb", "mysql"), messaging_system="acemq_sql"),
     "aws": Known(schemes=("sqs",), messaging_system="aws_sqs"),
+    "kafka": Known(schemes=("kafka", "kafkas"), messaging_system="kafka", tls_scheme="kafkas"),
 }
 """Transports by name. The folder, `Capabilities.transport` and `native=` use the same name."""
 

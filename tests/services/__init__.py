@@ -13,6 +13,7 @@ which it was started here. All calls block; in a coroutine use `asyncio.to_threa
 from __future__ import annotations
 
 from tests.services.databases import Database, LocalDatabase, MariaDB, PostgreSQL
+from tests.services.kafka import Kafka, KafkaCluster
 from tests.services.prometheus import Prometheus, promtool
 from tests.services.rabbitmq import RIPE, LocalRabbitMQ, RabbitMQ, RabbitMQCluster, Setting
 from tests.services.redis import RedisCluster, RedisSentinels, RedisServer
@@ -22,6 +23,8 @@ __all__ = [
     "RIPE",
     "CannotBeHad",
     "Database",
+    "Kafka",
+    "KafkaCluster",
     "LocalDatabase",
     "LocalRabbitMQ",
     "LocalServer",

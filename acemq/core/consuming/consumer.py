@@ -109,6 +109,7 @@ class Consumer(AnyConsumer):
             subscribe=hooks.get("subscribe"),
             on_lost=self._lose,
             on_changed=lambda state: self._processor.subscription_changed(state),
+            in_work=lambda: self._workers.deliveries(),
         )
         subscriber.set_lanes(lanes)
         super().__init__(subscriber, settler, stop, drain_timeout)

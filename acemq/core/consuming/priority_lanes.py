@@ -17,10 +17,20 @@ import msgspec
 
 from acemq._util.aio import run_to_end
 from acemq._util.aio.deadline import Deadline
+from acemq._util.inspection import implements
 from acemq.core.consuming.options import ConsumeOptions
 from acemq.core.consuming.shutdown import CLOSING
 from acemq.core.topology import lane_queues_of
-from acemq.core.transport import Delivery, LostBy, Sink, Subscription, SubscriptionPhase, SubscriptionState, Transport
+from acemq.core.transport import (
+    Delivery,
+    KnowsWork,
+    LostBy,
+    Sink,
+    Subscription,
+    SubscriptionPhase,
+    SubscriptionState,
+    Transport,
+)
 from acemq.errors import AcemqError, ConfigurationError
 
 LOWER_LANE_EVERY = 10
@@ -231,6 +241,10 @@ class _LaneSink:
 
     def changed(self, state: SubscriptionState, /) -> None:
         self._whole.changed()
+
+    def in_work(self) -> Iterable[Delivery]:
+        sink = self._whole.sink
+        return sink.in_work() if implements(sink, KnowsWork) else ()
 
 
 async def _end_all(endings: Iterable[Awaitable[Any]]) -> None:

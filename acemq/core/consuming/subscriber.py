@@ -68,6 +68,7 @@ class Subscriber:
         subscribe: Subscribe | None = None,
         on_lost: Callable[[Collection[Delivery], LostBy], None] | None = None,
         on_changed: Callable[[SubscriptionState], None] | None = None,
+        in_work: Callable[[], Iterable[Delivery]] = tuple,
     ) -> None:
         """`stop` is the stop of the consumer. `options` are passed to the transport.
 
@@ -80,6 +81,8 @@ class Subscriber:
         `on_changed`: called when the subscription has started, and whenever its state changes.
         """
         self.queue, self.name = queue, name
+        self.in_work = in_work
+        """See `KnowsWork`."""
         self.queues: tuple[str, ...] = (queue,)
         """Names of the queues that it consumes. A queue with priority lanes has three."""
         self.state = ConsumerState.STARTING

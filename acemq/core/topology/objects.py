@@ -26,6 +26,7 @@ NativeArguments = Mapping[str, Mapping[str, HeaderValue]]
 
 DEAD_LETTER_EXCHANGE = "acemq.dlx"
 RETRY_EXCHANGE = "acemq.retry"
+MAX_PARTITIONS = 10_000
 
 _MILLISECOND = timedelta(milliseconds=1)
 NO_NATIVE_ARGUMENTS: NativeArguments = MappingProxyType({})
@@ -36,6 +37,23 @@ class Exchange(msgspec.Struct, frozen=True):
     kind: ExchangeKind = "direct"
     durable: bool = True
     ordered: bool = False
+    partitions: int | None = None
+    outside_readers: bool = False
+
+
+class Reading(msgspec.Struct, frozen=True):
+    """The topic of another program that an ordered queue serves."""
+
+    topic: str
+    from_first: bool = False
+    group: str | None = None
+
+
+class WholeQueue(msgspec.Struct, frozen=True):
+    """The ordered queue of a partition, for a broker that keeps all partitions in one topic."""
+
+    name: str
+    reading: Reading | None = None
 
 
 class Queue(msgspec.Struct, frozen=True):
@@ -54,6 +72,8 @@ class Queue(msgspec.Struct, frozen=True):
     lease: timedelta | None = None
     rungs: tuple[timedelta, ...] = ()
     native: NativeArguments = msgspec.field(default_factory=lambda: NO_NATIVE_ARGUMENTS)
+    partitions: int | None = None
+    part_of: WholeQueue | None = None
 
     def arguments(self) -> dict[str, HeaderValue]:
         """Arguments of the declaration on RabbitMQ. A classic queue has no `x-queue-type`."""
@@ -137,6 +157,8 @@ class QueueOptions(TypedDict, total=False):
     lease: Duration
     """Time after which an unacknowledged message is delivered again, on transports with leases. Default: that of the
     transport."""
+    partitions: int
+    """The most processes that consume the queue at once, on a broker with partitions. Others ignore it. Default: 8."""
     native: NativeArguments
     """Arguments for one transport, such as `{"rabbitmq": {"x-delivery-limit": 5}}`. Other transports ignore them."""
 
@@ -156,6 +178,8 @@ def make_queue(name: str, **options: Unpack[QueueOptions]) -> Queue:
         given[option] = optional_duration(option, given.get(option))
     if given.get("max_length") is not None and given["max_length"] < 1:
         raise ConfigurationError(f"max_length={given['max_length']} of queue {name!r} must be 1 or more")
+    if "partitions" in given:
+        check_count("partitions", given["partitions"], most=MAX_PARTITIONS)
     priorities = given.get("priorities", 0)
     if priorities != "lanes" and (not isinstance(priorities, int) or not 0 <= priorities <= 256):
         raise ConfigurationError(f"priorities={priorities!r} of queue {name!r} must be 0 to 256 levels, or 'lanes'")

@@ -14,7 +14,7 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._util.builders import builder
-from acemq._util.checks import check_option_types
+from acemq._util.checks import check_count, check_option_types, check_switch
 from acemq.core.clock import Duration
 from acemq.core.headers import HeaderValue
 from acemq.core.topology.names import (
@@ -27,6 +27,7 @@ from acemq.core.topology.names import (
 )
 from acemq.core.topology.objects import (
     DEAD_LETTER_EXCHANGE,
+    MAX_PARTITIONS,
     NO_NATIVE_ARGUMENTS,
     RETRY_EXCHANGE,
     Binding,
@@ -70,13 +71,28 @@ class Topology(msgspec.Struct, frozen=True):
     bindings: tuple[Binding, ...] = ()
 
     def exchange(
-        self, name: str, kind: ExchangeKind = "direct", *, durable: bool = True, ordered: bool = False
+        self,
+        name: str,
+        kind: ExchangeKind = "direct",
+        *,
+        durable: bool = True,
+        ordered: bool = False,
+        partitions: int | None = None,
+        outside_readers: bool = False,
     ) -> Topology:
+        """Add an exchange.
+
+        `partitions` and `outside_readers` are for a broker that stores an exchange as a topic, and others ignore them.
+        With `outside_readers`, other programs read that topic, so a message without a matching binding is stored, too.
+        """
         check_name("exchange", name)
         check_option_types({"durable": durable, "ordered": ordered}, QueueOptions)
         if kind not in ("direct", "topic", "fanout"):
             raise ConfigurationError(f"kind={kind!r} of exchange {name!r} must be direct, topic or fanout")
-        return self | Topology(exchanges=(Exchange(name, kind, durable, ordered),))
+        check_switch("outside_readers", outside_readers)
+        if partitions is not None:
+            check_count("partitions", partitions, most=MAX_PARTITIONS)
+        return self | Topology(exchanges=(Exchange(name, kind, durable, ordered, partitions, outside_readers),))
 
     def queue(self, name: str, **options: Unpack[QueueOptions]) -> Topology:
         """Add a queue. Its name has at most 255 bytes, or 248 if it is consumed, as `{queue}.parked` must fit.

@@ -163,7 +163,7 @@ class DeliveryLimitScenarios(Hooks):
         assert dead == set(fatal)
         assert handled == set(MESSAGES) - dead
 
-    @scenario("C-135", "a message that crashes its process is given up behind others")
+    @scenario("C-135", "a message that crashes its process is given up behind others", "shares_messages")
     async def test_c135_a_crash_behind_others(self, workbench: Workbench) -> None:
         queue = await _counting_queue(workbench)
         await workbench.send(queue, b"fatal")

@@ -144,7 +144,7 @@ class ReceivingScenarios(Hooks):
         assert sorted(sinks[0].bodies + sinks[1].bodies) == sorted(numbered(200))
         assert min(len(sink.deliveries) for sink in sinks) >= 10
 
-    @scenario("C-060", "the deliveries of one consumer are hidden from others", small=True)
+    @scenario("C-060", "the deliveries of one consumer are hidden from others", "shares_messages", small=True)
     async def test_c060_what_one_holds(self, workbench: Workbench) -> None:
         queue = await workbench.queue()
         other = await workbench.open()

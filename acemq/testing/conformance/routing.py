@@ -157,7 +157,7 @@ class RoutingScenarios(Hooks):
 
         await workbench.eventually(all_there, "everything that was published after it")
 
-    @scenario("C-051", "a queue and an exchange of one name", small=True)
+    @scenario("C-051", "a queue and an exchange of one name", "free_names", small=True)
     async def test_c051_one_name(self, workbench: Workbench) -> None:
         name = await workbench.queue()
         other = workbench.name("other")

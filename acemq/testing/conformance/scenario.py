@@ -41,6 +41,8 @@ IS_DECLARED: dict[str, Callable[[Capabilities], object]] = {
     "max_batch": lambda can: can.max_batch,
     "max_batch_bytes": lambda can: can.max_batch_bytes,
     "depth": lambda can: can.depth != "none",
+    "shares_messages": lambda can: can.shares_messages,
+    "free_names": lambda can: can.free_names,
 }
 """Field of `Capabilities`, and the function that says whether it is declared."""
 

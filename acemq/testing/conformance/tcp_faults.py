@@ -23,6 +23,7 @@ from acemq.testing.conformance.hooks import NotSupplied
 T = TypeVar("T")
 Action = Callable[[], Awaitable[object] | object]
 Switch = Callable[[bool], Awaitable[object] | object]
+Readdress = Callable[[bytes, int], bytes]
 
 _CHUNK_BYTES = 64 * 1024
 
@@ -35,13 +36,23 @@ class TcpFaults:
 
     `url` is the same URL with the address of the proxy. The server's own faults are functions: `restart`, `wipe` and
     `block`. They may be `async`; others run in a thread. A missing one makes its method raise `NotSupplied`.
+
+    `readdress` is for a broker that tells its clients where to connect. It gets each piece that the broker sends and
+    the port of the proxy, and returns the piece with that port in place of the broker's.
     """
 
     def __init__(
-        self, upstream: str, *, restart: Action | None = None, wipe: Action | None = None, block: Switch | None = None
+        self,
+        upstream: str,
+        *,
+        restart: Action | None = None,
+        wipe: Action | None = None,
+        block: Switch | None = None,
+        readdress: Readdress | None = None,
     ) -> None:
         self._upstream = urlsplit(upstream)
         self._restart, self._wipe, self._block = restart, wipe, block
+        self._readdress = readdress
         self._loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self._loop.run_forever, name="acemq conformance proxy", daemon=True)
         self._listeners: list[_Listener] = []
@@ -140,7 +151,7 @@ class TcpFaults:
         port = self._upstream.port
         if host is None or port is None:
             raise ValueError("upstream must be a URL with a host and a port")
-        listener = _Listener(host, port)
+        listener = _Listener(host, port, self._readdress)
         listener.refuses = self._refuses
         listener.swallow(self._swallows)
         self._listeners.append(listener)
@@ -162,7 +173,8 @@ class TcpFaults:
 class _Listener:
     """One port of the proxy, and its connections. It runs in the event loop of the proxy."""
 
-    def __init__(self, host: str, port: int) -> None:
+    def __init__(self, host: str, port: int, readdress: Readdress | None) -> None:
+        self._readdress = readdress
         self._target = host, port
         self.refuses = self.abandoned = False
         self.connected_at: list[float] = []
@@ -216,7 +228,9 @@ class _Listener:
             from_server, to_server = await asyncio.open_connection(*self._target)
             mine.append(to_server)
             self._writers.add(to_server)
-            await asyncio.gather(self._forward(from_client, to_server), self._forward(from_server, to_client))
+            await asyncio.gather(
+                self._forward(from_client, to_server), self._forward(from_server, to_client, self._readdress)
+            )
         except (OSError, asyncio.CancelledError):
             pass  # one side closed its connection, or the test cut it
         finally:
@@ -224,10 +238,12 @@ class _Listener:
                 self._writers.discard(writer)
                 _reset(writer)
 
-    async def _forward(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def _forward(
+        self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, readdress: Readdress | None = None
+    ) -> None:
         while chunk := await reader.read(_CHUNK_BYTES):
             await self._flowing.wait()
-            writer.write(chunk)
+            writer.write(chunk if readdress is None else readdress(chunk, self.port))
             await writer.drain()
         await self._flowing.wait()
         with suppress(OSError):

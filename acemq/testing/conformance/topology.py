@@ -84,7 +84,7 @@ class TopologyScenarios(Hooks):
             await asyncio.gather(*(workbench.apply(topology, via=t) for t in four))
             assert set().union(*verdicts(await workbench.apply(topology)).values()) == {"present"}
 
-    @scenario("C-041", "a queue and an exchange of one name are deleted separately", small=True)
+    @scenario("C-041", "a queue and an exchange of one name are deleted separately", "free_names", small=True)
     async def test_c041_deleting(self, workbench: Workbench) -> None:
         name = await workbench.queue()
         await workbench.apply(Topology().exchange(name, "fanout"))
@@ -103,7 +103,7 @@ class TopologyScenarios(Hooks):
         assert not await workbench.transport.delete(name)
         assert workbench.transport.state.generation == generation
 
-    @scenario("C-042", "names of every kind")
+    @scenario("C-042", "names of every kind", "free_names")
     async def test_c042_names(self, workbench: Workbench) -> None:
         stem = workbench.name("n")
         names = [f"{stem} {odd}" for odd in ODD_NAMES] + [f"{stem}{'long' * 50}"[:200]]

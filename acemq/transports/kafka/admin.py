@@ -1,0 +1,233 @@
+"""Questions and orders to the cluster, about topics, offsets and groups. Each is repeated while a leader moves."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Collection, Mapping
+from concurrent.futures import Future
+from typing import Any
+
+import msgspec
+from confluent_kafka import (
+    ConsumerGroupTopicPartitions,
+    IsolationLevel,
+    KafkaError,
+    KafkaException,
+    TopicCollection,
+    TopicPartition,
+)
+from confluent_kafka.admin import ConfigResource, NewPartitions, NewTopic, OffsetSpec, ResourceType
+
+from acemq._util.aio import mark_as_read
+from acemq.core.transport import AccessDenied, TimedOut
+from acemq.errors import TopologyError
+
+from .clients import error_in, is_denied
+from .cluster import Cluster
+
+CALL_SECONDS = 20.0
+"""Time limit of a call with its repetitions. It outlasts the election after a node has died."""
+_REQUEST_SECONDS = 4.0
+_CHANGE_SECONDS = 15.0
+_FINAL_ERRORS = ("INVALID_", "TOPIC_EXCEPTION", "POLICY_VIOLATION", "TOPIC_DELETION_DISABLED", "_INVALID_ARG")
+_NO_TOPIC = ("UNKNOWN_TOPIC_OR_PART", "UNKNOWN_TOPIC_ID", "TOPIC_EXCEPTION")
+
+Partition = tuple[str, int]
+"""A topic, and the number of one of its partitions."""
+Request = Callable[[Any], Mapping[Any, Future[Any]]]
+"""Calls a method of the admin client, which returns a future for each subject."""
+
+
+class Topic(msgspec.Struct, frozen=True):
+    name: str
+    id: str
+    """A topic that is made anew has another id."""
+    count: int
+    replicas: int
+
+    @property
+    def partitions(self) -> list[Partition]:
+        return [(self.name, number) for number in range(self.count)]
+
+
+class WantedTopic(msgspec.Struct, frozen=True):
+    name: str
+    count: int
+    settings: Mapping[str, str]
+
+
+class Commit(msgspec.Struct, frozen=True):
+    offset: int
+    note: str
+
+
+class Admin:
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+
+    # Topics
+
+    async def topics(self, names: Collection[str]) -> dict[str, Topic]:
+        """Return those of the topics that exist."""
+        if not names:
+            return {}
+        asked = TopicCollection(list(set(names)))
+        found = await self._ask(
+            "describe topic", lambda admin: admin.describe_topics(asked, request_timeout=_REQUEST_SECONDS), _NO_TOPIC
+        )
+        return {
+            name: Topic(name, str(each.topic_id), len(each.partitions), len(each.partitions[0].replicas))
+            for name, each in found.items()
+        }
+
+    async def create(self, topics: Collection[WantedTopic], *, only_check: bool = False) -> None:
+        """Create topics with the cluster's replication, and return when their leaders answer."""
+        if not topics:
+            return
+        new = [NewTopic(each.name, each.count, config=dict(each.settings)) for each in topics]
+        await self._ask(
+            "create topic",
+            lambda admin: admin.create_topics(new, validate_only=only_check, request_timeout=_CHANGE_SECONDS),
+            ("TOPIC_ALREADY_EXISTS",),
+        )
+        if not only_check:
+            await self._wait_for(topics)
+
+    async def grow(self, topic: WantedTopic) -> None:
+        more = [NewPartitions(topic.name, topic.count)]
+        await self._ask(
+            "alter topic",
+            lambda admin: admin.create_partitions(more, request_timeout=_CHANGE_SECONDS),
+            ("INVALID_PARTITIONS",),  # Another process has added them.
+        )
+        await self._wait_for([topic])
+
+    async def delete(self, names: list[str]) -> None:
+        if names:
+            await self._ask(
+                "delete topic", lambda admin: admin.delete_topics(names, request_timeout=_CHANGE_SECONDS), _NO_TOPIC
+            )
+            await self._wait_until(names, lambda found: not found)
+
+    async def settings_of(self, names: Collection[str]) -> dict[str, dict[str, str]]:
+        """Return the settings of those topics whose settings the user may read."""
+        if not names:
+            return {}
+        asked = [ConfigResource(ResourceType.TOPIC, name) for name in names]
+        found = await self._ask(
+            "read the settings of",
+            lambda admin: admin.describe_configs(asked, request_timeout=_REQUEST_SECONDS),
+            (*_NO_TOPIC, "TOPIC_AUTHORIZATION_FAILED"),
+        )
+        return {topic.name: {name: each.value for name, each in found[topic].items()} for topic in found}
+
+    async def _wait_for(self, topics: Collection[WantedTopic]) -> None:
+        def are_whole(found: Mapping[str, Topic]) -> bool:
+            return all(each.name in found and found[each.name].count >= each.count for each in topics)
+
+        await self._wait_until([each.name for each in topics], are_whole)
+        await self.ends([(each.name, number) for each in topics for number in range(each.count)])
+
+    async def _wait_until(self, names: list[str], is_done: Callable[[Mapping[str, Topic]], bool]) -> None:
+        """The controller confirms a change before the brokers know of it."""
+        loop = asyncio.get_running_loop()
+        deadline = loop.time() + CALL_SECONDS
+        while not is_done(await self.topics(names)):
+            if loop.time() > deadline:
+                raise TimedOut(f"the brokers do not show the change of {', '.join(names)} after {CALL_SECONDS:g} s")
+            await asyncio.sleep(0.02)
+
+    # Offsets
+
+    async def beginnings(self, partitions: Collection[Partition]) -> dict[Partition, int]:
+        return await self._offsets(partitions, OffsetSpec.earliest())
+
+    async def ends(self, partitions: Collection[Partition]) -> dict[Partition, int]:
+        """Return the offset behind the last record that can be read. An open transaction holds it back."""
+        return await self._offsets(partitions, OffsetSpec.latest())
+
+    async def _offsets(self, partitions: Collection[Partition], which: object) -> dict[Partition, int]:
+        if not partitions:
+            return {}
+        asked = {TopicPartition(*each): which for each in partitions}
+        level = IsolationLevel.READ_COMMITTED
+        found = await self._ask(
+            "describe topic",
+            lambda admin: admin.list_offsets(asked, isolation_level=level, request_timeout=_REQUEST_SECONDS),
+        )
+        return {(each.topic, each.partition): answer.offset for each, answer in found.items()}
+
+    async def delete_before(self, offsets: Mapping[Partition, int]) -> None:
+        if asked := [TopicPartition(*partition, offset) for partition, offset in offsets.items()]:
+            await self._ask(
+                "delete records of topic", lambda admin: admin.delete_records(asked, request_timeout=_REQUEST_SECONDS)
+            )
+
+    # Groups
+
+    async def commits(self, group: str) -> dict[Partition, Commit]:
+        asked = [ConsumerGroupTopicPartitions(group)]
+        found = await self._ask(
+            "describe group", lambda admin: admin.list_consumer_group_offsets(asked, request_timeout=_REQUEST_SECONDS)
+        )
+        return {
+            (each.topic, each.partition): Commit(each.offset, each.metadata or "")
+            for each in found[group].topic_partitions
+            if each.offset >= 0
+        }
+
+    async def count_members(self, group: str) -> int:
+        found = await self._ask(
+            "describe group",
+            lambda admin: admin.describe_consumer_groups([group], request_timeout=_REQUEST_SECONDS),
+            ("GROUP_ID_NOT_FOUND",),
+        )
+        return len(found[group].members) if found else 0
+
+    async def delete_group(self, group: str) -> None:
+        await self._ask(
+            "delete group",
+            lambda admin: admin.delete_consumer_groups([group], request_timeout=_REQUEST_SECONDS),
+            ("GROUP_ID_NOT_FOUND", "NON_EMPTY_GROUP"),
+        )
+
+    # Calls
+
+    async def _ask(self, action: str, request: Request, ignored: Collection[str] = ()) -> dict[Any, Any]:
+        """Return the answer for each subject, except for those with one of the `ignored` errors."""
+        loop = asyncio.get_running_loop()
+        deadline = loop.time() + CALL_SECONDS
+        pause = 0.02
+        while True:
+            await self._cluster.wait_connected(deadline)
+            answers, errors = await _outcomes(request(self._cluster.admin))
+            errors = {subject: error for subject, error in errors.items() if error.name() not in ignored}
+            if not errors:
+                return answers
+            for subject, error in errors.items():
+                what = f"{action} {getattr(subject, 'topic', subject)!r}"
+                if is_denied(error):
+                    raise AccessDenied(f"Kafka denies this user the right to {what}; ask for it", code=error.code())
+                if error.name().startswith(_FINAL_ERRORS):
+                    raise TopologyError(f"Kafka refuses to {what}: {error.str()}")
+                if loop.time() + pause > deadline:
+                    raise TimedOut(f"Kafka could not {what} within {CALL_SECONDS:g} s: {error.str()}")
+            await asyncio.sleep(pause)
+            pause = min(2 * pause, 1)
+
+
+async def _outcomes(futures: Mapping[Any, Future[Any]]) -> tuple[dict[Any, Any], dict[Any, KafkaError]]:
+    answers: dict[Any, Any] = {}
+    errors: dict[Any, KafkaError] = {}
+    for subject, future in futures.items():
+        try:
+            if not future.done():
+                waiting = asyncio.wrap_future(future)
+                waiting.add_done_callback(mark_as_read)
+                await asyncio.wait({waiting}, timeout=CALL_SECONDS)  # A client that has closed answers nothing.
+            answers[subject] = future.result(0)
+        except KafkaException as error:
+            errors[subject] = error_in(error)
+        except TimeoutError:
+            return answers, {subject: KafkaError(KafkaError.REQUEST_TIMED_OUT)}
+    return answers, errors

@@ -1,0 +1,191 @@
+"""The clients of confluent-kafka: their settings, and the thread that owns each of them."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import re
+import threading
+import time
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from typing import Any, Generic, TypeVar
+
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
+from confluent_kafka.admin import AdminClient
+
+from acemq._util.aio.forks import after_fork, never_finalize
+from acemq.core.security import Credentials
+from acemq.errors import ClosedError, ConfigurationError
+from acemq.transports.base.events import TimedEvent
+
+from .options import KafkaAddress, KafkaOptions
+
+C = TypeVar("C", bound=Consumer | Producer | AdminClient)
+
+log = logging.getLogger("acemq.kafka")
+
+POLL_SECONDS = 0.1
+"""Longest time for which a thread waits in its client before it looks for other work."""
+CREDENTIALS_SECONDS = 30.0
+"""Time after which the function for credentials is called again. A client may open a connection at any moment."""
+
+
+class Clients:
+    """The settings that all clients of a transport share, and the threads that still run."""
+
+    def __init__(self, address: KafkaAddress, options: KafkaOptions) -> None:
+        self.address, self.options = address, options
+        self.credentials: Credentials | None = None
+        self.threads: set[ClientThread[Any]] = set()
+        self.is_closed = False
+
+    def settings(self, defaults: Mapping[str, object]) -> dict[str, Any]:
+        """Return the settings of a new client. Those of the URL replace the defaults."""
+        protocol = "plaintext" if self.options.tls is None else "ssl"
+        return {
+            "bootstrap.servers": str(self.address),
+            "client.id": re.sub(r"[^A-Za-z0-9._-]", "-", self.options.name),
+            "security.protocol": protocol if self.credentials is None else f"sasl_{protocol}",
+            "allow.auto.create.topics": False,
+            "enable.metrics.push": False,
+            "log_level": 0,  # Errors arrive by callbacks. The client would also print them.
+            "reconnect.backoff.max.ms": 2_000,
+            "socket.connection.setup.timeout.ms": 10_000,
+            "socket.keepalive.enable": True,
+            "socket.timeout.ms": 15_000,
+            "topic.metadata.propagation.max.ms": 5_000,
+            **self._tls_settings(),
+            **self._login_settings(),
+            **defaults,
+            **self.address.settings,
+        }
+
+    async def stop(self, within: float) -> None:
+        """Stop all threads. One whose client does not close in time ends later by itself."""
+        self.is_closed = True
+        deadline = time.monotonic() + within
+        threads = list(self.threads)
+        for thread in threads:
+            thread.stop()
+        for thread in threads:
+            await thread.ended.wait(deadline - time.monotonic())
+
+    def _tls_settings(self) -> dict[str, object]:
+        tls = self.options.tls
+        if tls is None:
+            return {}
+        files = {
+            "ssl.ca.location": tls.ca_file,
+            "ssl.certificate.location": tls.cert_file,
+            "ssl.key.location": tls.key_file or tls.cert_file,
+            "ssl.key.password": tls.key_password,
+        }
+        return {
+            "enable.ssl.certificate.verification": tls.is_verified,
+            "ssl.endpoint.identification.algorithm": "https" if tls.is_verified else "none",
+            **{name: str(value) for name, value in files.items() if value is not None},
+        }
+
+    def _login_settings(self) -> dict[str, object]:
+        if self.credentials is None:
+            return {}
+        if self.options.sasl == "oauthbearer":
+            return {"sasl.mechanism": "OAUTHBEARER", "oauth_cb": self._token}
+        return {
+            "sasl.mechanism": self.options.sasl.upper(),
+            "sasl.username": self.credentials.user,
+            "sasl.password": self.credentials.password,
+        }
+
+    def _token(self, _: object) -> tuple[str, float]:
+        """Return the latest token, and a time before which the client asks again."""
+        assert self.credentials is not None
+        return self.credentials.password, time.time() + 2 * CREDENTIALS_SECONDS
+
+
+class ClientThread(ABC, Generic[C]):
+    """A client, and the thread that polls it and closes it. A blocked event loop does not hold the thread up."""
+
+    def __init__(
+        self,
+        clients: Clients,
+        kind: type[C],
+        name: str,
+        defaults: Mapping[str, object],
+        fixed: Mapping[str, object] | None = None,
+    ) -> None:
+        """This starts the thread, so a subclass calls it last. The URL can change `defaults`, but not `fixed`."""
+        if clients.is_closed:
+            raise ClosedError("the transport is closed")
+        self.ended = TimedEvent()
+        self.is_stopping = False
+        self._clients = clients
+        self._credentials = clients.credentials
+        self._loop = asyncio.get_running_loop()
+        self._has_work = threading.Event()
+        try:
+            self.client: C = kind({**clients.settings(defaults), **(fixed or {}), "error_cb": self._on_error})
+        except KafkaException as error:
+            raise ConfigurationError(f"Kafka's client refuses its settings: {error_in(error).str()}") from None
+        after_fork(self, never_finalize)
+        clients.threads.add(self)
+        threading.Thread(target=self._run, name=f"acemq {name}", daemon=True).start()
+
+    def stop(self) -> None:
+        self.is_stopping = True
+        self._has_work.set()
+
+    @abstractmethod
+    def _step(self) -> None:
+        """Do the waiting work, and poll the client once."""
+
+    @abstractmethod
+    def _close(self) -> None: ...
+
+    def _on_error(self, error: KafkaError) -> None:
+        log.debug("Kafka's client reports: %s", error.str())
+
+    def _post(self, call: Callable[..., object], *arguments: object) -> None:
+        """Make a call on the event loop. If that is closed, nothing needs the client any more."""
+        try:
+            self._loop.call_soon_threadsafe(call, *arguments)
+        except RuntimeError:
+            self.stop()
+
+    def _wait_for_work(self, seconds: float) -> None:
+        if self._has_work.wait(seconds):
+            self._has_work.clear()
+
+    def _run(self) -> None:
+        while not self.is_stopping:
+            try:
+                self._follow_credentials()
+                self._step()
+            except Exception:
+                log.exception("%s has failed, and goes on in a second", threading.current_thread().name)
+                self._wait_for_work(1)
+        with suppress(KafkaException):
+            self._close()
+        del self.client  # Its finalizer waits for the client's own threads, which must not block the event loop.
+        self._post(self._end)
+
+    def _follow_credentials(self) -> None:
+        latest = self._clients.credentials
+        if latest is not None and latest != self._credentials:
+            self._credentials = latest
+            self.client.set_sasl_credentials(latest.user, latest.password)
+
+    def _end(self) -> None:
+        self._clients.threads.discard(self)
+        self.ended.set()
+
+
+def error_in(raised: KafkaException) -> KafkaError:
+    error: KafkaError = raised.args[0]
+    return error
+
+
+def is_denied(error: KafkaError) -> bool:
+    return error.name().endswith("AUTHORIZATION_FAILED")

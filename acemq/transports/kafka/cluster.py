@@ -1,0 +1,189 @@
+"""Tells whether the cluster can be reached, and why not. The clients reconnect by themselves."""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+import time
+from collections.abc import Callable, Collection
+from contextlib import suppress
+from functools import partial
+
+from confluent_kafka import KafkaError, KafkaException
+from confluent_kafka.admin import AdminClient
+
+from acemq._drivers.credentials import Source, as_source
+from acemq._util.aio import in_own_thread, mark_as_read, run_in_own_thread
+from acemq.core.clock import SYSTEM
+from acemq.core.reasons import no_answer
+from acemq.core.security.tls import AUTHORITY_ADVICE
+from acemq.core.transport import AccessDenied, NotConnected, Phase, TransportError
+from acemq.errors import ClosedError, SecurityError
+from acemq.transports.base.events import TimedEvent
+from acemq.transports.base.reconnecting import BaseReconnector, FailureLog
+
+from .clients import CREDENTIALS_SECONDS, POLL_SECONDS, Clients, ClientThread, log
+from .entries import TOPOLOGY_TOPIC
+from .options import node_name
+
+PROBE_EVERY_SECONDS = 5.0
+PROBE_SECONDS = 3.0
+"""Time limit of one question to the cluster."""
+
+Nodes = Collection[tuple[str, int]]
+
+
+class _WrongAddress(NotConnected):
+    retryable = False
+
+
+class _AdminThread(ClientThread[AdminClient]):
+    def __init__(self, clients: Clients, on_error: Callable[[KafkaError], None]) -> None:
+        self._report = on_error
+        super().__init__(clients, AdminClient, "watches Kafka", {})
+
+    def _step(self) -> None:
+        self.client.poll(0)
+        self._wait_for_work(POLL_SECONDS)
+
+    def _close(self) -> None:
+        """This client closes when its last reference is gone."""
+
+    def _on_error(self, error: KafkaError) -> None:
+        self._post(self._report, error)
+
+
+class Cluster(BaseReconnector):
+    """The state of the connection. It counts as connected while any node answers."""
+
+    def __init__(self, clients: Clients, on_change: Callable[[], None]) -> None:
+        options = clients.options
+        super().__init__(
+            str(clients.address),
+            clock=options.clock,
+            pause_clock=SYSTEM,
+            backoff=options.reconnect,
+            on_change=on_change,
+            failures=FailureLog(log),
+        )
+        self.last_contact = options.clock.monotonic()
+        self.reported: str | None = None
+        """The client's latest error since the cluster has last answered."""
+        self._clients = clients
+        self._thread: _AdminThread | None = None
+        self._refusal: AccessDenied | SecurityError | None = None
+        self._has_news = TimedEvent()
+        self._seems_down = TimedEvent()
+        self._credentials_at = 0.0
+
+    @property
+    def admin(self) -> AdminClient:
+        if self._thread is None or self._thread.is_stopping:
+            raise ClosedError("the transport is closed")
+        return self._thread.client
+
+    async def close(self) -> None:
+        self._enter_phase(Phase.CLOSING)
+        await self._stop_reconnecting()
+
+    async def _try_connect(self, deadline: float | None) -> bool:
+        self.attempts += 1
+        try:
+            await self._read_credentials()
+            if self._thread is None:
+                if (tls := self._clients.options.tls) is not None:
+                    await in_own_thread(tls.context, "acemq reads certificates")  # Its errors name the setting.
+                self._thread = _AdminThread(self._clients, self._note_error)
+            await self._check_advertised(await self._probe())
+        except (TransportError, SecurityError) as error:
+            self._attempt_failed(error, deadline)
+            return False
+        return True
+
+    async def _wait_for_loss(self) -> None:
+        has_failed = False
+        while self.is_connected:
+            # A single probe may have gone to the one node that is silent.
+            is_suspected = has_failed or await self._seems_down.wait(PROBE_EVERY_SECONDS)
+            self._seems_down.clear()
+            await self._renew_credentials()
+            try:
+                await self._probe()
+                has_failed = False
+            except (TransportError, SecurityError) as error:
+                has_failed = True
+                if is_suspected:
+                    self._connection_lost(str(error))
+
+    async def _read_credentials(self) -> None:
+        source = as_source(self._clients.options.credentials)
+        self._credentials_at = time.monotonic()
+        self._clients.credentials = await source() if isinstance(source, Source) else source
+
+    async def _renew_credentials(self) -> None:
+        if time.monotonic() - self._credentials_at >= CREDENTIALS_SECONDS:
+            try:
+                await self._read_credentials()
+            except (TransportError, SecurityError) as error:
+                log.warning("new connections to %s use the earlier credentials: %s", self.name, error)
+
+    async def _probe(self) -> Nodes:
+        """Return the advertised addresses. A refused login ends the wait at once."""
+        topic = self._clients.options.prefix + TOPOLOGY_TOPIC
+        asking = asyncio.wrap_future(run_in_own_thread(partial(_ask_nodes, self.admin, topic), "acemq asks Kafka"))
+        has_news = self._has_news = TimedEvent()
+        asking.add_done_callback(mark_as_read)
+        asking.add_done_callback(lambda _: has_news.set())
+        try:
+            await has_news.wait()
+            nodes = asking.result() if asking.done() else ()
+        finally:
+            asking.cancel()
+        if not nodes:
+            reason = self.reported or no_answer(PROBE_SECONDS)
+            raise self._refusal or NotConnected(f"{self.name}: {reason}", hosts=(self.name,), last=reason)
+        self._refusal = self.reported = None
+        self.last_contact = self._clock.monotonic()
+        return nodes
+
+    async def _check_advertised(self, nodes: Nodes) -> None:
+        """Clients ask the hosts of the URL only once, and then go to the addresses that the nodes advertise."""
+        if any(node in self._clients.address.nodes for node in nodes):
+            return
+        if not await in_own_thread(partial(_accepts_any, nodes), "acemq tries Kafka's nodes"):
+            names = [node_name(*node) for node in nodes]
+            raise _WrongAddress(
+                f"{self.name} answers, but sends its clients to {', '.join(names)}, which cannot be reached from "
+                "here. Correct advertised.listeners on the brokers, or use the port of another listener",
+                hosts=names,
+            )
+
+    def _note_error(self, error: KafkaError) -> None:
+        if error.name() == "_ALL_BROKERS_DOWN":
+            self._seems_down.set()
+            return
+        self.reported = text = error.str()
+        if error.name() == "_AUTHENTICATION" and "Local: " not in text:  # A lost connection is reported so, too.
+            advice = f"Check the user, the password and sasl={self._clients.options.sasl}"
+            self._refusal = AccessDenied(f"{self.name} refuses the login. {advice}. It says: {text}")
+            self._has_news.set()
+        elif "certificate verify failed" in text:
+            reason = f"the certificate of {self.name} is refused, for its authority, its name or its age"
+            self._refusal = SecurityError(f"{reason}. {AUTHORITY_ADVICE}", setting="ca_file")
+            self._has_news.set()
+
+
+def _ask_nodes(admin: AdminClient, topic: str) -> Nodes:
+    """The question names a topic, which need not exist. Without one, the answer would list all topics."""
+    try:
+        brokers = admin.list_topics(topic, timeout=PROBE_SECONDS).brokers
+    except KafkaException:
+        return ()
+    return [(str(broker.host), broker.port) for broker in brokers.values()]
+
+
+def _accepts_any(nodes: Nodes) -> bool:
+    for node in nodes:
+        with suppress(OSError), socket.create_connection(node, PROBE_SECONDS):
+            return True
+    return False

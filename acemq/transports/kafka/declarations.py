@@ -1,0 +1,257 @@
+"""Compares, creates and deletes queues, exchanges and bindings.
+
+Several processes may declare one topology at once, and any of them may die. Two orders of steps make that safe:
+
+- An entry is written before its topic is created, and a process looks at the topics before it reads the entries. So a
+  topic without an entry is another program's.
+- A process takes the offsets for a start before it looks once more whether the entry is missing. So whichever entry is
+  written last, its start lies before the end of the first declaration.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Iterator, Mapping, Sequence
+
+from msgspec.structs import replace
+
+from acemq.core.topology import Topology, check_drift
+from acemq.core.transport import ApplyMode, Finding, Kind
+from acemq.errors import AcemqError, CapabilityError, TopologyError
+from acemq.transports.base.topology import as_created, binding_finding, check_bindings, compare
+
+from .admin import Admin, Topic
+from .clients import log
+from .entries import Entry, ExchangeEntry, QueueEntry, Start
+from .layout import DIRECT_EXCHANGES, TOPIC_NAME, Layout
+from .options import KafkaOptions
+from .registry import Registry
+
+PRIVATE_SECONDS = 1_800.0
+"""Time after which the entry of a private queue is removed, unless its connection has renewed it."""
+RENEW_SECONDS = 300.0
+
+Owner = QueueEntry | ExchangeEntry
+
+
+class Declarations:
+    def __init__(self, options: KafkaOptions, admin: Admin, registry: Registry) -> None:
+        self._options, self._admin, self._registry = options, admin, registry
+        self._private: dict[str, list[Entry]] = {}
+        """The entries of each private queue of this connection."""
+
+    async def apply(self, topology: Topology, mode: ApplyMode) -> Sequence[Finding]:
+        registry = self._registry
+        await registry.refresh()
+        layout = Layout(topology, self._options, registry.queues)
+        topics = await self._admin.topics(layout.topic_names)
+        if any(entry.key not in registry.entries for _, entry in (*layout.queues, *layout.exchanges)):
+            await registry.refresh()
+        self._check_clashes(layout)
+        findings = list(self._compare(layout, topics))
+        if mode is ApplyMode.REPORT:
+            return findings
+        check_drift(findings, nor_missing=mode is ApplyMode.VERIFY)
+        if mode is ApplyMode.CREATE:
+            self._check_bindings(layout)
+            await self._create_owners(layout, topics)
+            await self._create_readers(layout)
+        return as_created(findings)
+
+    async def exists(self, name: str, kind: Kind) -> bool:
+        registry = self._registry
+        await registry.refresh()
+        if kind == "queue":
+            return registry.place_of(name) is not None
+        if name in registry.exchanges or name in DIRECT_EXCHANGES:
+            return True
+        return await self.foreign_topic(name) is not None
+
+    async def foreign_topic(self, name: str) -> Topic | None:
+        """Return the topic of this name, if it exists without a declaration."""
+        topic = self._options.prefix + name
+        if name in self._registry.queues or name in self._registry.exchanges or not TOPIC_NAME.fullmatch(topic):
+            return None
+        return (await self._admin.topics([topic])).get(topic)
+
+    async def delete(self, entry: Owner) -> None:
+        """Delete the topics first. One that outlasted its entry would count as another program's."""
+        if isinstance(entry, ExchangeEntry):
+            await self._admin.delete([] if entry.is_foreign else [entry.topic])
+        elif entry.kind == "private":
+            self._private.pop(entry.name, None)
+        else:
+            own = (None if entry.is_foreign else entry.topic, entry.retry_topic)
+            await self._admin.delete([topic for topic in own if topic is not None])
+            if entry.kind != "waiting":
+                await self._admin.delete_group(entry.group)
+        await self._registry.remove(self._registry.with_dependents(entry))
+
+    # Comparing
+
+    def _compare(self, layout: Layout, topics: Mapping[str, Topic]) -> Iterator[Finding]:
+        registry = self._registry
+        for exchange, new in layout.exchanges:
+            options = ("kind", "partitions") if exchange.partitions else ("kind",)
+            yield from _compare("exchange", exchange.name, new, registry.exchanges.get(new.name), options, topics)
+        for queue, entry in layout.queues:
+            place = registry.place_of(queue.name)
+            names = ["kind", "topic", "group", "ordered", "dead_letter"]
+            if queue.partitions and entry.kind == "work" and not entry.is_split:
+                names.append("partitions")
+            yield from _compare("queue", queue.name, entry, None if place is None else place.entry, names, topics)
+        for binding, bound in layout.bindings:
+            yield binding_finding(binding, is_present=bound.key in registry.entries)
+
+    def _check_clashes(self, layout: Layout) -> None:
+        """Refuse two objects that would write to one topic."""
+        registry = self._registry
+        users: dict[str, str] = {}
+        for stored in (*registry.queues.values(), *registry.exchanges.values()):
+            users.update(_uses_of(stored))
+        for _, entry in (*layout.queues, *layout.exchanges):
+            for topic, user in _uses_of(entry):
+                if users.setdefault(topic, user) != user:
+                    raise TopologyError(f"{user} and {users[topic]} would share the topic {topic!r}; rename one")
+
+    def _check_bindings(self, layout: Layout) -> None:
+        registry = self._registry
+        declared = {queue.name: entry for queue, entry in layout.queues}
+        for binding, _ in layout.bindings:
+            place = registry.place_of(binding.queue)
+            entry = declared.get(binding.queue) if place is None else place.entry
+            if entry is not None and (entry.is_split or entry.kind not in ("work", "private")):
+                lacking = "bindings of partitions, dead-letter queues and retry queues"
+                raise CapabilityError("kafka", lacking, f"bind({binding.queue!r}, {binding.exchange!r})")
+        bindings = Topology(bindings=tuple(binding for binding, _ in layout.bindings))
+        exchanges = {*registry.exchanges, *(entry.name for _, entry in layout.exchanges)}
+        check_bindings(bindings, {*registry.queues, *declared}, exchanges)
+
+    # Creating
+
+    async def _create_owners(self, layout: Layout, topics: Mapping[str, Topic]) -> None:
+        """Create the topics, and the entries of all but private queues."""
+        registry = self._registry
+        before = dict(registry.entries)
+        entries: dict[str, Owner] = {new.key: self._settled_exchange(new, topics) for _, new in layout.exchanges}
+        for queue, entry in layout.queues:
+            if entry.key not in entries:
+                reading = queue.part_of.reading if queue.part_of else None
+                from_end = reading is not None and not reading.from_first
+                entries[entry.key] = await self._settled_queue(entry, topics, from_end=from_end)
+        wanted = {topic.name: topic for entry in entries.values() for topic in layout.topics_of(entry)}
+        missing = [topic for topic in wanted.values() if topic.name not in topics]
+        await self._admin.create(missing, only_check=True)
+        if entries and registry.topic not in topics:
+            await self._admin.create([layout.topics[registry.topic]])
+        for topic in wanted.values():
+            if topic.name in topics and topics[topic.name].count < topic.count:
+                await self._admin.grow(topic)
+        if changed := [each for each in entries.values() if each.kind != "private" and each != before.get(each.key)]:
+            await registry.refresh()
+            await registry.write([each for each in changed if registry.entries.get(each.key) == before.get(each.key)])
+        await self._admin.create(missing)
+
+    def _settled_exchange(self, entry: ExchangeEntry, topics: Mapping[str, Topic]) -> ExchangeEntry:
+        """Return the entry to store. Once a program has declared outside readers, no other takes that back."""
+        if (stored := self._registry.exchanges.get(entry.name)) is not None:
+            return replace(stored, outside_readers=stored.outside_readers or entry.outside_readers)
+        topic = topics.get(entry.topic)
+        return entry if topic is None else replace(entry, is_foreign=True, partitions=topic.count)
+
+    async def _settled_queue(self, entry: QueueEntry, topics: Mapping[str, Topic], *, from_end: bool) -> QueueEntry:
+        """Return the entry to store."""
+        topic = topics.get(entry.topic)
+        stored = self._registry.queues.get(entry.name)
+        if topic is None and entry.is_read_only:
+            raise no_topic(entry.topic)
+        if topic is not None and entry.is_split and entry.kind == "work" and not entry.is_read_only:
+            may_grow = stored is not None and not stored.is_foreign
+            if topic.count > entry.partitions or (topic.count < entry.partitions and not may_grow):
+                raise TopologyError(
+                    f"topic {topic.name!r} has {topic.count} partitions, but ordered queue {entry.name!r} has "
+                    f"{entry.partitions}; declare it with partitions({topic.count})"
+                )
+        if stored is not None:
+            return replace(stored, partitions=max(stored.partitions, entry.partitions)) if entry.is_split else stored
+        if topic is None or entry.kind == "private":
+            return entry
+        count = entry.partitions if entry.is_split else topic.count
+        return replace(entry, is_foreign=True, partitions=count, start=await self._start_of(topic, at_end=from_end))
+
+    async def _create_readers(self, layout: Layout) -> None:
+        """Write the entries that begin at the end of a topic: private queues and bindings."""
+        registry = self._registry
+        expiry = time.time() + PRIVATE_SECONDS
+        private = [replace(entry, expires_at=expiry) for _, entry in layout.queues if entry.kind == "private"]
+        readers = [
+            *((entry, entry.topic) for entry in private),
+            *((entry, registry.exchanges[entry.exchange].topic) for _, entry in layout.bindings),
+        ]
+        if missing := [(entry, topic) for entry, topic in readers if entry.key not in registry.entries]:
+            topics = await self._admin.topics([topic for _, topic in missing])
+            starts = {name: await self._start_of(topic, at_end=True) for name, topic in topics.items()}
+            await registry.refresh()
+            started = [replace(entry, start=starts.get(topic, Start())) for entry, topic in missing]
+            await registry.write([each for each in started if each.key not in registry.entries])
+        for name in {*self._private, *(entry.name for entry in private)} & registry.queues.keys():
+            self._private[name] = registry.with_dependents(registry.queues[name])
+
+    async def _start_of(self, topic: Topic, *, at_end: bool) -> Start:
+        ask = self._admin.ends if at_end else self._admin.beginnings
+        offsets = await ask(topic.partitions)
+        return Start(topic.id, tuple(offsets[each] for each in topic.partitions))
+
+    # Private queues
+
+    async def keep_private_queues(self) -> None:
+        """Renew the entries of this connection's private queues, and remove those of processes that have died."""
+        registry = self._registry
+        while True:
+            await asyncio.sleep(RENEW_SECONDS)
+            if not self._private:
+                continue
+            now = time.time()
+            renewed = [
+                replace(each, expires_at=now + PRIVATE_SECONDS) if isinstance(each, QueueEntry) else each
+                for entries in self._private.values()
+                for each in entries
+            ]
+            try:
+                await registry.write(renewed)
+                expired = [each for each in registry.queues.values() if (each.expires_at or now) < now]
+                await registry.remove([each for entry in expired for each in registry.with_dependents(entry)])
+            except AcemqError as error:
+                log.warning("the private queues could not be renewed: %s", error)
+
+    async def delete_private_queues(self) -> None:
+        await self._registry.remove([each for entries in self._private.values() for each in entries])
+
+
+def no_topic(name: str) -> TopologyError:
+    return TopologyError(f"there is no topic {name!r}; check its name, which gets no prefix, and the cluster")
+
+
+def _compare(
+    kind: Kind, name: str, wanted: Owner, stored: Owner | None, options: Sequence[str], topics: Mapping[str, Topic]
+) -> Iterator[Finding]:
+    found = None
+    # `topics` has only those that the declaration names. Another topic in the stored entry is a difference.
+    if stored is not None and (stored.topic != wanted.topic or all(topic in topics for topic, _ in _uses_of(stored))):
+        found = {option: getattr(stored, option) for option in options}
+        if "partitions" in found and stored.topic in topics:
+            found["partitions"] = topics[stored.topic].count
+    return compare(kind, name, {option: getattr(wanted, option) for option in options}, found)
+
+
+def _uses_of(entry: Owner) -> Iterator[tuple[str, str]]:
+    """Yield each topic that only this entry may write to, and the words for the entry."""
+    if isinstance(entry, ExchangeEntry):
+        yield entry.topic, f"exchange {entry.name!r}"
+    elif entry.kind != "private":
+        words = f"{'ordered queue' if entry.is_split else 'queue'} {entry.name!r}"
+        if not entry.is_read_only:
+            yield entry.topic, words
+        if entry.retry_topic is not None:
+            yield entry.retry_topic, words

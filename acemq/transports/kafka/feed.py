@@ -1,0 +1,213 @@
+"""One partition of one topic, as a queue reads it: the fetched records, and which of them are finished.
+
+Kafka does not count deliveries, so the commits do. A healthy process commits after the fact, and a crash can erase the
+first delivery. Its successor sees that the partition was not released in order. It commits each of its first deliveries
+*before* it makes it, and so does any process for a record that has a count. A record that kills its process is thereby
+counted, and a record that was never delivered is not.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import deque
+from collections.abc import Awaitable
+from heapq import heappop, heappush
+from math import inf
+from typing import Protocol
+
+from confluent_kafka import Message
+
+from acemq.core.transport import Delivery
+from acemq.transports.base.leases import DeliveryLease, LeaseHolder
+
+from .admin import Commit, Topic
+from .entries import QueueEntry
+from .fetcher import RECORD_OVERHEAD_BYTES, Cursor, offset_of, weight_of
+from .member import Assignment
+from .progress import MAX_NOTE_BYTES, Progress
+from .records import Origin, to_delivery
+from .registry import Source
+
+CAREFUL_DELIVERIES = 200
+"""Deliveries that are committed in advance after a crash. If its cause lies further on, the next crash gets nearer."""
+
+
+class Receipt(DeliveryLease):
+    feed: Feed
+    message: Message
+    offset: int
+    count: int
+    may_repeat: bool
+    """The record may have been delivered before."""
+
+    def deliver(self) -> Delivery:
+        delivery = to_delivery(self.message, self.feed.origin, self, self.count, redelivered=self.may_repeat)
+        self.holder.held[self] = delivery
+        return delivery
+
+
+class FeedReader(Protocol):
+    def commit_soon(self, feed: Feed, /) -> None: ...
+    def commit(self) -> Awaitable[bool]: ...
+    def advance(self, feed: Feed, /) -> None: ...
+    def fetched(self, feed: Feed, messages: list[Message], position: int, /) -> None: ...
+    def jumped(self, feed: Feed, missing: int, earliest: int, /) -> None: ...
+    def update(self) -> None: ...
+
+
+class Feed(Cursor):
+    def __init__(
+        self,
+        entry: QueueEntry,
+        source: Source,
+        topic: Topic,
+        number: int,
+        *,
+        progress: Progress,
+        assignment: Assignment,
+        reader: FeedReader,
+    ) -> None:
+        super().__init__((topic.name, number), progress.first)
+        self.source, self.topic, self.number, self.assignment = source, topic, number, assignment
+        self.queue = entry.queue_of(number)
+        self.origin = Origin(
+            queue=self.queue,
+            exchange=source.exchange,
+            routing_key=source.exchange or (entry.topic if entry.is_read_only else self.queue),
+            id_prefix=f"{topic.name}:{topic.id}:{number}:",
+            ordered_queue=entry.name if entry.is_split and entry.kind == "work" else None,
+            has_letters=entry.kind == "letters",
+        )
+        self.position = progress.first
+        """All records before this offset have arrived."""
+        self.unsettled: set[Receipt] = set()
+        self.problem: str | None = None
+        self.is_leaving = False
+        self.is_committing = False
+        """Deliveries wait for the commit of their counts, and no other may pass them."""
+        self.reader = reader
+        self._open = progress.open
+        self._known_end = progress.end
+        self._awaited = set(progress.open)
+        """Offsets that an earlier owner has left open, and that have not arrived yet."""
+        self._careful = CAREFUL_DELIVERIES if progress.is_owned else 0
+        self._ready: deque[Message] = deque()
+        self._returned: list[tuple[int, Message]] = []
+        self._is_note_full = False
+
+    # The methods of `Cursor`
+
+    def receive(self, messages: list[Message], position: int, /) -> None:
+        self.reader.fetched(self, messages, position)
+
+    def jump(self, missing: int, earliest: int, /) -> None:
+        self.reader.jumped(self, missing, earliest)
+
+    def fail(self, reason: str, /) -> None:
+        self.problem = reason
+        self.reader.update()
+
+    # Arriving
+
+    def add(self, fetched: list[Message], wanted: list[Message], position: int) -> None:
+        """Keep the `wanted` ones of the fetched records, unless they are finished."""
+        if self.position < self._known_end:
+            wanted = [each for each in wanted if offset_of(each) >= self._known_end or offset_of(each) in self._awaited]
+            self._awaited.difference_update(map(offset_of, wanted))
+            self._forget_awaited(position)
+        if len(wanted) < len(fetched):
+            self.freed_bytes += weight_of(fetched) - weight_of(wanted)
+        self._ready.extend(wanted)
+        self.position = position
+        if self.problem is not None:
+            self.problem = None
+            self.reader.update()
+
+    def drop_before(self, offset: int) -> bool:
+        """Drop the waiting records before an offset. Return whether there may have been any."""
+        if offset <= self.progress.first:
+            return False
+        self._known_end = max(self._known_end, offset)
+        self._forget_awaited(offset)
+        while self._returned and self._returned[0][0] < offset:
+            del self._open[heappop(self._returned)[0]]
+        while self._ready and offset_of(self._ready[0]) < offset:
+            message = self._ready.popleft()
+            self.freed_bytes += weight_of([message])
+            self._open.pop(offset_of(message), None)
+        return True
+
+    def rewind(self, offset: int) -> None:
+        """Forget all progress, as the offsets now belong to other records. Nothing may be unsettled."""
+        self.drop_before(max(self.position, self._known_end))
+        self.position = self._known_end = offset
+
+    def _forget_awaited(self, before: int) -> None:
+        for offset in [each for each in self._awaited if each < before]:
+            self._awaited.remove(offset)
+            del self._open[offset]
+
+    # Delivering
+
+    @property
+    def has_records(self) -> bool:
+        return bool(self._ready or self._returned)
+
+    @property
+    def seconds_until_due(self) -> float:
+        """The time for which the first record must still wait. In a topic with one wait, no other is due earlier."""
+        if not self._ready or not self.source.wait_ms:
+            return inf
+        return (self._ready[0].timestamp()[1] + 1 + self.source.wait_ms) / 1000 - time.time()
+
+    def take(self, most: int, holder: LeaseHolder) -> list[Receipt]:
+        taken: list[Receipt] = []
+        while len(taken) < most and (message := self._next()) is not None:
+            offset = offset_of(message)
+            is_known = offset in self._open
+            count = self._open[offset] = self._open.get(offset, 0) + 1
+            may_repeat = is_known or self._careful > 0
+            self._careful -= 1
+            taken.append(Receipt(self, message, offset, count, may_repeat, holder=holder, until=inf))
+        self.unsettled.update(taken)
+        return taken
+
+    def _next(self) -> Message | None:
+        if self._returned:
+            return heappop(self._returned)[1]
+        if not self._ready or (self.source.wait_ms and self.seconds_until_due > 0):
+            return None
+        if self._is_note_full and offset_of(self._ready[0]) not in self._open:
+            return None
+        message = self._ready.popleft()
+        self.freed_bytes += len(message) + RECORD_OVERHEAD_BYTES
+        return message
+
+    # Settling
+
+    def finish(self, receipt: Receipt) -> None:
+        self._release(receipt)
+        del self._open[receipt.offset]
+        self.reader.commit_soon(self)
+
+    def put_back(self, receipt: Receipt, *, is_counted: bool) -> None:
+        self._release(receipt)
+        if not is_counted:
+            self._open[receipt.offset] -= 1
+        heappush(self._returned, (receipt.offset, receipt.message))
+        self.reader.advance(self)
+
+    def _release(self, receipt: Receipt) -> None:
+        receipt.is_released = True
+        self.unsettled.remove(receipt)
+        receipt.holder.release(receipt)
+
+    @property
+    def progress(self) -> Progress:
+        undelivered = offset_of(self._ready[0]) if self._ready else self.position
+        return Progress(max(undelivered, self._known_end), self._open, not self.is_leaving or bool(self.unsettled))
+
+    def to_commit(self) -> Commit:
+        commit = self.progress.to_commit()
+        self._is_note_full = len(commit.note) > MAX_NOTE_BYTES * 3 // 4
+        return commit

@@ -1,0 +1,182 @@
+"""The membership of this process in the group of a queue: it gets partitions, and commits their progress.
+
+The member fetches nothing. So a release that waits for handlers, or a slow commit, holds up no other partition.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections import deque
+from collections.abc import Mapping
+from typing import Protocol
+
+from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
+
+from .admin import Commit, Partition
+from .clients import POLL_SECONDS, Clients, ClientThread, error_in, is_denied, log
+
+_TRUSTED_SHARE = 0.9
+"""The share of the session's timeout for which an accepted commit proves that no other process has the partitions."""
+_ADVICE = {
+    "INCONSISTENT_GROUP_PROTOCOL": "Stop the consumers of other libraries in this group",
+    "INVALID_SESSION_TIMEOUT": "Choose a session_timeout that the brokers allow",
+    "OFFSET_METADATA_TOO_LARGE": "Set offset.metadata.max.bytes on the brokers to its default of 4096",
+    "GROUP_MAX_SIZE_REACHED": "Run fewer processes",
+}
+"""Errors that waiting does not solve."""
+
+
+class Assignment:
+    """One partition, for as long as this process has it. If it leaves and returns, that is another assignment."""
+
+    def __init__(self, number: int) -> None:
+        self.number = number
+        self.is_over = False
+
+
+Commits = Mapping[Partition, tuple[Assignment, Commit]]
+
+
+class GroupEvents(Protocol):
+    """The member calls these methods on the event loop."""
+
+    def assigned(self, assignments: list[Assignment], /) -> None: ...
+    def revoked(self, assignments: list[Assignment], /) -> None:
+        """The group waits until each of them is over. One that was lost is over already."""
+
+    def update(self) -> None:
+        """`trusted_until` or `problem` may have changed."""
+
+
+class Member(ClientThread[Consumer]):
+    def __init__(self, clients: Clients, group: str, topic: str, events: GroupEvents) -> None:
+        self.trusted_until = 0.0
+        """By `time.monotonic`. Later, as after a freeze of the process, the group may have gone on without it."""
+        self.problem: str | None = None
+        self._group, self._topic, self._events = group, topic, events
+        self._session = clients.options.session_timeout.total_seconds()
+        self._assignments: dict[int, Assignment] = {}
+        self._requests: deque[tuple[Commits, asyncio.Future[bool]]] = deque()
+        self._latest: dict[Partition, tuple[Assignment, Commit]] = {}
+        self._unsent: set[Partition] = set()
+        self._tried_at = 0.0
+        self._is_subscribed = self._has_joined = False
+        settings = {
+            "group.id": group,
+            "group.protocol": "classic",  # With the newer protocol, the brokers choose the timeout, which is 45 s.
+            "partition.assignment.strategy": "cooperative-sticky",
+            "enable.auto.commit": False,
+            "session.timeout.ms": round(self._session * 1000),
+            "heartbeat.interval.ms": round(min(self._session / 10, 1) * 1000),
+            "topic.metadata.refresh.interval.ms": round(self._session * 1000),
+        }
+        super().__init__(clients, Consumer, f"is a member of {group}", settings)
+
+    def commit(self, commits: Commits) -> asyncio.Future[bool]:
+        """Return whether these and all earlier commits are stored. The member goes on trying those that are not."""
+        answer: asyncio.Future[bool] = self._loop.create_future()
+        if self.is_stopping:
+            answer.set_result(False)
+        else:
+            self._requests.append((commits, answer))
+            self._has_work.set()
+        return answer
+
+    def _step(self) -> None:
+        if not self._is_subscribed:
+            self.client.subscribe([self._topic], self._on_assign, self._on_revoke, self._on_lost)
+            self._is_subscribed = True
+        event = self.client.poll(0 if self._has_joined else POLL_SECONDS / 10)
+        if event is not None and (error := event.error()) is not None:
+            self._on_error(error)
+        self._send_commits()
+        if self._has_joined:
+            self._wait_for_work(POLL_SECONDS)
+
+    def _close(self) -> None:
+        self._send_commits()
+        self.client.close()
+
+    def _on_error(self, error: KafkaError, topic: str | None = None) -> None:
+        topic = topic or self._topic
+        if is_denied(error):
+            subject = f"group {self._group!r}" if error.name().startswith("GROUP") else f"topic {topic!r}"
+            self.problem = f"Kafka denies this user the right to read {subject}; ask for it"
+        elif error.name() in _ADVICE:
+            self.problem = f"group {self._group!r} refuses this process: {error.str()}. {_ADVICE[error.name()]}"
+        else:
+            log.debug("group %r: %s", self._group, error.str())
+            return
+        self._post(self._events.update)
+
+    # Rebalances
+
+    def _on_assign(self, client: Consumer, partitions: list[TopicPartition]) -> None:
+        client.incremental_assign([])  # Without this call, the client would fetch them.
+        added = {each.partition: Assignment(each.partition) for each in partitions}
+        self._assignments |= added
+        self._has_joined = True
+        self.problem = None
+        self._post(self._events.assigned, list(added.values()))
+
+    def _on_revoke(self, client: Consumer, partitions: list[TopicPartition]) -> None:
+        leaving = [self._assignments.pop(each.partition) for each in partitions if each.partition in self._assignments]
+        self._post(self._events.revoked, leaving)
+        while not self.is_stopping and not all(each.is_over for each in leaving):
+            self._wait_for_work(POLL_SECONDS / 10)
+            self._send_commits()
+        client.incremental_unassign([])
+
+    def _on_lost(self, client: Consumer, partitions: list[TopicPartition]) -> None:
+        self.trusted_until = 0.0
+        for assignment in self._assignments.values():
+            assignment.is_over = True
+        self._on_revoke(client, partitions)
+
+    # Commits
+
+    def _send_commits(self) -> None:
+        answers: list[asyncio.Future[bool]] = []
+        while self._requests:
+            commits, answer = self._requests.popleft()
+            current = {partition: each for partition, each in commits.items() if not each[0].is_over}
+            self._latest |= current
+            self._unsent |= current.keys()
+            answers.append(answer)
+        # An idle member repeats a commit now and then, because the client does not report its heartbeats.
+        pause = POLL_SECONDS if self._unsent else self._session / 5
+        if answers or time.monotonic() - self._tried_at >= pause:
+            self._latest = {partition: each for partition, each in self._latest.items() if not each[0].is_over}
+            self._unsent &= self._latest.keys()
+            self._tried_at = time.monotonic()
+            if self._latest:
+                self._commit(list(self._unsent) or [next(iter(self._latest))])
+            self._post(self._answer, answers, not self._unsent)
+
+    def _commit(self, partitions: list[Partition]) -> None:
+        commits = {partition: self._latest[partition][1] for partition in partitions}
+        offsets = [TopicPartition(*partition, each.offset, each.note) for partition, each in commits.items()]
+        errors: Mapping[Partition, KafkaError | None]
+        try:
+            answers = self.client.commit(offsets=offsets, asynchronous=False)
+            errors = {(each.topic, each.partition): each.error for each in answers}
+        except KafkaException as raised:
+            errors = dict.fromkeys(partitions, error_in(raised))
+        if not any(errors.values()):
+            self.problem = None
+        for partition, error in errors.items():
+            if error is None:
+                self._unsent.discard(partition)
+                self.trusted_until = self._tried_at + _TRUSTED_SHARE * self._session
+            elif error.name() == "UNKNOWN_TOPIC_OR_PART":
+                self._unsent.discard(partition)
+                del self._latest[partition]
+            else:
+                self._on_error(error, partition[0])
+
+    def _answer(self, answers: list[asyncio.Future[bool]], is_stored: bool) -> None:
+        self._events.update()
+        for answer in answers:
+            if not answer.done():
+                answer.set_result(is_stored)

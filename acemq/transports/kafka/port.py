@@ -1,0 +1,219 @@
+"""The transport: implements `acemq.transport.Transport` on Kafka."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from datetime import timedelta
+
+from msgspec.structs import replace
+
+from acemq.core.topology import Topology
+from acemq.core.transport import (
+    ApplyMode,
+    Capabilities,
+    Delivery,
+    Depth,
+    Finding,
+    Kind,
+    NotConnected,
+    Outgoing,
+    PublishResult,
+    Renewal,
+    Settled,
+    Settlement,
+    Sink,
+    TransportState,
+)
+from acemq.errors import CapabilityError
+from acemq.transports.base.arguments import check_mode, check_pull, check_subscription
+from acemq.transports.base.leases import report_stale
+from acemq.transports.base.life_cycle import LifeCycle
+
+from .capabilities import capabilities_for
+from .clients import log
+from .declarations import no_topic
+from .keys import murmur2
+from .options import KafkaAddress, KafkaOptions
+from .parts import KafkaParts
+from .producer import refused
+from .readers import can_be_exclusive
+from .records import to_record
+from .registry import Place
+from .settler import settle
+from .subscription import KafkaSubscription
+
+
+class KafkaTransport(LifeCycle[KafkaParts]):
+    """A `Transport` on Kafka."""
+
+    def __init__(self, address: KafkaAddress, options: KafkaOptions) -> None:
+        super().__init__(str(address), options.clock, options.on_change, log)
+        self.address, self.options = address, options
+        self._can = capabilities_for(options)
+
+    def __repr__(self) -> str:
+        return f"<KafkaTransport {self._name} {self._phase}>"
+
+    # State
+
+    @property
+    def capabilities(self) -> Capabilities:
+        return self._can
+
+    def capabilities_of(self, kind: Kind, name: str, /) -> Capabilities:
+        """Exact once this connection has declared or used any queue."""
+        if kind == "exchange" or self._parts is None or (place := self._parts.registry.place_of(name)) is None:
+            return self._can
+        entry = place.entry
+        return replace(self._can, ordering="fifo" if entry.ordered else "none", exclusive=can_be_exclusive(entry))
+
+    @property
+    def state(self) -> TransportState:
+        if self._parts is None:
+            return TransportState(phase=self._phase, since=self._since, endpoint=self._name)
+        cluster = self._parts.cluster
+        return TransportState(
+            phase=self._phase,
+            since=self._since,
+            endpoint=self._name,
+            last_error=cluster.last_error,
+            last_error_at=cluster.last_error_at,
+            terminal=cluster.has_failed_permanently,
+            dials=cluster.attempts,
+            generation=cluster.generation,
+            outstanding=self._parts.writer.outstanding,
+            lost=dict(self._parts.lost),
+        )
+
+    def _make_parts(self) -> KafkaParts:
+        return KafkaParts(self.address, self.options, self._on_connection_change)
+
+    def _not_reached(self, parts: KafkaParts, seconds: float) -> NotConnected:
+        last = parts.cluster.reported or parts.cluster.last_error or "no answer"
+        text = f"Kafka was not reached at {self._name} within {seconds:g} s. Last: {last}"
+        return NotConnected(text, hosts=self._name.split(","), last=last)
+
+    def _on_connection_change(self) -> None:
+        if self._parts is not None and self._is_open:
+            self._enter_phase(self._parts.cluster.phase)
+
+    # Topology
+
+    async def apply(self, topology: Topology, mode: ApplyMode) -> Sequence[Finding]:
+        parts = self._require_open()
+        check_mode(mode)
+        return await parts.declarations.apply(topology, mode)
+
+    async def exists(self, name: str, kind: Kind = "queue") -> bool:
+        return await self._require_open().declarations.exists(name, kind)
+
+    async def delete(self, name: str, kind: Kind = "queue", *, only_if_empty: bool = False) -> bool:
+        parts = self._require_open()
+        registry = parts.registry
+        await registry.refresh()
+        if kind == "exchange":
+            exchange = registry.exchanges.get(name)
+            if exchange is None or (only_if_empty and len(registry.with_dependents(exchange)) > 1):
+                return False
+            await parts.declarations.delete(exchange)
+            return True
+        if (entry := registry.queues.get(name)) is None:
+            if (place := registry.place_of(name)) is not None:
+                advice = f"Delete {place.entry.name!r}, which has all partitions"
+                raise CapabilityError("kafka", "deleting one partition", f"delete({name!r})", advice)
+            return False
+        if only_if_empty and any(await parts.positions.backlog(Place(entry, None), parts.readers.feeds_of(entry))):
+            return False
+        await parts.readers.leave(entry)
+        parts.tables.forget(entry.topic)
+        await parts.declarations.delete(entry)
+        return True
+
+    async def depth(self, queue: str) -> Depth:
+        parts = self._require_open()
+        place = await parts.registry.require(queue)
+        ready, held = await parts.positions.backlog(place, parts.readers.feeds_of(place.entry))
+        return Depth(ready=ready, held=held, delayed=None, exact=place.entry.kind == "letters", at=self._clock.now())
+
+    async def purge(self, queue: str) -> int | None:
+        parts = self._require_open()
+        place = await parts.registry.require(queue)
+        feeds = parts.readers.feeds_of(place.entry)
+        backlog = await parts.positions.backlog(place, feeds)
+        await parts.positions.purge(place, feeds)
+        return backlog.ready
+
+    # Partitions
+
+    def hash_key(self, key: bytes, /) -> int:
+        return murmur2(key)
+
+    async def count_partitions(self, topic: str, /) -> int:
+        found = await self._require_open().admin.topics([topic])
+        if not found:
+            raise no_topic(topic)
+        return found[topic].count
+
+    async def is_claimed(self, queue: str) -> bool:
+        parts = self._require_open()
+        entry = (await parts.registry.require(queue)).entry
+        if (is_subscribed := parts.readers.is_subscribed(entry, queue)) is not None:
+            return is_subscribed
+        return await parts.admin.count_members(entry.group) > 0
+
+    # Messages
+
+    async def wait_for_late_publishes(self) -> None:
+        if self._parts is not None:
+            await self._parts.writer.wait_for_answers()
+
+    def size_of(self, message: Outgoing, /) -> int:
+        return to_record(message, with_routing_key=bool(message.exchange)).size
+
+    async def publish(
+        self, batch: Sequence[Outgoing], *, within: timedelta, transaction: object | None = None
+    ) -> Sequence[PublishResult]:
+        parts = self._require_open()
+        if transaction is not None:
+            return [refused(CapabilityError("kafka", "transactions", "transaction=", "Use an outbox"))] * len(batch)
+        return await parts.publisher.publish(batch, within.total_seconds())
+
+    async def subscribe(
+        self,
+        queue: str,
+        sink: Sink,
+        *,
+        prefetch: int,
+        exclusive: bool = False,
+        lease: timedelta | None = None,
+        options: Mapping[str, object] | None = None,
+    ) -> KafkaSubscription:
+        parts = self._require_open()
+        check_subscription("kafka", prefetch, options)
+        _refuse_lease(lease)
+        return await parts.readers.subscribe(queue, sink, prefetch=prefetch, exclusive=exclusive)
+
+    async def pull(
+        self, queue: str, *, most: int, wait: timedelta, lease: timedelta | None = None
+    ) -> Sequence[Delivery]:
+        parts = self._require_open()
+        wait, lease = check_pull(most, wait, lease)
+        _refuse_lease(lease)
+        return await parts.readers.pull(queue, most, wait.total_seconds())
+
+    async def settle(self, batch: Sequence[Settlement]) -> Sequence[Settled]:
+        if self._parts is None:
+            return [report_stale(item, log) for item in batch]
+        self._check_loop(self._parts)
+        return await settle(batch, self._parts.writer)
+
+    async def renew(self, batch: Sequence[Delivery], lease: timedelta) -> Sequence[Renewal]:
+        self._require_open()
+        if batch:
+            _refuse_lease(lease)
+        return []
+
+
+def _refuse_lease(lease: timedelta | None) -> None:
+    if lease is not None:
+        raise CapabilityError("kafka", "leases", f"lease={lease}", "A process keeps its messages while it lives")

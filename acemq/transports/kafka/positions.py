@@ -1,0 +1,136 @@
+"""Where a queue stands in each partition that it reads. Its depth and a purge follow from that."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from typing import NamedTuple
+
+from acemq.core.transport import AccessDenied
+
+from .admin import Admin, Commit, Partition, Topic
+from .clients import log
+from .entries import MarkEntry, QueueEntry
+from .feed import Feed
+from .producer import RecordWriter
+from .progress import Progress
+from .records import Record
+from .registry import Place, Registry, Source
+from .tables import Tables
+
+
+class Input(NamedTuple):
+    """One partition that a queue reads."""
+
+    source: Source
+    topic: Topic
+    number: int
+
+    @property
+    def partition(self) -> Partition:
+        return self.topic.name, self.number
+
+
+class Backlog(NamedTuple):
+    ready: int
+    held: int
+
+
+class Positions:
+    def __init__(self, admin: Admin, registry: Registry, tables: Tables, writer: RecordWriter) -> None:
+        self._admin, self._registry, self._tables, self._writer = admin, registry, tables, writer
+
+    async def inputs_of(self, entry: QueueEntry) -> list[Input]:
+        sources = self._registry.sources_of(entry)
+        topics = await self._admin.topics([each.topic for each in sources])
+        return [
+            Input(source, topics[source.topic], number)
+            for source in sources
+            if source.topic in topics
+            for number in range(topics[source.topic].count)
+        ]
+
+    async def read(self, entry: QueueEntry, inputs: Collection[Input]) -> dict[Input, Progress]:
+        """Return the stored progress of each input."""
+        if entry.kind == "letters":
+            return {each: Progress((await self._tables.letters(each.topic, each.number)).first) for each in inputs}
+        commits = {} if entry.kind == "private" else await self._admin.commits(entry.group)
+        return {each: self._progress_of(entry, each, commits.get(each.partition)) for each in inputs}
+
+    def _progress_of(self, entry: QueueEntry, input: Input, commit: Commit | None) -> Progress:
+        source, topic, number = input
+        reader = entry.target or entry.name
+        if commit is None:
+            handled = self._registry.mark(reader, "handled", topic, number)
+            progress = Progress(handled or entry.start.offset(topic.id, number))
+        else:
+            progress = Progress.from_commit(commit)
+        bindings = self._registry.bindings_of(reader, source.exchange)
+        progress.skip_to(min((each.start.offset(topic.id, number) for each in bindings), default=0))
+        progress.skip_to(self._registry.mark(reader, "purged", topic, number))
+        return progress
+
+    async def note_handled(self, entry: QueueEntry, feeds: Collection[Feed]) -> None:
+        """Store positions that outlast the group's offsets, and delete the retries that are handled."""
+        stored = await self.read(entry, [Input(each.source, each.topic, each.number) for each in feeds])
+        moved = {
+            each: progress.first
+            for each, progress in stored.items()
+            if progress.first != self._registry.mark(entry.name, "handled", each.topic, each.number)
+        }
+        marks = [MarkEntry(entry.name, "handled", each.topic.id, each.number, moved[each]) for each in moved]
+        await self._registry.write(marks)
+        copies = [each for each in moved if each.source.wait_ms or each.topic.name == entry.retry_topic]
+        try:
+            await self._admin.delete_before({each.partition: moved[each] for each in copies})
+        except AccessDenied as error:
+            log.warning("the handled retries of %r stay in their topics: %s", entry.name, error)
+
+    async def backlog(self, place: Place, feeds: Mapping[Partition, Feed]) -> Backlog:
+        """Count offsets, as Kafka's lag does. `feeds` are those of this process, which know more than the commits."""
+        entry = place.entry
+        inputs = await self._inputs_at(place)
+        if entry.kind == "letters":
+            letters = sum([len((await self._tables.letters(each.topic, each.number)).offsets) for each in inputs])
+            held = sum(len(feeds[each.partition].unsettled) for each in inputs if each.partition in feeds)
+            return Backlog(max(letters - held, 0), held)
+        stored = await self.read(entry, inputs)
+        partitions = [each.partition for each in inputs]
+        beginnings = await self._admin.beginnings(partitions)
+        ends = await self._admin.ends(partitions)
+        ready = held = 0
+        for each in inputs:
+            feed = feeds.get(each.partition)
+            progress = stored[each] if feed is None else feed.progress
+            progress.skip_to(beginnings[each.partition])
+            if feed is not None:
+                unsettled = len(feed.unsettled)
+            else:
+                unsettled = len(progress.open) if progress.is_owned else 0
+            ready += max(ends[each.partition] - progress.end, 0) + max(len(progress.open) - unsettled, 0)
+            held += unsettled
+        return Backlog(ready, held)
+
+    async def purge(self, place: Place, feeds: Mapping[Partition, Feed]) -> None:
+        """Remove dead letters. Any other queue passes over its records, which stay for the topic's other readers."""
+        entry = place.entry
+        inputs = await self._inputs_at(place)
+        if entry.kind == "letters":
+            held = {receipt.message.key() for feed in feeds.values() for receipt in feed.unsettled}
+            for each in inputs:
+                keys = list((await self._tables.letters(each.topic, each.number)).offsets.keys() - held)
+                for at in range(0, len(keys), 10_000):
+                    await self._writer.write_all([Record(*each.partition, key, None) for key in keys[at : at + 10_000]])
+                if each.partition in feeds:
+                    feeds[each.partition].drop_before(feeds[each.partition].position)
+            return
+        ends = await self._admin.ends([each.partition for each in inputs])
+        reader = entry.target or entry.name
+        await self._registry.write(
+            [MarkEntry(reader, "purged", each.topic.id, each.number, ends[each.partition]) for each in inputs]
+        )
+
+    async def _inputs_at(self, place: Place) -> list[Input]:
+        """Return the inputs of one queue. A retry queue or delay queue counts its own records."""
+        entry, number = place
+        inputs = [each for each in await self.inputs_of(entry) if not each.source.wait_ms]
+        return [each for each in inputs if number is None or each.number % entry.partitions == number]

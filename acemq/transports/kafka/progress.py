@@ -1,0 +1,80 @@
+"""The progress of a queue in one partition, and its form in a commit.
+
+A commit has the lowest unfinished offset, which other programs understand. Its metadata, the *note*, says what is
+finished behind that, and how often each unfinished record was delivered:
+
+    offset 40, note "acemq1 [1,60,0,1,3,9,2,1]"
+
+Here a process has the partition (1). All is finished before offset 40 + 60, except for two runs. Each run is a gap, a
+length and a count: offset 40 has had three deliveries, and the offsets 50 and 51 have had one.
+"""
+
+from __future__ import annotations
+
+import msgspec
+
+from .admin import Commit
+
+MAX_NOTE_BYTES = 4_000
+"""A little less than the default of the broker's `offset.metadata.max.bytes`."""
+_VERSION = "acemq1 "
+_MAX_OPEN = 10_000_000
+_decode = msgspec.json.Decoder(list[int]).decode
+
+
+class Progress(msgspec.Struct):
+    end: int
+    """All records before this offset are finished, except for the open ones."""
+    open: dict[int, int] = {}
+    """The number of deliveries by offset."""
+    is_owned: bool = False
+    """A process has the partition, and has not released it in order."""
+
+    @property
+    def first(self) -> int:
+        return min(self.open, default=self.end)
+
+    def skip_to(self, offset: int) -> None:
+        self.end = max(self.end, offset)
+        self.open = {each: count for each, count in self.open.items() if each >= offset}
+
+    def to_commit(self) -> Commit:
+        """A note that would be too long ends early. A successor then repeats what is finished behind its end."""
+        first = behind = self.first
+        end = self.end
+        runs = ""
+        for start, length, count in self._runs():
+            if len(runs) > MAX_NOTE_BYTES - 100:
+                end = start
+                break
+            runs += f",{start - behind},{length},{count}"
+            behind = start + length
+        return Commit(first, f"{_VERSION}[{self.is_owned:d},{end - first}{runs}]")
+
+    @staticmethod
+    def from_commit(commit: Commit) -> Progress:
+        """The note of another program or version is ignored, so that only the offset counts."""
+        if not commit.note.startswith(_VERSION):
+            return Progress(commit.offset)
+        try:
+            is_owned, span, *numbers = _decode(commit.note.removeprefix(_VERSION).rstrip("\0"))
+            runs = list(zip(numbers[::3], numbers[1::3], numbers[2::3], strict=True))
+        except (ValueError, msgspec.DecodeError):
+            return Progress(commit.offset)
+        if min([span, *numbers]) < 0 or sum(numbers[1::3]) > _MAX_OPEN:
+            return Progress(commit.offset)
+        progress = Progress(commit.offset + span, {}, bool(is_owned))
+        behind = commit.offset
+        for gap, length, count in runs:
+            progress.open |= dict.fromkeys(range(behind + gap, behind + gap + length), count)
+            behind += gap + length
+        return progress
+
+    def _runs(self) -> list[list[int]]:
+        runs: list[list[int]] = []
+        for offset, count in sorted(self.open.items()):
+            if runs and runs[-1][0] + runs[-1][1] == offset and runs[-1][2] == count:
+                runs[-1][1] += 1
+            else:
+                runs.append([offset, 1, count])
+        return runs

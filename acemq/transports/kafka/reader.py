@@ -1,0 +1,397 @@
+"""Reads one queue for all subscriptions and pulls of a connection.
+
+The group divides only the partitions of the queue's own topic. The owner of partition 6 also reads partition 6 of the
+retry topics and of the bound exchanges. So a retry stays with its key, and no process gets only idle partitions.
+
+Dead letters are read by one process at a time: their group divides the single partition of the topology's topic. A
+private queue has no group.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections import defaultdict, deque
+from collections.abc import Collection, Iterable
+from contextlib import suppress
+from math import inf
+from typing import TYPE_CHECKING
+
+from confluent_kafka import Message
+
+from acemq._util.aio import TaskSet, end_task, supervise
+from acemq.core.transport import LostBy
+from acemq.errors import AcemqError
+from acemq.transports.base.events import Condition, TimedEvent
+from acemq.transports.base.leases import LeaseHolder
+
+from .admin import Partition
+from .clients import log
+from .entries import QueueEntry
+from .feed import Feed, Receipt
+from .fetcher import Fetcher
+from .intake import Intake
+from .member import Assignment, Member
+from .positions import Input
+
+if TYPE_CHECKING:
+    from .parts import KafkaParts
+    from .subscription import KafkaSubscription
+
+COMMIT_SECONDS = 0.1
+"""Time for which acknowledgements are gathered. A crash repeats the messages of that time."""
+HANDOVER_SECONDS = 30.0
+"""Time for which a partition that must move waits for its running handlers. They are then cancelled."""
+NOTE_SECONDS = 3_600.0
+"""Time between two notes of the position in the topology."""
+_RETRY_SECONDS = 0.5
+_LAST_COMMIT_SECONDS = 5.0
+
+
+class QueueReader:
+    def __init__(self, parts: KafkaParts, entry: QueueEntry) -> None:
+        self.entry = entry
+        self.feeds: dict[Partition, Feed] = {}
+        self.subscriptions: defaultdict[str, list[KafkaSubscription]] = defaultdict(list)
+        self.changed = Condition()
+        """Notified when a pull has a reason to look again."""
+        self.is_settled = False
+        """The group has answered, and each partition that it has given to this process has its feeds."""
+        self.is_closed = False
+        self._parts = parts
+        self._loop = asyncio.get_running_loop()
+        self._sources = parts.registry.sources_of(entry)
+        self._assignments: dict[int, Assignment] = {}
+        self._has_joined = False
+        self._turns: defaultdict[str, deque[Feed]] = defaultdict(deque)
+        """The feeds that deliver to each queue, in the order of their next turns."""
+        self._uncommitted: set[Feed] = set()
+        self._timers: dict[str, asyncio.TimerHandle] = {}
+        self._failure: str | None = None
+        self._is_outdated = TimedEvent()
+        self._intake = Intake(entry, parts.registry, parts.tables, self.advance)
+        self._fetcher = Fetcher(parts.clients, entry.group)
+        self._member: Member | None = None
+        if entry.kind == "private":
+            self.assigned([Assignment(0)])
+        else:
+            divided = parts.registry.topic if entry.kind == "letters" else entry.topic
+            self._member = Member(parts.clients, entry.group, divided, self)
+        self._handovers = TaskSet()
+        self._tasks = [
+            supervise(self._keep_feeds, f"acemq follows the partitions of {entry.name}"),
+            supervise(self._intake.run, f"acemq chooses the records of {entry.name}"),
+            supervise(self._keep_position, f"acemq notes the position of {entry.name}"),
+        ]
+        parts.registry.listeners.add(self._follow_registry)
+
+    # State
+
+    def serves(self, queue: str) -> bool:
+        return bool(self._turns[queue])
+
+    def problem_of(self, queue: str) -> str | None:
+        """Return why the messages of a queue do not arrive as they should."""
+        cluster = self._parts.cluster
+        if not cluster.is_connected:
+            return cluster.last_error or "no connection"
+        if problem := self._failure or (self._member.problem if self._member else None):
+            return problem
+        if self.serves(queue) and self._trusted_seconds <= 0:
+            return f"group {self.entry.group!r} has not confirmed in time that this process still has its partitions"
+        return next((feed.problem for feed in self._turns[queue] if feed.problem), None)
+
+    @property
+    def _trusted_seconds(self) -> float:
+        return inf if self._member is None else self._member.trusted_until - time.monotonic()
+
+    def update(self) -> None:
+        """Let the subscriptions report their state, now and when the trust in the assignments ends."""
+        self._update_in("trust", self._trusted_seconds)
+        self.changed.notify_all()
+        for subscription in self.all_subscriptions():
+            subscription.update()
+
+    def _update_in(self, purpose: str, seconds: float) -> None:
+        if purpose in self._timers:
+            self._timers.pop(purpose).cancel()
+        if 0 < seconds < inf and not self.is_closed:
+            self._timers[purpose] = self._loop.call_later(seconds, self.update)
+
+    def all_subscriptions(self) -> list[KafkaSubscription]:
+        return [each for subscriptions in self.subscriptions.values() for each in subscriptions]
+
+    # Delivering
+
+    async def take(self, queue: str, most: int, holder: LeaseHolder) -> list[Receipt]:
+        """Return waiting records, from the feeds in turn. It waits only if their counts must be committed first."""
+        turns = self._turns[queue]
+        feeds = [feed for feed in turns if feed.has_records and not feed.is_committing]
+        if not feeds or self._trusted_seconds <= 0:
+            return []
+        taken: list[Receipt] = []
+        for feed in feeds:
+            if some := feed.take(most - len(taken), holder):
+                taken += some
+                turns.remove(feed)
+                turns.append(feed)
+                self.commit_soon(feed)
+            if len(taken) == most:
+                break
+        else:
+            self._update_in(f"due {queue}", max(min(feed.seconds_until_due for feed in feeds), 0.001))
+        if self.entry.kind == "work" and any(each.may_repeat for each in taken):
+            return await self._commit_in_advance(taken)
+        return taken
+
+    async def _commit_in_advance(self, taken: list[Receipt]) -> list[Receipt]:
+        feeds = {each.feed for each in taken}
+        is_stored = False
+        for feed in feeds:
+            feed.is_committing = True
+        try:
+            is_stored = await self.commit()
+            if not is_stored:
+                await asyncio.sleep(_RETRY_SECONDS)
+        finally:
+            for feed in feeds:
+                feed.is_committing = False
+                self._wake(feed.queue)
+            self.put_back([each for each in taken if not is_stored or each.feed.is_leaving], is_counted=False)
+        return [each for each in taken if not each.is_released]
+
+    def put_back(self, receipts: Iterable[Receipt], *, is_counted: bool) -> None:
+        for receipt in list(receipts):
+            if not receipt.is_released:
+                receipt.feed.put_back(receipt, is_counted=is_counted)
+
+    def advance(self, feed: Feed) -> None:
+        """Note that a feed has more records, or has passed over some."""
+        self.commit_soon(feed)
+        self._wake(feed.queue)
+
+    def _wake(self, queue: str) -> None:
+        self.changed.notify_all()
+        for subscription in self.subscriptions[queue]:
+            subscription.wake_up.set()
+
+    # Committing
+
+    def commit_soon(self, feed: Feed) -> None:
+        if self._member is not None:
+            if not self._uncommitted and not self.is_closed:
+                self._timers["commit"] = self._loop.call_later(COMMIT_SECONDS, self.commit)
+            self._uncommitted.add(feed)
+
+    def commit(self, feeds: Iterable[Feed] = ()) -> asyncio.Future[bool]:
+        """Commit these feeds, and all that have changed. The result says whether the group has stored that."""
+        if "commit" in self._timers:
+            self._timers.pop("commit").cancel()
+        current = [feed for feed in (*feeds, *self._uncommitted) if self.feeds.get(feed.partition) is feed]
+        self._uncommitted.clear()
+        if self._member is None:
+            done: asyncio.Future[bool] = self._loop.create_future()
+            done.set_result(True)
+            return done
+        return self._member.commit({feed.partition: (feed.assignment, feed.to_commit()) for feed in current})
+
+    async def _keep_position(self) -> None:
+        while True:
+            await asyncio.sleep(NOTE_SECONDS)
+            # Kafka also forgets old offsets of a running group, in the topics that it does not divide.
+            await self.commit(self.feeds.values())
+            await self._note_position(list(self.feeds.values()))
+
+    async def _note_position(self, feeds: Collection[Feed]) -> None:
+        if feeds and self.entry.kind == "work" and self.entry.name in self._parts.registry.queues:
+            log.debug(
+                "%r has passed over %d records that no binding matches", self.entry.name, self._intake.passed_over
+            )
+            try:
+                await self._parts.positions.note_handled(self.entry, feeds)
+            except AcemqError as error:
+                log.warning("the position of %r is only in its group: %s", self.entry.name, error)
+
+    # Events of the feeds
+
+    def fetched(self, feed: Feed, messages: list[Message], position: int, /) -> None:
+        if not feed.is_leaving:
+            self._intake.add(feed, messages, position)
+
+    def jumped(self, feed: Feed, missing: int, earliest: int, /) -> None:
+        if feed.is_leaving:
+            return
+        where = f"partition {feed.number} of topic {feed.topic.name!r}"
+        if earliest < missing:
+            log.warning("%s has no offset %d, so %r reads it again from %d", where, missing, feed.queue, earliest)
+            self._take_back([feed], LostBy.QUEUE)
+            feed.rewind(earliest)
+        elif self.entry.kind == "work":
+            log.error(
+                "the offsets %d to %d of %s were deleted before %r had read them; raise the topic's retention",
+                missing, earliest - 1, where, feed.queue,
+            )  # fmt: skip
+            self._parts.report_lost(feed.queue, earliest - missing)
+        self.fetched(feed, [], earliest)
+
+    # Partitions that come
+
+    def assigned(self, assignments: list[Assignment], /) -> None:
+        self._assignments |= {each.number: each for each in assignments}
+        self._has_joined = True
+        self._outdate()
+
+    def _outdate(self) -> None:
+        self.is_settled = False
+        self._is_outdated.set()
+
+    def _follow_registry(self) -> None:
+        registry = self._parts.registry
+        sources = registry.sources_of(self.entry) if self.entry.name in registry.queues else []
+        if sources != self._sources:
+            self._sources = sources
+            self._outdate()
+        for feed in self.feeds.values():
+            if feed.drop_before(registry.mark(self.entry.name, "purged", feed.topic, feed.number)):
+                self.advance(feed)
+
+    async def _keep_feeds(self) -> None:
+        """Follow the assignments and the bindings. Now and then, look for topics that have grown or are new."""
+        usual = self._parts.clients.options.session_timeout.total_seconds()
+        while True:
+            await self._is_outdated.wait(usual if self._failure is None else _RETRY_SECONDS)
+            self._is_outdated.clear()
+            try:
+                self._failure = await self._renew_feeds()
+            except AcemqError as error:
+                self._failure = str(error)
+            self.is_settled = self._has_joined and not self._is_outdated.is_set
+            self.update()
+
+    async def _renew_feeds(self) -> str | None:
+        """Return what is missing."""
+        if self.entry.name not in self._parts.registry.queues:
+            self._drop(list(self.feeds.values()), LostBy.QUEUE)
+            return f"there is no queue {self.entry.name!r} any more"
+        inputs = await self._parts.positions.inputs_of(self.entry)
+        ids = {each.topic.name: each.topic.id for each in inputs}
+        self._drop([feed for feed in self.feeds.values() if ids.get(feed.topic.name) != feed.topic.id], LostBy.QUEUE)
+        added = {each: owner for each in inputs if each.partition not in self.feeds and (owner := self._owner_of(each))}
+        if added:
+            await self._add_feeds(added)
+        missing = [each.topic for each in self._sources if each.topic not in ids]
+        return f"there is no topic {missing[0]!r}, which {self.entry.name!r} reads" if missing else None
+
+    def _owner_of(self, input: Input) -> Assignment | None:
+        entry = self.entry
+        if entry.kind != "work":
+            return self._assignments.get(0)
+        is_paired = entry.is_split or input.topic.name == entry.topic
+        return self._assignments.get(input.number if is_paired else input.number % entry.partitions)
+
+    async def _add_feeds(self, owners: dict[Input, Assignment]) -> None:
+        entry = self.entry
+        stored = await self._parts.positions.read(entry, owners)
+        feeds = [
+            Feed(entry, *each, progress=stored[each], assignment=owner, reader=self)
+            for each, owner in owners.items()
+            if self._owner_of(each) is owner
+        ]
+        for feed in feeds:
+            self.feeds[feed.partition] = feed
+            self._fetcher.add(feed)
+            if entry.is_split and entry.kind == "work" and feed.number >= entry.partitions:
+                log.warning(
+                    "topic %r has got partition %d, so keys of ordered queue %r have moved, and their waiting messages "
+                    "may be overtaken. %r serves it until the queue is declared with the new number",
+                    feed.topic.name, feed.number, entry.name, feed.queue,
+                )  # fmt: skip
+        # Only with this commit can a successor tell that this process has crashed.
+        while not await self.commit(feeds):
+            await asyncio.sleep(COMMIT_SECONDS)
+        for feed in feeds:
+            if not feed.is_leaving:
+                self._turns[feed.queue].append(feed)
+
+    # Partitions that go
+
+    def revoked(self, assignments: list[Assignment], /) -> None:
+        if self.is_closed:
+            return
+        for assignment in assignments:
+            del self._assignments[assignment.number]
+        feeds = [feed for feed in self.feeds.values() if feed.assignment in assignments]
+        if all(each.is_over for each in assignments):
+            self._drop(feeds, LostBy.LEASE)
+        else:
+            self._stop(feeds)
+            self._handovers.start(self._hand_over(assignments, feeds), f"acemq hands over a part of {self.entry.name}")
+        self.update()
+
+    async def _hand_over(self, assignments: list[Assignment], feeds: list[Feed]) -> None:
+        """Let the running handlers end, start no other, and commit."""
+        try:
+            subscriptions = self.all_subscriptions()
+            for subscription in subscriptions:
+                subscription.recall(feeds, LostBy.CHANNEL)
+            deadline = time.monotonic() + HANDOVER_SECONDS
+            while time.monotonic() < deadline and any(each.has_work_in(feeds) for each in subscriptions):
+                await asyncio.sleep(0.01)
+            for subscription in subscriptions:
+                if subscription.has_work_in(feeds):
+                    log.warning("handlers of %r are cancelled, because their partition must move", subscription.queue)
+                    subscription.recall(feeds, LostBy.LEASE)
+            await self._commit_release(feeds, is_counted=False)
+        finally:
+            self._drop(feeds, LostBy.LEASE)
+            for assignment in assignments:
+                assignment.is_over = True
+
+    async def _commit_release(self, feeds: Collection[Feed], *, is_counted: bool) -> None:
+        self.put_back((each for feed in feeds for each in feed.unsettled), is_counted=is_counted)
+        with suppress(TimeoutError):
+            async with asyncio.timeout(_LAST_COMMIT_SECONDS):
+                while feeds and not await self.commit(feeds):
+                    await asyncio.sleep(COMMIT_SECONDS)
+
+    def _stop(self, feeds: Collection[Feed]) -> None:
+        for feed in feeds:
+            feed.is_leaving = True
+            self._fetcher.remove(feed)
+            with suppress(ValueError):
+                self._turns[feed.queue].remove(feed)
+
+    def _take_back(self, feeds: Collection[Feed], by: LostBy) -> None:
+        for subscription in self.all_subscriptions() if feeds else ():
+            subscription.recall(feeds, by)
+        self.put_back((each for feed in feeds for each in feed.unsettled), is_counted=True)
+
+    def _drop(self, feeds: Collection[Feed], by: LostBy) -> None:
+        self._stop(feeds)
+        self._take_back(feeds, by)
+        for feed in feeds:
+            if self.feeds.get(feed.partition) is feed:
+                del self.feeds[feed.partition]
+
+    async def close(self) -> None:
+        """Commit, and leave the group. Deliveries that are still unsettled count."""
+        self.is_closed = True
+        self._parts.registry.listeners.discard(self._follow_registry)
+        self.changed.notify_all()
+        for each in (*self._timers.values(), *self._tasks):
+            each.cancel()
+        feeds = list(self.feeds.values())
+        self._stop(feeds)
+        self._fetcher.stop()
+        try:
+            await self._commit_release(feeds, is_counted=True)
+        finally:
+            if self._member is not None:
+                self._member.stop()
+            for task in (*self._tasks, *self._handovers):
+                await end_task(task)
+        if self._member is not None and self._parts.cluster.is_connected:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(_LAST_COMMIT_SECONDS):
+                    await self._note_position(feeds)
+                    await self._member.ended.wait()

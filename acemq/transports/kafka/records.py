@@ -1,0 +1,274 @@
+"""Translates between messages and records.
+
+The value is the body, and a text header is its UTF-8. The numbers of the envelope are decimal text. Any other value is
+JSON, and the header `x-acemq-json` lists the names of those. Each property of a message has a header of its own.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import UTC, datetime, timedelta
+from functools import lru_cache
+from typing import Any, cast
+
+import msgspec
+from confluent_kafka import Message
+
+from acemq.core import headers as h
+from acemq.core.transport import PARTITION_KEY, BadHeader, Delivery, MessageRefused, Outgoing
+from acemq.errors import ConfigurationError
+
+from .keys import murmur2
+
+_ROUTING_KEY = "x-acemq-routing-key"
+_ORIGINAL_KEY = "x-acemq-record-key"
+"""The key of a dead letter's message. The letter itself has a key that no other has."""
+_IS_NULL = "x-acemq-record-null"
+"""Marks the dead letter of a null value. If its own value were null, it would be a tombstone."""
+_CONTENT_TYPE = "content-type"
+_OWN_CONTENT_TYPE = "x-acemq-content-type"
+"""Takes the place of `content-type` if the application has a header of that name."""
+_MESSAGE_ID = "x-acemq-message-id"
+_REPLY_TO = "x-acemq-reply-to"
+_IN_JSON = "x-acemq-json"
+_ODDITIES = "x-acemq-record"
+"""Only a delivery has this header. With it, a copy keeps a null value, a binary key and repeated headers."""
+
+_NUMBERS = (h.VERSION, h.ATTEMPT, h.FIRST_SEEN)
+_USUAL_TEXTS = frozenset({h.ID, h.TYPE, h.CORRELATION, h.CAUSATION, h.ORIGIN, h.KEY_HASH})
+_BYTES_OF_LENGTHS = 4
+_MAX_SHOWN_KEY = 200
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+_read_names = lru_cache(maxsize=64)(msgspec.json.Decoder(tuple[str, ...]).decode)
+
+RecordHeaders = list[tuple[str, str | bytes | None]]
+
+
+class Record(msgspec.Struct, gc=False):
+    """A record on its way to the broker."""
+
+    topic: str
+    partition: int
+    """With -1, the client chooses by the key, or else at random."""
+    key: bytes | None
+    value: bytes | None
+    headers: RecordHeaders = []
+    size: int = 0
+
+
+class Origin(msgspec.Struct, frozen=True):
+    """The facts that all deliveries from one partition share."""
+
+    queue: str
+    exchange: str
+    routing_key: str
+    """Applies to a record that has none."""
+    id_prefix: str
+    """With the offset, this is the id of a record that has none."""
+    ordered_queue: str | None
+    has_letters: bool
+
+
+# Writing
+
+
+def to_record(out: Outgoing, *, with_routing_key: bool) -> Record:
+    """Return a record without a destination. Raises `MessageRefused` if it cannot be stored unchanged."""
+    record = Record("", -1, None, out.body, [], len(out.body))
+    properties = {
+        _OWN_CONTENT_TYPE if _CONTENT_TYPE in out.headers else _CONTENT_TYPE: out.content_type,
+        _MESSAGE_ID: None if out.message_id == out.headers.get(h.ID) else out.message_id,
+        _REPLY_TO: out.reply_to,
+        _ROUTING_KEY: out.routing_key if with_routing_key else None,
+    }
+    key = out.headers.get(PARTITION_KEY, out.ordering_key)
+    try:
+        if isinstance(key, str):
+            record.key = key.encode()
+            record.size += len(record.key)
+        if out.is_copy and _ODDITIES in out.headers:
+            _restore_oddities(record, out.headers[_ODDITIES])
+        _write_headers(record, out)
+        for name, text in properties.items():
+            if text is not None:
+                _add(record, name, text.encode())
+    except UnicodeEncodeError as error:
+        raise MessageRefused(f"{error.object[:40]!r} holds half of a surrogate pair, which UTF-8 lacks") from None
+    return record
+
+
+def as_letter(record: Record, own_key: str) -> Record:
+    """Make the record fit for a compacted topic."""
+    if record.key is not None:
+        _add(record, _ORIGINAL_KEY, record.key)
+    if record.value is None:
+        _add(record, _IS_NULL, b"true")
+        record.value = b""
+    record.key = own_key.encode()
+    return record
+
+
+def _write_headers(record: Record, out: Outgoing) -> None:
+    written = record.headers
+    in_json: list[str] = []
+    for name, value in out.headers.items():
+        if type(value) is int and name in _NUMBERS:
+            text = str(value)
+        elif type(value) is str and name in _USUAL_TEXTS and value.isascii():
+            text = value
+        else:
+            if name not in (PARTITION_KEY, _ODDITIES):
+                _write_header(record, name, value, in_json, is_checked=out.is_copy)
+            continue
+        written.append((name, text))
+        record.size += len(name) + len(text) + _BYTES_OF_LENGTHS
+    if in_json:
+        _add(record, _IN_JSON, h.as_json(in_json))
+
+
+def _write_header(record: Record, name: str, value: h.HeaderValue, in_json: list[str], *, is_checked: bool) -> None:
+    if "\0" in name:
+        raise BadHeader(f"header name {name!r} holds a NUL, at which Kafka's client would cut it", name=name)
+    if not is_checked:
+        try:
+            h.check(name, value)
+        except ConfigurationError as error:
+            raise BadHeader(str(error), name=name) from None
+    if isinstance(value, str):
+        _add(record, name, value.encode())
+    elif value is None or (isinstance(value, bytes) and _text_or_bytes(value) is value):
+        _add(record, name, value)
+    else:
+        in_json.append(name)
+        _add(record, name, h.to_text({"v": value}, arrived=True).removeprefix('{"v":')[:-1].encode())
+
+
+def _add(record: Record, name: str, value: bytes | None) -> None:
+    record.headers.append((name, value))
+    record.size += len(name.encode()) + len(value or b"") + _BYTES_OF_LENGTHS
+
+
+def _restore_oddities(record: Record, oddities: Any) -> None:
+    if oddities.get("is_null") and not record.value:
+        record.value = None
+    record.key = oddities.get("key", record.key)
+    for name, value in oddities.get("repeated", ()):
+        _add(record, name, value)
+
+
+# Reading
+
+
+def routing_key_of(message: Message, default: str) -> str:
+    for name, value in reversed(_pairs_of(message) or ()):
+        if name == _ROUTING_KEY and value is not None:
+            return value.decode(errors="replace")
+    return default
+
+
+def to_delivery(message: Message, origin: Origin, receipt: object, count: int, *, redelivered: bool) -> Delivery:
+    pairs = _pairs_of(message)
+    headers, fault = _read_headers(pairs)
+    key = message.key()
+    body = message.value()
+    if origin.has_letters:
+        key = dict(pairs or ()).get(_ORIGINAL_KEY)
+        headers.pop(_ORIGINAL_KEY, None)
+        body = None if headers.pop(_IS_NULL, None) else body
+    key_text = None if key is None else key.decode(errors="backslashreplace")
+    if body is None:
+        headers.setdefault(_ODDITIES, {})["is_null"] = True
+    if key is not None and key_text is not None:
+        if not key.isascii() and key_text.encode() != key:
+            headers.setdefault(_ODDITIES, {})["key"] = key
+        if origin.ordered_queue is not None:
+            _name_key(headers, origin.ordered_queue, key, key_text)
+    routing_key = headers.pop(_ROUTING_KEY, None)
+    return Delivery(
+        queue=origin.queue,
+        body=body or b"",
+        message_id=_take_id(headers) or f"{origin.id_prefix}{message.offset()}",
+        content_type=h.text(headers.pop(_OWN_CONTENT_TYPE, None) or headers.pop(_CONTENT_TYPE, None)),
+        reply_to=h.text(headers.pop(_REPLY_TO)) if _REPLY_TO in headers else None,
+        headers=headers,
+        exchange=origin.exchange,
+        routing_key=routing_key if isinstance(routing_key, str) else origin.routing_key,
+        redelivered=redelivered,
+        deliveries=count,
+        enqueued_at=_time_of(message.timestamp()[1]),
+        ordering_key=key_text,
+        fault=fault,
+        receipt=receipt,
+    )
+
+
+def _pairs_of(message: Message) -> Sequence[tuple[str, bytes | None]] | None:
+    """Return the headers. `None`: a name is not UTF-8, and so the client gives none of them."""
+    try:
+        return cast("list[tuple[str, bytes | None]]", message.headers() or [])
+    except (UnicodeDecodeError, SystemError):
+        message.set_headers([(_IN_JSON, None)])  # The client would keep its half-made list. This one is a fault, too.
+        return None
+
+
+def _read_headers(pairs: Sequence[tuple[str, bytes | None]] | None) -> tuple[dict[str, Any], str | None]:
+    """Return the headers, and why some of them cannot be read. Of a repeated one, the last value counts."""
+    if pairs is None:
+        return {}, "the name of a header is not UTF-8"
+    headers: dict[str, Any]
+    try:
+        headers = {name: None if value is None else value.decode() for name, value in pairs}
+    except UnicodeDecodeError:
+        headers = {name: None if value is None else _text_or_bytes(value) for name, value in pairs}
+    has_repeats = len(headers) < len(pairs)
+    fault = _read_json(headers) if _IN_JSON in headers else None
+    for name in _NUMBERS:
+        text = headers.get(name)
+        if type(text) is str and len(text) < 19 and text.isascii() and text.isdigit():
+            headers[name] = int(text)
+    headers.pop(_ODDITIES, None)
+    if has_repeats:
+        last = {name: at for at, (name, _) in enumerate(pairs)}
+        headers[_ODDITIES] = {"repeated": [pair for at, pair in enumerate(pairs) if at != last[pair[0]]]}
+    return headers, fault
+
+
+def _read_json(headers: dict[str, Any]) -> str | None:
+    try:
+        for name in _read_names(headers.pop(_IN_JSON)):
+            if name in headers:  # A program that passes the record on may have dropped it.
+                headers[name] = h.from_text(f'{{"v":{headers[name]}}}')["v"]
+    except (ValueError, TypeError, msgspec.DecodeError) as error:
+        return f"its headers cannot be read: {error}"
+    return None
+
+
+def _text_or_bytes(value: bytes) -> str | bytes:
+    try:
+        return value.decode()
+    except UnicodeDecodeError:
+        return value
+
+
+def _take_id(headers: dict[str, Any]) -> str | None:
+    own = headers.pop(_MESSAGE_ID, None) or headers.get(h.ID)
+    if own is None and headers.get("ce_id") and headers.get("ce_source"):
+        return f"{headers['ce_source']}#{headers['ce_id']}"
+    return h.identity(own)
+
+
+def _name_key(headers: dict[str, Any], ordered_queue: str, key: bytes, key_text: str) -> None:
+    """Give the record of another program the headers by which an ordered queue tells keys apart."""
+    if h.KEY_IS_OWN in headers and str(headers.get(h.KEY_HASH)).startswith(f"{ordered_queue}:"):
+        return
+    headers[h.KEY_HASH] = f"{ordered_queue}:{murmur2(key)}"
+    headers[h.KEY_IS_OWN] = True
+    headers[h.KEY] = key_text[:_MAX_SHOWN_KEY]
+
+
+@lru_cache(maxsize=16)
+def _time_of(milliseconds: int) -> datetime | None:
+    try:
+        return _EPOCH + timedelta(milliseconds=milliseconds) if milliseconds > 0 else None
+    except OverflowError:
+        return None

@@ -1,0 +1,71 @@
+"""Settles deliveries. Most settlements only change their feed, and reach the broker with the next commit."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from contextlib import suppress
+
+from acemq.core.transport import Settled, Settlement, Verb
+from acemq.transports.base.leases import report_stale
+
+from .admin import CALL_SECONDS
+from .clients import log
+from .feed import FeedReader, Receipt
+from .producer import RecordWriter
+from .records import Record
+
+_COMMIT_WAIT_SECONDS = 2.0
+
+
+async def settle(batch: Sequence[Settlement], writer: RecordWriter) -> list[Settled]:
+    results = [Settled.DONE] * len(batch)
+    letters: dict[Receipt, int] = {}
+    urgent: set[FeedReader] = set()
+    for at, item in enumerate(batch):
+        receipt = item.delivery.receipt
+        if not isinstance(receipt, Receipt) or receipt.is_released or receipt in letters:
+            results[at] = report_stale(item, log)
+        elif item.verb is Verb.REQUEUE:
+            results[at] = _requeue(item, receipt)
+        elif receipt.feed.origin.has_letters:
+            letters[receipt] = at
+        else:
+            receipt.feed.finish(receipt)
+            if receipt.count > 1:
+                urgent.add(receipt.feed.reader)
+    if letters:
+        for receipt in await _remove_letters(list(letters), writer):
+            results[letters[receipt]] = Settled.FAILED
+    # A message that has come back may lie before one that kills the process. It must not be counted with that again.
+    for reader in urgent:
+        with suppress(TimeoutError):
+            async with asyncio.timeout(_COMMIT_WAIT_SECONDS):
+                await reader.commit()
+    return results
+
+
+def _requeue(item: Settlement, receipt: Receipt) -> Settled:
+    if item.delay or item.headers is not None:
+        log.warning("Kafka cannot requeue message %r with a delay or other headers", item.delivery.message_id)
+        return Settled.FAILED
+    receipt.feed.put_back(receipt, is_counted=True)
+    return Settled.DONE
+
+
+async def _remove_letters(letters: list[Receipt], writer: RecordWriter) -> list[Receipt]:
+    """Write a tombstone for each dead letter. Return those that may still be there, which are delivered again."""
+    tombstones = [Record(*each.feed.partition, each.message.key(), None) for each in letters]
+    removed: set[Receipt] = set()
+    try:
+        results = await writer.write(tombstones, CALL_SECONDS)
+        removed = {each for each, result in zip(letters, results, strict=True) if result.error is None}
+    finally:
+        for receipt in letters:
+            if receipt.is_released:
+                continue
+            if receipt in removed:
+                receipt.feed.finish(receipt)
+            else:
+                receipt.feed.put_back(receipt, is_counted=True)
+    return [each for each in letters if each not in removed]

@@ -1,0 +1,110 @@
+"""Delivers the records of a reader to one sink, up to its prefetch."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import TYPE_CHECKING
+
+from acemq._util.aio import end_task, supervise
+from acemq._util.inspection import implements
+from acemq.core.transport import Delivery, KnowsWork, LostBy, Sink, SubscriptionPhase
+from acemq.transports.base.subscription import PolledSubscription
+
+from .clients import log
+from .feed import Feed, Receipt
+from .reader import QueueReader
+
+if TYPE_CHECKING:
+    from .parts import KafkaParts
+
+
+class KafkaSubscription(PolledSubscription):
+    def __init__(
+        self, parts: KafkaParts, reader: QueueReader, queue: str, sink: Sink, *, prefetch: int, exclusive: bool
+    ) -> None:
+        super().__init__(queue, sink, prefetch, parts.clients.options.clock, log)
+        self.held: dict[Receipt, Delivery] = {}
+        self._parts, self._reader = parts, reader
+        self._is_exclusive = exclusive
+        reader.subscriptions[queue].append(self)
+        if self._is_on_standby:
+            self._phase = SubscriptionPhase.WAITING
+        self._task = supervise(self._run, f"acemq delivers {queue}")
+
+    async def stop(self) -> None:
+        self.stop_fetching()
+        await end_task(self._task)
+
+    async def close(self) -> None:
+        if not self._is_closed:
+            self._reader.put_back(self.held, is_counted=False)
+            self.detach()
+            await self._parts.readers.close_if_unused(self._reader)
+        await end_task(self._task)
+
+    def detach(self) -> None:
+        """Call the sink no more."""
+        self._mark_closed()
+        self._task.cancel()
+        self._reader.subscriptions[self.queue].remove(self)
+        self._reader.update()
+
+    # The methods of `LeaseHolder`
+
+    def release(self, lease: Receipt, *, has_failed: bool = False) -> None:
+        self.held.pop(lease, None)
+        if not self.wake_up.is_set:
+            self.wake_up.set()
+
+    def extend(self, lease: Receipt, until: float) -> None:
+        """A delivery has no time limit."""
+
+    # Calls of the reader
+
+    def update(self) -> None:
+        self._last_contact = self._parts.cluster.last_contact
+        if (problem := self._reader.problem_of(self.queue)) is not None:
+            self._enter_phase(SubscriptionPhase.RECOVERING, problem)
+        elif self._is_on_standby:
+            self._enter_phase(SubscriptionPhase.WAITING)
+        elif self._phase is not SubscriptionPhase.ACTIVE:
+            self._generation += 1
+            self._enter_phase(SubscriptionPhase.ACTIVE)
+        self.wake_up.set()
+
+    def recall(self, feeds: Collection[Feed], by: LostBy) -> None:
+        """Report the deliveries of these feeds as lost. Until a feed is dropped, they can still be acknowledged."""
+        if recalled := [delivery for receipt, delivery in self.held.items() if receipt.feed in feeds]:
+            self._notify_sink(self._sink.lost, recalled, by)
+
+    def has_work_in(self, feeds: Collection[Feed]) -> bool:
+        """Whether a handler still runs for a delivery of these feeds."""
+        if not implements(self._sink, KnowsWork):
+            return False
+        receipts = (each.receipt for each in self._sink.in_work())
+        return any(isinstance(each, Receipt) and each.feed in feeds for each in receipts)
+
+    # Delivering
+
+    @property
+    def _is_on_standby(self) -> bool:
+        if not self._is_exclusive:
+            return False
+        return not self._reader.serves(self.queue) or self._reader.subscriptions[self.queue][0] is not self
+
+    def _count_unacknowledged(self) -> int:
+        return len(self.held)
+
+    async def _run(self) -> None:
+        while not self._is_stopped:
+            self.wake_up.clear()
+            room = self._prefetch - len(self.held)
+            if room > 0 and not self._is_paused and not self._is_on_standby:
+                self._deliver(await self._reader.take(self.queue, room, self))
+            await self.wake_up.wait()
+
+    def _deliver(self, taken: list[Receipt]) -> None:
+        if self._is_paused or self._is_stopped:
+            self._reader.put_back(taken, is_counted=False)
+        elif taken:
+            self._notify_sink(self._sink.deliver, [each.deliver() for each in taken])
