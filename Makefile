@@ -15,7 +15,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 # The extra with the driver that ACEMQ_URL needs, if the demo does not install it anyway.
 DEMO_URL := $(value ACEMQ_URL)
-DEMO_DRIVER := $(if $(filter postgres%,$(DEMO_URL)),postgres)$(if $(filter mariadb% mysql%,$(DEMO_URL)),mysql)$(if $(filter sqs%,$(DEMO_URL)),aws)
+DEMO_DRIVER := $(if $(filter postgres%,$(DEMO_URL)),postgres)$(if $(filter mariadb% mysql%,$(DEMO_URL)),mysql)$(if $(filter sqs%,$(DEMO_URL)),aws)$(if $(filter kafka%,$(DEMO_URL)),kafka)
 
 demo: $(VENV)/demo.stamp $(DEMO_DRIVER:%=$(VENV)/driver-%.stamp)
 	@$(BIN)/python -m examples.flights $(ARGS)

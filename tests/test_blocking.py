@@ -347,7 +347,7 @@ def test_a_call_that_waits_while_its_loop_ends_is_told_so() -> None:
 
 def test_what_is_wrong_is_refused_before_anything_is_opened() -> None:
     with pytest.raises(ConfigurationError, match="unknown scheme"):
-        acemq.blocking.connect("kafka://h")
+        acemq.blocking.connect("nats://h")
     ops = acemq.blocking.connect("memory://")
     with pytest.raises(ClosedError, match="not open yet"):
         ops.send("orders", 1)

@@ -165,7 +165,7 @@ URLS = {
     "the broker's name": url("rabbitmq://localhost", "unknown scheme", "Did you mean amqp://?"),
     "of Celery": url("pyamqp://guest@localhost//", "unknown scheme", "Did you mean amqp://?"),
     "of the management plugin": url("http://localhost:15672", "unknown scheme 'http'", "Did you mean amqp://?"),
-    "another broker": url("kafka://x", "unknown scheme 'kafka'", "known: amqp, amqps, mariadb, memory"),
+    "another broker": url("nats://x", "unknown scheme 'nats'", "known: amqp, amqps, kafka, kafkas, mariadb, memory"),
     "another driver": url("mysql+pyodbc://u:secret@h/d", "driver 'pyodbc'", "write mysql://"),
     "a misspelt driver": url("postgresql+asyncgp://h/d", "driver 'asyncgp'", "write postgresql://"),
     "no host": url("amqp://", "host is empty", FORM),
@@ -720,7 +720,7 @@ async def test_a_connection_that_is_not_open_says_so() -> None:
         (Topology().queue("q", type="quorum", exclusive=True), ["quorum queue is durable and shared"]),
         (Topology().queue("q") | Topology().queue("q", type="classic"), ["described twice"]),
         (Topology().queue("acemq.mine"), ["belong to the library"]),
-        (Topology().queue("q", native={"kafka": {}}), ["no transport 'kafka'"]),
+        (Topology().queue("q", native={"nats": {}}), ["no transport 'nats'"]),
         (
             Topology().queue("q", dead_letter=True, native={"rabbitmq": {"x-dead-letter-exchange": "e"}}),
             ["set by an option"],

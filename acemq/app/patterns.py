@@ -26,11 +26,12 @@ from acemq.core.retry import RetryPolicy
 from acemq.core.topology import Topology
 from acemq.errors import AuthenticationError, ConfigurationError, ConnectionFailedError, PublishRefusedError
 from acemq.mq import AceMQ
-from acemq.patterns.ordered.builder import Ordered, check_keys_stay
+from acemq.patterns.ordered.builder import Ordered, as_one_topic, check_keys_stay
 from acemq.patterns.ordered.held.gate import Holding
 from acemq.patterns.ordered.partition import PartitionFailure
 from acemq.patterns.ordered.queue import BATCH_SIZE, HOLD, OrderedQueue
 from acemq.patterns.pipeline import Pipeline, RunningPipeline, SlipForm, StepOptions
+from acemq.patterns.streams import From
 from acemq.stores import Idempotency, IdempotencyStore
 
 if TYPE_CHECKING:
@@ -118,7 +119,9 @@ class _OrderedPart(PatternPart[Ordered[T], OrderedQueue[T]]):
         return (Input(self.handler, it.name, it.payload, time_limit=limit, partitions=it.count),)
 
     def topology(self) -> Topology:
-        return self.described.topology()
+        # The broker is not known yet, and neither is the number of partitions of another program's topic.
+        it = self.described if self.described.source is None else self.described.partitions(1)
+        return as_one_topic(it, it.topology())
 
     async def check_topology(self, mq: AceMQ) -> None:
         await check_keys_stay(replace(self.described, connection=mq))
@@ -130,7 +133,10 @@ class _OrderedPart(PatternPart[Ordered[T], OrderedQueue[T]]):
         return OrderedQueue(replace(self.described, connection=mq))
 
     async def _declare(self, mq: AceMQ) -> None:
-        await replace(self.described, connection=mq).declare()
+        declared = await replace(self.described, connection=mq).declare()
+        if len(declared.queues) != self.described.count:  # It has those of the topic that it reads.
+            self.described = self.described.partitions(len(declared.queues))
+            self._bound = None
 
 
 class AppOrdered(Generic[T]):
@@ -198,6 +204,10 @@ class AppOrdered(Generic[T]):
     def repartitioning(self) -> Self:
         """See `Ordered.repartitioning`."""
         return self._as(self._part.described.repartitioning())
+
+    def reading(self, topic: str, *, start: From | None = None, group: str | None = None) -> Self:
+        """See `Ordered.reading`."""
+        return self._as(self._part.described.reading(topic, start=start, group=group))
 
     def _as(self, described: Ordered[T]) -> Self:
         self._part.change(described)

@@ -405,11 +405,13 @@ class TransportState(msgspec.Struct, frozen=True, kw_only=True):
     restores: int = 0
     """Times since opening that the broker had lost this transport's topology, which was then declared again."""
     lost: Mapping[str, int] = {}
-    """Unacknowledged messages that another client has deleted since opening, by queue."""
+    """Unacknowledged messages that another client or a retention has deleted since opening, by queue."""
     partly_blocked: str | None = None
     """The broker's reason while it refuses publishes to some queues, such as those on one node of a cluster."""
     publishes_apart: bool = False
     """Publishes have a connection of their own that works in each phase."""
+    recent_loss: str | None = None
+    """Says which unread messages the broker has deleted lately. The health is degraded meanwhile."""
 
 
 class SubscriptionPhase(StrEnum):
@@ -594,6 +596,15 @@ class Adviser(Protocol):
 
     def advice(self, topology: Topology) -> Sequence[str]:
         """Return sentences for an operator. Each begins with its object. No I/O."""
+        ...
+
+
+@runtime_checkable
+class FindsRisks(Protocol):
+    """Optional part of a transport that can read the settings of its broker, for `acemq doctor`."""
+
+    async def find_risks(self) -> Sequence[str]:
+        """Return a sentence for each setting that can lose confirmed messages, with its remedy."""
         ...
 
 

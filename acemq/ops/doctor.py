@@ -11,6 +11,7 @@ from urllib.parse import urlsplit
 
 import msgspec
 
+from acemq._util.inspection import implements
 from acemq._util.urls import read_query, without_secrets
 from acemq.core.clock import Duration, check_duration
 from acemq.core.connection import runtime_of
@@ -18,7 +19,7 @@ from acemq.core.connection.health import Status
 from acemq.core.security import is_loopback
 from acemq.core.security.url_settings import split_tls
 from acemq.core.topology import Finding, Topology
-from acemq.core.transport import Capabilities, SchemaMissing, ServerTooOld
+from acemq.core.transport import Capabilities, FindsRisks, SchemaMissing, ServerTooOld
 from acemq.core.transport_registry import TRANSPORTS
 from acemq.errors import (
     AcemqError,
@@ -100,6 +101,7 @@ async def _check_broker(
             )
             checks += _check_security(url, mq)
             checks += await _check_answers(mq)
+            checks += await _check_settings(mq)
             advice: tuple[str, ...] = ()
             if topology is not None:
                 found, advice = await _check_topology(mq, topology)
@@ -119,7 +121,8 @@ async def _check_broker(
 
 
 def _hint(error: AcemqError, url: str) -> str:
-    place = "virtual host" if url.lower().startswith("amqp") else "database"
+    places = {"amqp": "virtual host", "kafka": "listener"}
+    place = next((place for scheme, place in places.items() if url.lower().startswith(scheme)), "database")
     if isinstance(error, SecurityError):
         return "" if "?tls_" in str(error) else f". Correct {error.setting}"
     if isinstance(error, ConfigurationError) or isinstance(error.__cause__, SchemaMissing | ServerTooOld):
@@ -169,6 +172,13 @@ async def _check_answers(mq: AceMQ) -> list[DoctorCheck]:
         if part.status != "up" or part.detail:
             checks.append(DoctorCheck(part.name, "look" if part.status == "up" else "wrong", part.detail))
     return checks
+
+
+async def _check_settings(mq: AceMQ) -> list[DoctorCheck]:
+    runtime = runtime_of(mq)
+    if not implements(runtime.transport, FindsRisks):
+        return []
+    return [DoctorCheck("settings", "look", risk) for risk in await runtime.ask(runtime.transport.find_risks())]
 
 
 async def _check_topology(mq: AceMQ, topology: Topology) -> tuple[list[DoctorCheck], tuple[str, ...]]:

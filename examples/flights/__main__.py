@@ -3,6 +3,7 @@
     make demo                                  needs no server: the broker is a file. A stopped run can be continued
     ACEMQ_URL=amqp://localhost make demo       the same on RabbitMQ
     ACEMQ_URL=redis://localhost make demo      the same on Redis
+    ACEMQ_URL=kafka://localhost make demo      the same on Kafka
     ACEMQ_URL=memory:// make demo              the same in memory
     ACEMQ_URL=sqs://eu-west-1 make demo ARGS="--departures 150"      the first 150 on SQS
 

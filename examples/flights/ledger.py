@@ -273,9 +273,11 @@ async def run(url: str, rows: Sequence[Row], folder: Path, show: Callable[[int],
 
 async def remove_queues(mq: AceMQ) -> None:
     """Delete the queues of an earlier run, whose messages would be applied in this one."""
-    for queue in described(mq).topology().queues:
+    # On Kafka, all partitions are one topic, which is deleted whole.
+    names = {(queue.part_of or queue).name for queue in described(mq).topology().queues}
+    for name in sorted(names):
         for kind in ("", ".dlq", ".parked"):
-            await remove_queue(mq, queue.name + kind)
+            await remove_queue(mq, name + kind)
 
 
 async def as_a_process(folder: Path) -> None:

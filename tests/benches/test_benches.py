@@ -449,9 +449,9 @@ def _measure(name: str) -> Measure:
 
 def test_an_unknown_suite_is_refused_before_anything_runs(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit):
-        benches.main(["kafka"])
+        benches.main(["nats"])
     known = ", ".join((*benches.SUITES, *benches.ASKED_FOR))
-    assert f"unknown suite 'kafka'; known: {known}" in capsys.readouterr().err
+    assert f"unknown suite 'nats'; known: {known}" in capsys.readouterr().err
 
 
 def test_a_check_that_measures_nothing_fails_and_writes_no_results(tmp_path, capsys):

@@ -302,7 +302,7 @@ async def test_a_broker_that_does_not_answer_is_a_code_of_its_own(run: Run) -> N
             assert f"127.0.0.1:{port}" in failed.out + failed.err
 
 
-@pytest.mark.parametrize("url", ["kafka://amy:secret@h", "amqp://amy:secret@h?hartbeat=5", "amy:secret@h"])
+@pytest.mark.parametrize("url", ["nats://amy:secret@h", "amqp://amy:secret@h?hartbeat=5", "amy:secret@h"])
 async def test_a_wrong_url_is_refused_without_its_password(run: Run, url: str) -> None:
     for words in (("queues", "orders"), ("health",), ("topology", "plan", "--topology", "tests.cli.shop:topology")):
         refused = await run(*words, "--url", url)
@@ -605,7 +605,7 @@ def test_whoever_reads_its_error_may_have_enough() -> None:
     """As `acemq … 2>&1 | head -0` does."""
     reading, writing = os.pipe()
     os.close(reading)
-    with os.fdopen(writing) as closed, command("queues", "--url", "kafka://h", stdout=closed, stderr=closed) as ended:
+    with os.fdopen(writing) as closed, command("queues", "--url", "nats://h", stdout=closed, stderr=closed) as ended:
         assert ended.wait(30) == ExitCode.CLOSED
 
 

@@ -277,7 +277,7 @@ def test_every_problem_is_told_at_once() -> None:
         .queue("twice", ttl=timedelta(seconds=2))
         .queue("private", type="quorum", exclusive=True)
         .queue("ranked", priorities=5)
-        .queue("elsewhere", native={"kafka": {"x": 1}})
+        .queue("elsewhere", native={"nats": {"x": 1}})
         .queue("doubly", ttl=timedelta(seconds=1), native={"rabbitmq": {"x-message-ttl": 5}})
         .queue("acemq.mine")
         .exchange("acemq.ours")

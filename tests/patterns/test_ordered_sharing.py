@@ -13,6 +13,7 @@ from acemq.core.connection import runtime_of
 from acemq.core.headers import ID, TARGET
 from acemq.core.telemetry import KEY_MISPLACED, OWNER_CHANGED
 from acemq.core.transport import AccessDenied
+from acemq.patterns.ordered.keys import fnv1a
 from acemq.patterns.ordered.members import EXCHANGE, Member, Members, shares_of
 from acemq.patterns.outbox.targets import RelayTargets, ordered_target
 from acemq.stores import OutboxRecord
@@ -424,7 +425,7 @@ async def test_a_busy_sender_counts_once(connect, name):
 
 async def test_two_passes_of_a_relay_share_one_count(connect, name):
     ledger, asked = await described(mq := await connect()).declare(), []
-    headers = {ID: "m-1", TARGET: ordered_target(len(ledger.queues), "a")}
+    headers = {ID: "m-1", TARGET: ordered_target(len(ledger.queues), fnv1a("a"))}
     record = OutboxRecord.written(
         "", "ledger.0", b"", content_type=None, headers=headers, key="a", now=datetime.now(UTC)
     )
@@ -437,7 +438,7 @@ async def test_two_passes_of_a_relay_share_one_count(connect, name):
 
 async def test_a_relay_without_a_connection_does_not_trust_its_last_count(connect, name):
     old = await described(mq := await connect(name="old")).declare()
-    headers = {ID: "m-1", TARGET: ordered_target(len(old.queues), "a")}
+    headers = {ID: "m-1", TARGET: ordered_target(len(old.queues), fnv1a("a"))}
     record = OutboxRecord.written(
         "", "ledger.0", b"", content_type=None, headers=headers, key="a", now=datetime.now(UTC)
     )

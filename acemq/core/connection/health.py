@@ -135,6 +135,8 @@ class Checks:
         found = await self._probe(min(within, PROBE_LIMIT))
         if found.status == "up" and state.partly_blocked is not None:
             return _status("degraded", f"blocked, no publishes to some queues: {state.partly_blocked}")
+        if found.status == "up" and state.recent_loss is not None:
+            return _status("degraded", state.recent_loss)
         return found
 
     async def _probe(self, within: timedelta) -> HealthPart:

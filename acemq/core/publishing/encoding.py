@@ -27,6 +27,7 @@ from acemq.core.topology.names import MAX_NAME_BYTES
 from acemq.core.transport import (
     AmqpProperties,
     Capabilities,
+    DividesTopics,
     Measures,
     MessageRefused,
     MessageTooLarge,
@@ -72,6 +73,8 @@ class Encoder:
         """Added to each wait in the delay queues. The sister libraries never deliver early."""
         self.has_quorum_delay_queues = False
         self.read_back = ReadBack(codecs)
+        self.hash_key = transport.hash_key if implements(transport, DividesTopics) else None
+        """The hash by which the broker's clients choose the partition of a key. `None`: it has no partitions."""
 
     def encode(
         self,

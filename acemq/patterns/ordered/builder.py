@@ -13,13 +13,15 @@ from msgspec.structs import replace
 from acemq._util.aio import Opening, described
 from acemq._util.builders import builder
 from acemq._util.checks import check_range
-from acemq._util.inspection import check_plain_function
+from acemq._util.inspection import check_plain_function, implements
 from acemq.core.clock import Duration, check_duration
 from acemq.core.codec import Payload
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.retry import RetryPolicy
-from acemq.core.topology import Topology
-from acemq.errors import ConfigurationError
+from acemq.core.topology import Topology, check_name
+from acemq.core.topology.objects import Reading, WholeQueue
+from acemq.core.transport import DividesTopics
+from acemq.errors import CapabilityError, ConfigurationError
 from acemq.patterns.ordered.count import check_change
 from acemq.patterns.ordered.held.fence import check_held_keys
 from acemq.patterns.ordered.held.gate import Holding
@@ -27,6 +29,7 @@ from acemq.patterns.ordered.keys import check_count, queues_of
 from acemq.patterns.ordered.partition import PartitionFailure
 from acemq.patterns.ordered.queue import OrderedQueue
 from acemq.patterns.ordered.sharing import COUNTED_TAKE_OVER, Sharing
+from acemq.patterns.streams.start import From
 
 T = TypeVar("T")
 
@@ -51,6 +54,7 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
     """Whether `on_failure` was called."""
     holding: Holding | None = None
     """An `App` with a database sets this."""
+    source: Reading | None = None
 
     if not TYPE_CHECKING:
         __await__ = __aenter__ = __aexit__ = described(".declare()")
@@ -101,6 +105,24 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
         """Allow another number of partitions than before. Waiting messages lose their order."""
         return replace(self, moves_keys=True)
 
+    def reading(self, topic: str, *, start: From | None = None, group: str | None = None) -> Ordered[T]:
+        """Serve the topic of another program in the order of its keys, on a broker that has topics with partitions.
+
+        The queue takes its partitions and keys from that topic, and never writes to it. A record without a key runs
+        alone. The queue begins at the topic's end, as of its first declaration, or at `start=From.first()`. With
+        `group`, it takes over that consumer group with its offsets; stop the group's other consumers first.
+
+        In memory, and so in a harness, it is an ordinary ordered queue, to which a test can send.
+        """
+        if start not in (None, From.first(), From.next()):
+            raise ConfigurationError(
+                f"start={start!r} must be From.first() or From.next(); to begin elsewhere, set the group's offsets"
+            )
+        if group is not None:
+            check_name("group", group)
+        source = Reading(check_name("topic", topic), from_first=start == From.first(), group=group)
+        return replace(self, source=source, moves_keys=True)  # The other program chooses the partition of each key.
+
     def policy(self) -> RetryPolicy:
         """Return the policy for attempts in place. No wait is spent in the broker."""
         attempts = None if self.failure is PartitionFailure.RETRY_IN_PLACE else self.attempts
@@ -112,7 +134,7 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
         whole = Topology()
         for queue in queues_of(self.name, self.count):
             whole = whole.queue(queue, ordered=ordered)
-        return whole
+        return as_one_topic(self, whole) if implements(runtime_of(self.connection).transport, DividesTopics) else whole
 
     def declare(self) -> Opening[OrderedQueue[T]]:
         """Create missing partitions, as `topology=` of the connection says, and return the queue.
@@ -123,12 +145,14 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
 
         async def open_queue() -> OrderedQueue[T]:
             await runtime_of(self.connection).until_declared()
+            if self.source is not None:
+                return await _declare_reader(self, self.source)
             await check_keys_stay(self)
             # The last partition comes first, so that others do not take an unfinished queue for a smaller one.
             backwards = Topology(queues=self.topology().queues[::-1])
             for sentence in await runtime_of(self.connection).topology.ensure(backwards):
                 log.info("%s", sentence)
-            if self.count & (self.count - 1):
+            if self.count & (self.count - 1) and not implements(runtime_of(self.connection).transport, DividesTopics):
                 log.warning(
                     "ordered queue %r has %d partitions, which is not a power of two: "
                     "libraries in other languages may put a key elsewhere",
@@ -137,6 +161,25 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
             return OrderedQueue(self)
 
         return Opening(f"ordered queue {self.name!r}", open_queue, _nothing_to_close)
+
+
+def as_one_topic(described: Ordered[T], partitions: Topology) -> Topology:
+    """Mark the partitions for a transport that `DividesTopics`. Other transports ignore the marks."""
+    whole = WholeQueue(described.name, described.source)
+    return Topology(
+        queues=tuple(replace(each, partitions=described.count, part_of=whole) for each in partitions.queues)
+    )
+
+
+async def _declare_reader(described: Ordered[T], source: Reading) -> OrderedQueue[T]:
+    runtime = runtime_of(described.connection)
+    transport = runtime.transport
+    if implements(transport, DividesTopics):
+        described = replace(described, count=await runtime.ask(transport.count_partitions(source.topic)))
+    elif (name := transport.capabilities.transport) != "memory":
+        raise CapabilityError(name, "topics with partitions", f"reading({source.topic!r})")
+    await runtime.topology.ensure(described.topology())
+    return OrderedQueue(described)
 
 
 async def check_keys_stay(described: Ordered[T]) -> None:

@@ -6,6 +6,7 @@ See fixtures/wire/CONTRACT.md section 5.
 from __future__ import annotations
 
 from base64 import b64decode, b64encode
+from collections.abc import Callable
 from contextlib import suppress
 from weakref import WeakKeyDictionary
 
@@ -33,12 +34,12 @@ def partition_of(key: str, count: int) -> int:
     return hash_of(key) % check_count(count)
 
 
-def hash_of(key: str) -> int:
+def hash_of(key: str, brokers_hash: Callable[[bytes], int] | None = None) -> int:
     """Return the hash of a key. Raises `ConfigurationError` for a value that cannot be a key."""
     if not isinstance(key, str):  # pyright: ignore[reportUnnecessaryIsInstance]
         raise ConfigurationError(f"key {key!r} must be text, as it chooses the partition; str() makes it so")
     try:
-        return fnv1a(key)
+        return fnv1a(key) if brokers_hash is None else brokers_hash(key.encode())
     except UnicodeEncodeError:
         raise ConfigurationError(f"key {key!r} contains a lone surrogate, which UTF-8 cannot encode") from None
 

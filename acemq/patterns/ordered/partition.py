@@ -90,6 +90,7 @@ class PartitionContext(msgspec.Struct, frozen=True):
     hold: timedelta
     """Time after which a halted message returns to its place in the broker. The partition stays halted."""
     key_of: Callable[[Any], str | None]
+    hash_of: Callable[[str], int]
     hashes: KeyHashes
     counters: OrderedCounters
     control: Control

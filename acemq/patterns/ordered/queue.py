@@ -44,7 +44,7 @@ from acemq.core.publishing import (
 from acemq.core.retry import RetryPolicy, check_retry
 from acemq.core.telemetry import text_of
 from acemq.core.topology import check_key
-from acemq.core.transport import Claims
+from acemq.core.transport import PARTITION_KEY, Claims, DividesTopics
 from acemq.errors import (
     AcemqError,
     BatchPublishError,
@@ -60,7 +60,7 @@ from acemq.patterns.ordered.count import CountCheck, waiting_in
 from acemq.patterns.ordered.head_queue import MAX_PREFETCH
 from acemq.patterns.ordered.held.fence import HeldFence
 from acemq.patterns.ordered.held.gate import HeldGate
-from acemq.patterns.ordered.keys import KeyHashes, hash_of, key_headers, partition_of, queues_of
+from acemq.patterns.ordered.keys import KeyHashes, hash_of, key_headers, queues_of
 from acemq.patterns.ordered.partition import Halt, HeldKey, OrderedCounters, PartitionContext
 from acemq.patterns.ordered.scheduler import HandlerPermits
 from acemq.patterns.outbox.targets import ordered_target
@@ -118,7 +118,10 @@ class OrderedQueue(Generic[T]):
 
     def partition_of(self, key: str) -> int:
         """Return the partition of a key, which is the same in every process and language that shares the queues."""
-        return partition_of(key, len(self.queues))
+        return self._hash_of(key) % len(self.queues)
+
+    def _hash_of(self, key: str) -> int:
+        return hash_of(key, self._encoder.hash_key)
 
     async def send(self, payload: T, *, key: str | None = None, **options: Unpack[PublishOptions]) -> Receipt:
         """Return once the broker has the message in the partition of its key. Default of `key`: what `keyed_by` reads.
@@ -144,15 +147,22 @@ class OrderedQueue(Generic[T]):
         given_key = key
         key = self._key_of(payload) if key is None else key
         queue, headers = self._route(key, given_key, options, encoder)
-        target = None if self._described.moves_keys else ordered_target(len(self.queues), key)
+        key_hash = hash_of(key, encoder.hash_key)
+        target = None if self._described.moves_keys else ordered_target(len(self.queues), key_hash)
         return MessageAddress("", queue, check_order(options), _storable(key), target, headers, self._declared)
 
     def _route(self, key: str, given_key: str | None, options: PublishOptions, encoder: Encoder) -> tuple[str, Headers]:
         """Return the queue of a key's partition, and the headers with which the key travels."""
-        key_hash = hash_of(key)
+        key_hash = hash_of(key, encoder.hash_key)
         codec = options.get("codec")
         codecs = encoder.codecs if codec is None else Codecs.of(codec)
-        return self.queues[key_hash % len(self.queues)], key_headers(self.name, key_hash, given_key, codecs)
+        headers = key_headers(self.name, key_hash, given_key, codecs)
+        if encoder.hash_key is not None:
+            if self._described.source is not None:
+                topic = self._described.source.topic
+                raise ConfigurationError(f"ordered queue {self.name!r} only reads {topic!r}; publish to that topic")
+            headers = {**headers, PARTITION_KEY: key_hash if codecs.encrypts else key}
+        return self.queues[key_hash % len(self.queues)], headers
 
     async def send_many(self, payloads: Iterable[T], **options: Unpack[PublishOptions]) -> list[Receipt]:
         """Send many messages, whose keys `keyed_by` reads. Return receipts in the order of the payloads.
@@ -369,6 +379,7 @@ class OrderedQueue(Generic[T]):
             key_of=self._key_of,
             hashes=self._hashes,
             gate=self._gate,
+            hash_of=self._hash_of,
             counters=self._counters,
             control=self._runtime.control,
             interop=self._runtime.interop,
@@ -395,7 +406,7 @@ class OrderedQueue(Generic[T]):
                 connection=self._connection,
                 queues=self.queues,
                 opening=opening,
-                sharing=self._described.share,
+                sharing=None if implements(transport, DividesTopics) else self._described.share,
                 closed=lambda: alone.pop(self.name, None),
                 holding=self._described.holding,
                 has_once=atomic_handler(handler) is not None,
@@ -422,7 +433,7 @@ class OrderedQueue(Generic[T]):
 
     def _default_prefetch(self, needed: int) -> int:
         can = self._runtime.transport.capabilities
-        if can.lease is not None or can.requeue_place == "head":
+        if can.lease is not None or can.requeue_place == "head" or not can.shares_messages:
             return needed  # Each returned message gets its old place back.
         if needed > STEADY_PREFETCH and not self._has_warned_of_prefetch:
             self._has_warned_of_prefetch = True

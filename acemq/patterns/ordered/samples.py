@@ -13,7 +13,6 @@ from acemq.core.headers import integer
 from acemq.core.message import Message
 from acemq.core.telemetry import KEY_MISPLACED, Diagnostic
 from acemq.errors import ConfigurationError
-from acemq.patterns.ordered.keys import hash_of
 from acemq.patterns.ordered.partition import PartitionContext
 
 RUNS_PER_SECOND = 10
@@ -99,7 +98,7 @@ class RunSamples:
     def _check_place(self, message: Message[Any], key: str | None) -> None:
         count = self._partition.count
         written = self._partition.hashes.of(message.delivery)
-        key_hash = _hash_or_none(key) if written is None else integer(written.rpartition(":")[2])
+        key_hash = _hash_or_none(self._partition, key) if written is None else integer(written.rpartition(":")[2])
         if count is None or key_hash is None or key_hash % count == self._partition.number:
             return
         which = "a key" if key is None else f"key {key!r}"
@@ -119,8 +118,8 @@ class RunSamples:
             self._report(Diagnostic(KEY_MISPLACED, "warning", text, message.delivery.queue, message_id=message.id))
 
 
-def _hash_or_none(key: str | None) -> int | None:
+def _hash_or_none(partition: PartitionContext, key: str | None) -> int | None:
     try:
-        return None if key is None else hash_of(key)
+        return None if key is None else partition.hash_of(key)
     except ConfigurationError:
         return None

@@ -29,7 +29,7 @@ from acemq.core.publishing import (
 )
 from acemq.core.routes import Itinerary, RoutingSlip
 from acemq.core.topology import check_key
-from acemq.core.transport import Outgoing
+from acemq.core.transport import PARTITION_KEY, Outgoing
 from acemq.errors import ConfigurationError
 from acemq.patterns.outbox.publisher import OutboxPublisher, RelaySweep
 from acemq.patterns.outbox.relay import OutboxRelay
@@ -331,6 +331,9 @@ def _build_record(
         draft.exchange, draft.routing_key, draft.payload, draft.options(), encoded
     )
     headers = {**outgoing.headers, **address.reserved_headers, **runtime.telemetry.trace_headers()}
+    if address.key is not None and (hash_key := runtime.producer.encoder.hash_key) is not None:
+        is_secret = Codecs.of(draft.codec or runtime.codecs).encrypts
+        headers.setdefault(PARTITION_KEY, hash_key(address.key.encode()) if is_secret else address.key)
     if delay:
         headers = aged_from_due_time(headers, delay)
     runtime.producer.encoder.check_size(replace(outgoing, headers=headers))

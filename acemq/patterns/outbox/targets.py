@@ -21,7 +21,7 @@ from acemq.core.connection import Runtime
 from acemq.core.topology import Topology
 from acemq.errors import AcemqError, AuthenticationError, ConnectionFailedError, PartitionCountError, TopologyError
 from acemq.patterns.ordered.count import CountCheck
-from acemq.patterns.ordered.keys import fnv1a, queue_of
+from acemq.patterns.ordered.keys import queue_of
 from acemq.stores import OutboxRecord
 
 log = logging.getLogger("acemq")
@@ -32,9 +32,9 @@ _STEP_OR_QUEUE = "step or queue "
 _ORDERED = re.compile(r"ordered ([1-9]\d{0,5}) (\d{1,10})", re.ASCII)
 
 
-def ordered_target(partitions: int, key: str) -> str:
+def ordered_target(partitions: int, key_hash: int) -> str:
     """Return the target of a record for an ordered queue. With the key's hash, a relay can choose another partition."""
-    return f"ordered {partitions} {fnv1a(key)}"
+    return f"ordered {partitions} {key_hash}"
 
 
 def step_or_queue_target(queue: str) -> str:

@@ -16,7 +16,8 @@ from confluent_kafka import (
     TopicCollection,
     TopicPartition,
 )
-from confluent_kafka.admin import ConfigResource, NewPartitions, NewTopic, OffsetSpec, ResourceType
+from confluent_kafka import admin as kafka_admin
+from confluent_kafka.cimpl import NewPartitions, NewTopic
 
 from acemq._util.aio import mark_as_read
 from acemq.core.transport import AccessDenied, TimedOut
@@ -24,6 +25,9 @@ from acemq.errors import TopologyError
 
 from .clients import error_in, is_denied
 from .cluster import Cluster
+
+_requests: Any = kafka_admin
+"""The module does not tell type checkers that it exports the classes of its requests."""
 
 CALL_SECONDS = 20.0
 """Time limit of a call with its repetitions. It outlasts the election after a node has died."""
@@ -67,13 +71,14 @@ class Admin:
 
     # Topics
 
-    async def topics(self, names: Collection[str]) -> dict[str, Topic]:
-        """Return those of the topics that exist."""
+    async def topics(self, names: Collection[str], *, only_allowed: bool = False) -> dict[str, Topic]:
+        """Return those of the topics that exist. `only_allowed`: leave out those that the user may not see."""
         if not names:
             return {}
         asked = TopicCollection(list(set(names)))
+        ignored = (*_NO_TOPIC, "TOPIC_AUTHORIZATION_FAILED") if only_allowed else _NO_TOPIC
         found = await self._ask(
-            "describe topic", lambda admin: admin.describe_topics(asked, request_timeout=_REQUEST_SECONDS), _NO_TOPIC
+            "describe topic", lambda admin: admin.describe_topics(asked, request_timeout=_REQUEST_SECONDS), ignored
         )
         return {
             name: Topic(name, str(each.topic_id), len(each.partitions), len(each.partitions[0].replicas))
@@ -113,7 +118,7 @@ class Admin:
         """Return the settings of those topics whose settings the user may read."""
         if not names:
             return {}
-        asked = [ConfigResource(ResourceType.TOPIC, name) for name in names]
+        asked = [_requests.ConfigResource("topic", name) for name in names]
         found = await self._ask(
             "read the settings of",
             lambda admin: admin.describe_configs(asked, request_timeout=_REQUEST_SECONDS),
@@ -140,11 +145,16 @@ class Admin:
     # Offsets
 
     async def beginnings(self, partitions: Collection[Partition]) -> dict[Partition, int]:
-        return await self._offsets(partitions, OffsetSpec.earliest())
+        return await self._offsets(partitions, _requests.OffsetSpec.earliest())
 
     async def ends(self, partitions: Collection[Partition]) -> dict[Partition, int]:
         """Return the offset behind the last record that can be read. An open transaction holds it back."""
-        return await self._offsets(partitions, OffsetSpec.latest())
+        return await self._offsets(partitions, _requests.OffsetSpec.latest())
+
+    async def first_since(self, partitions: Collection[Partition], milliseconds: int) -> dict[Partition, int]:
+        """Return the first offset with this time of the epoch or a later one, for the partitions that have one."""
+        found = await self._offsets(partitions, _requests.OffsetSpec.for_timestamp(milliseconds))
+        return {partition: offset for partition, offset in found.items() if offset >= 0}
 
     async def _offsets(self, partitions: Collection[Partition], which: object) -> dict[Partition, int]:
         if not partitions:

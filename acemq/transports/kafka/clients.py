@@ -125,8 +125,9 @@ class ClientThread(ABC, Generic[C]):
         self._credentials = clients.credentials
         self._loop = asyncio.get_running_loop()
         self._has_work = threading.Event()
+        settings: dict[str, Any] = {**clients.settings(defaults), **(fixed or {}), "error_cb": self._on_error}
         try:
-            self.client: C = kind({**clients.settings(defaults), **(fixed or {}), "error_cb": self._on_error})
+            self.client: C = kind(settings)
         except KafkaException as error:
             raise ConfigurationError(f"Kafka's client refuses its settings: {error_in(error).str()}") from None
         after_fork(self, never_finalize)

@@ -105,15 +105,15 @@ class Declarations:
             yield binding_finding(binding, is_present=bound.key in registry.entries)
 
     def _check_clashes(self, layout: Layout) -> None:
-        """Refuse two objects that would write to one topic."""
+        """Refuse two objects that would write to one topic. In this, Kafka does not tell `_` from `.`."""
         registry = self._registry
         users: dict[str, str] = {}
         for stored in (*registry.queues.values(), *registry.exchanges.values()):
-            users.update(_uses_of(stored))
+            users |= {topic.replace("_", "."): user for topic, user in _uses_of(stored)}
         for _, entry in (*layout.queues, *layout.exchanges):
             for topic, user in _uses_of(entry):
-                if users.setdefault(topic, user) != user:
-                    raise TopologyError(f"{user} and {users[topic]} would share the topic {topic!r}; rename one")
+                if (first := users.setdefault(topic.replace("_", "."), user)) != user:
+                    raise TopologyError(f"{user} and {first} would share the topic {topic!r}; rename one")
 
     def _check_bindings(self, layout: Layout) -> None:
         registry = self._registry
@@ -164,8 +164,10 @@ class Declarations:
         """Return the entry to store."""
         topic = topics.get(entry.topic)
         stored = self._registry.queues.get(entry.name)
-        if topic is None and entry.is_read_only:
-            raise no_topic(entry.topic)
+        if entry.is_read_only:
+            if topic is None:
+                raise no_topic(entry.topic)
+            entry = replace(entry, partitions=topic.count)
         if topic is not None and entry.is_split and entry.kind == "work" and not entry.is_read_only:
             may_grow = stored is not None and not stored.is_foreign
             if topic.count > entry.partitions or (topic.count < entry.partitions and not may_grow):

@@ -12,6 +12,7 @@ import time
 from collections import deque
 from collections.abc import Awaitable
 from heapq import heappop, heappush
+from itertools import islice
 from math import inf
 from typing import Protocol
 
@@ -159,6 +160,12 @@ class Feed(Cursor):
         if not self._ready or not self.source.wait_ms:
             return inf
         return (self._ready[0].timestamp()[1] + 1 + self.source.wait_ms) / 1000 - time.time()
+
+    @property
+    def oldest_written_at(self) -> float | None:
+        """Seconds of the epoch. `None`: no record is unfinished, or none has a time."""
+        messages = [*(each.message for each in self.unsettled), *islice(self._ready, 1)]
+        return min((at / 1000 for each in messages if (at := each.timestamp()[1]) > 0), default=None)
 
     def take(self, most: int, holder: LeaseHolder) -> list[Receipt]:
         taken: list[Receipt] = []

@@ -5,6 +5,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections import defaultdict
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import cast
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Message, TopicPartition
@@ -72,6 +73,7 @@ class Fetcher(ClientThread[Consumer]):
         """The client demands a `group`, although it neither joins nor commits."""
         self._wanted: dict[Partition, Cursor] = {}
         self._assigned: dict[Partition, Cursor] = {}
+        self._topics: set[str] = set()
         super().__init__(clients, Consumer, f"fetches {group}", {**_SETTINGS, "group.id": group})
 
     def add(self, cursor: Cursor) -> None:
@@ -105,6 +107,14 @@ class Fetcher(ClientThread[Consumer]):
         if added:
             self.client.incremental_assign([TopicPartition(*each.partition, each.fetch_at) for each in added.values()])
             self._assigned |= added
+            self._find_leaders({topic for topic, _ in added} - self._topics)
+
+    def _find_leaders(self, new_topics: set[str]) -> None:
+        """By itself, the client would ask for them up to a second later."""
+        self._topics |= new_topics
+        with suppress(KafkaException):
+            for topic in new_topics:
+                self.client.list_topics(topic, timeout=POLL_SECONDS)
 
     def _unassign(self, partition: Partition) -> None:
         self.client.incremental_unassign([TopicPartition(*partition)])

@@ -105,7 +105,7 @@ class Layout:
             is_split=whole is not None,
             is_read_only=reading is not None,
             retry_topic=self._add_topic(f"{name}.retry", count, _UNTIL_HANDLED | self._roomy),
-            ordered=queue.ordered,
+            ordered=queue.ordered or whole is not None,
             dead_letter=queue.dead_letter,
         )
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from collections import Counter
 from collections.abc import Callable
 from contextlib import suppress
@@ -23,6 +24,7 @@ from .readers import Readers
 from .registry import Registry
 from .tables import Tables
 
+_LOSS_SHOWN_SECONDS = 3_600.0
 _LEAST_CLOSING_SECONDS = 0.5
 """Time for the last commits, and for the clients to close, even if the time of a stop is used up."""
 
@@ -44,6 +46,8 @@ class KafkaParts:
         self.publisher = Publisher(options.max_message, self.cluster, self.registry, self.declarations, self.writer)
         self.readers = Readers(self)
         self._on_change = on_change
+        self._last_loss: str | None = None
+        self._lost_at = 0.0
         self._renewing = supervise(self.declarations.keep_private_queues, "acemq renews private queues")
 
     async def open(self, within: float, /) -> None:
@@ -62,7 +66,14 @@ class KafkaParts:
     async def abandon(self) -> None:
         await self.close(0)
 
-    def report_lost(self, queue: str, count: int) -> None:
+    @property
+    def recent_loss(self) -> str | None:
+        return self._last_loss if time.monotonic() - self._lost_at < _LOSS_SHOWN_SECONDS else None
+
+    def report_lost(self, queue: str, count: int, text: str) -> None:
+        log.error("%s", text)
+        self._last_loss = text
+        self._lost_at = time.monotonic()
         self.lost[queue] += count
         self._on_change()
 

@@ -39,6 +39,7 @@ from .producer import refused
 from .readers import can_be_exclusive
 from .records import to_record
 from .registry import Place
+from .risks import find_risks
 from .settler import settle
 from .subscription import KafkaSubscription
 
@@ -83,6 +84,7 @@ class KafkaTransport(LifeCycle[KafkaParts]):
             generation=cluster.generation,
             outstanding=self._parts.writer.outstanding,
             lost=dict(self._parts.lost),
+            recent_loss=self._parts.recent_loss,
         )
 
     def _make_parts(self) -> KafkaParts:
@@ -133,7 +135,9 @@ class KafkaTransport(LifeCycle[KafkaParts]):
         parts = self._require_open()
         place = await parts.registry.require(queue)
         ready, held = await parts.positions.backlog(place, parts.readers.feeds_of(place.entry))
-        return Depth(ready=ready, held=held, delayed=None, exact=place.entry.kind == "letters", at=self._clock.now())
+        is_exact = place.entry.kind == "letters"
+        members = await parts.admin.count_members(place.entry.group) if place.entry.kind == "work" else None
+        return Depth(ready=ready, held=held, delayed=None, exact=is_exact, at=self._clock.now(), consumers=members)
 
     async def purge(self, queue: str) -> int | None:
         parts = self._require_open()
@@ -142,6 +146,10 @@ class KafkaTransport(LifeCycle[KafkaParts]):
         backlog = await parts.positions.backlog(place, feeds)
         await parts.positions.purge(place, feeds)
         return backlog.ready
+
+    async def find_risks(self) -> Sequence[str]:
+        parts = self._require_open()
+        return await find_risks(parts.admin, parts.registry)
 
     # Partitions
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
@@ -97,18 +98,32 @@ class Positions:
         partitions = [each.partition for each in inputs]
         beginnings = await self._admin.beginnings(partitions)
         ends = await self._admin.ends(partitions)
+        unread = [each for each in inputs if stored[each].first < ends[each.partition]]
+        if entry.kind == "waiting":
+            beginnings = ends | await self._first_not_due(entry, unread)
+        else:
+            ends |= await self._first_not_due(entry, unread)
         ready = held = 0
         for each in inputs:
             feed = feeds.get(each.partition)
             progress = stored[each] if feed is None else feed.progress
             progress.skip_to(beginnings[each.partition])
             if feed is not None:
-                unsettled = len(feed.unsettled)
+                unsettled = min(len(feed.unsettled), len(progress.open))
             else:
                 unsettled = len(progress.open) if progress.is_owned else 0
             ready += max(ends[each.partition] - progress.end, 0) + max(len(progress.open) - unsettled, 0)
             held += unsettled
         return Backlog(ready, held)
+
+    async def _first_not_due(self, entry: QueueEntry, inputs: list[Input]) -> dict[Partition, int]:
+        """A record counts for its retry queue or delay queue while it waits, and then for the queue that reads it."""
+        waits = {each.partition: each.source.wait_ms or entry.wait_ms for each in inputs}
+        offsets: dict[Partition, int] = {}
+        for wait_ms in set(waits.values()) - {0}:
+            partitions = [partition for partition in waits if waits[partition] == wait_ms]
+            offsets |= await self._admin.first_since(partitions, int(time.time() * 1000) - wait_ms)
+        return offsets
 
     async def purge(self, place: Place, feeds: Mapping[Partition, Feed]) -> None:
         """Remove dead letters. Any other queue passes over its records, which stay for the topic's other readers."""
@@ -124,13 +139,14 @@ class Positions:
                     feeds[each.partition].drop_before(feeds[each.partition].position)
             return
         ends = await self._admin.ends([each.partition for each in inputs])
+        if entry.kind != "waiting":
+            ends |= await self._first_not_due(entry, inputs)
         reader = entry.target or entry.name
         await self._registry.write(
             [MarkEntry(reader, "purged", each.topic.id, each.number, ends[each.partition]) for each in inputs]
         )
 
     async def _inputs_at(self, place: Place) -> list[Input]:
-        """Return the inputs of one queue. A retry queue or delay queue counts its own records."""
         entry, number = place
-        inputs = [each for each in await self.inputs_of(entry) if not each.source.wait_ms]
+        inputs = await self.inputs_of(entry)
         return [each for each in inputs if number is None or each.number % entry.partitions == number]

@@ -33,6 +33,7 @@ from .fetcher import Fetcher
 from .intake import Intake
 from .member import Assignment, Member
 from .positions import Input
+from .risks import RetentionWatch
 
 if TYPE_CHECKING:
     from .parts import KafkaParts
@@ -227,11 +228,8 @@ class QueueReader:
             self._take_back([feed], LostBy.QUEUE)
             feed.rewind(earliest)
         elif self.entry.kind == "work":
-            log.error(
-                "the offsets %d to %d of %s were deleted before %r had read them; raise the topic's retention",
-                missing, earliest - 1, where, feed.queue,
-            )  # fmt: skip
-            self._parts.report_lost(feed.queue, earliest - missing)
+            text = f"offsets {missing} to {earliest - 1} of {where} were deleted before {feed.queue!r} had read them"
+            self._parts.report_lost(feed.queue, earliest - missing, f"{text}; raise the retention")
         self.fetched(feed, [], earliest)
 
     # Partitions that come
@@ -258,8 +256,9 @@ class QueueReader:
     async def _keep_feeds(self) -> None:
         """Follow the assignments and the bindings. Now and then, look for topics that have grown or are new."""
         usual = self._parts.clients.options.session_timeout.total_seconds()
+        retention = RetentionWatch(self._parts.admin)
         while True:
-            await self._is_outdated.wait(usual if self._failure is None else _RETRY_SECONDS)
+            is_routine = not await self._is_outdated.wait(usual if self._failure is None else _RETRY_SECONDS)
             self._is_outdated.clear()
             try:
                 self._failure = await self._renew_feeds()
@@ -267,6 +266,9 @@ class QueueReader:
                 self._failure = str(error)
             self.is_settled = self._has_joined and not self._is_outdated.is_set
             self.update()
+            if is_routine:
+                with suppress(AcemqError):
+                    await retention.check(list(self.feeds.values()))
 
     async def _renew_feeds(self) -> str | None:
         """Return what is missing."""

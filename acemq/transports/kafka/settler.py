@@ -56,16 +56,16 @@ def _requeue(item: Settlement, receipt: Receipt) -> Settled:
 async def _remove_letters(letters: list[Receipt], writer: RecordWriter) -> list[Receipt]:
     """Write a tombstone for each dead letter. Return those that may still be there, which are delivered again."""
     tombstones = [Record(*each.feed.partition, each.message.key(), None) for each in letters]
-    removed: set[Receipt] = set()
+    are_removed = [False] * len(letters)
     try:
         results = await writer.write(tombstones, CALL_SECONDS)
-        removed = {each for each, result in zip(letters, results, strict=True) if result.error is None}
+        are_removed = [result.error is None for result in results]
     finally:
-        for receipt in letters:
+        for receipt, is_removed in zip(letters, are_removed, strict=True):
             if receipt.is_released:
                 continue
-            if receipt in removed:
+            if is_removed:
                 receipt.feed.finish(receipt)
             else:
                 receipt.feed.put_back(receipt, is_counted=True)
-    return [each for each in letters if each not in removed]
+    return [each for each, is_removed in zip(letters, are_removed, strict=True) if not is_removed]

@@ -88,9 +88,10 @@ class KafkaSubscription(PolledSubscription):
 
     @property
     def _is_on_standby(self) -> bool:
-        if not self._is_exclusive:
-            return False
-        return not self._reader.serves(self.queue) or self._reader.subscriptions[self.queue][0] is not self
+        reader = self._reader
+        if not reader.serves(self.queue):
+            return self._is_exclusive or reader.is_settled
+        return self._is_exclusive and reader.subscriptions[self.queue][0] is not self
 
     def _count_unacknowledged(self) -> int:
         return len(self.held)

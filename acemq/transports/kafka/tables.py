@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from abc import abstractmethod
 
-from confluent_kafka import Message
+from confluent_kafka import KafkaError, Message
 
 from acemq.core.transport import AccessDenied, TimedOut
 from acemq.transports.base.events import Condition
@@ -32,7 +32,7 @@ class Table(Cursor):
         """Return when the table has all records before this offset."""
         while self._position < end:
             if self._problem is not None:
-                raise AccessDenied(self._problem)
+                raise AccessDenied(self._problem, code=KafkaError.TOPIC_AUTHORIZATION_FAILED)
             if not await self._moved.wait(CALL_SECONDS):
                 raise TimedOut(f"topic {self.partition[0]!r} has sent no record for {CALL_SECONDS:g} s")
 
