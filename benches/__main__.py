@@ -23,6 +23,7 @@ from benches import (
     groups,
     imports,
     jobs,
+    kafka,
     memory,
     million,
     operating,
@@ -44,7 +45,7 @@ from benches.results import ENOUGH, Results, conclude, summary, write
 from benches.rounds import BurstMeasure, Measure, Run, run_rounds
 from benches.running import Task
 from benches.targets import Target
-from tests.services import CannotBeHad, MariaDB, PostgreSQL, RabbitMQ, RedisServer
+from tests.services import CannotBeHad, Kafka, MariaDB, PostgreSQL, RabbitMQ, RedisServer
 from tests.versions.install import CannotInstall, install_program
 from tests.versions.sets import NEWEST, Program
 
@@ -69,6 +70,7 @@ SUITES = (
 ASKED_FOR = (
     "avro",
     "aws",
+    "kafka",
     "jobs",
     "groups",
     "steps",
@@ -177,6 +179,14 @@ def _redis(rounds: int, quick: bool, only: str) -> Results:
 def _aws(rounds: int, quick: bool, only: str) -> Results:
     runs = _runs(aws.measures(quick=quick), rounds, only)
     return conclude("aws", _of(aws.TARGETS, only), runs, rounds=rounds, quick=quick, broker="a stub of SQS")
+
+
+def _kafka(rounds: int, quick: bool, only: str) -> Results:
+    with Kafka.obtain(is_optimized=True) as server:
+        runs = _runs(kafka.measures(server.url, quick=quick), rounds, only)
+    return conclude(
+        "kafka", _of(kafka.TARGETS, only), runs, rounds=rounds, quick=quick, broker=f"Kafka {server.version}"
+    )
 
 
 def _outbox(rounds: int, quick: bool, only: str) -> Results:
@@ -293,6 +303,7 @@ RUN: dict[str, Suite] = {
     "rabbitmq": _rabbitmq,
     "redis": _redis,
     "aws": _aws,
+    "kafka": _kafka,
     "databases": _on_databases("databases", databases.measures, databases.TARGETS, databases.left_out()),
     "jobs": _jobs,
     "groups": partial(_on_job_stores, "groups", groups.measures, groups.TARGETS),

@@ -16,6 +16,7 @@ TITLES = {
     "redis": "Redis",
     "databases": "A database as the broker",
     "aws": "SQS, on a stub",
+    "kafka": "Kafka",
     "streams": "Streams on RabbitMQ",
     "avro": "Avro",
     "jobs": "Jobs",

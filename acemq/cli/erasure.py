@@ -90,6 +90,8 @@ def _show(erasure: Erasure, output: Output) -> None:
     output.line()
     output.line(f"Looked in: {', '.join(erasure.looked) or 'nothing'}.")
     output.line("Waiting messages, streams, and idempotency and dedupe keys are not searched.")
+    if erasure.has_topics:
+        output.line("A source topic keeps its records until its retention ends, and a deleted letter until compaction.")
     for gap in erasure.gaps:
         output.line(gap)
 

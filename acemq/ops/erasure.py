@@ -15,6 +15,7 @@ from acemq._util.inspection import implements
 from acemq.core.codec import ClaimCheckCodec, Codecs
 from acemq.core.connection import runtime_of
 from acemq.core.message import Message
+from acemq.core.transport import DividesTopics
 from acemq.jobs import Acted, Actor, JobFilter, JobRecord, Jobs, Place
 from acemq.jobs.jobs import opened_store
 from acemq.jobs.jobs import runtime_of as job_runtime_of
@@ -73,6 +74,8 @@ class Erasure:
         self.gaps: list[str] = []
         """Notes on the parts that were not searched, or not deleted."""
         self.deleted = 0
+        self.has_topics = False
+        """The broker keeps messages after they are handled."""
 
     @property
     def deletable(self) -> int:
@@ -208,6 +211,7 @@ class Erasure:
             with self._noting_failure(f"{source} was searched only in part"):
                 if depth is not None or await mq.exists(source):
                     await self._search_queue(mq, source, depth or 0)
+        self.has_topics = implements(runtime_of(mq).transport, DividesTopics)
         if self._may_miss_held and not self._is_sole_reader:
             self.gaps.append(
                 "This broker does not say whether another reader, such as a replay or the Deck, holds dead letters. "

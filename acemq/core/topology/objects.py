@@ -41,7 +41,7 @@ class Exchange(msgspec.Struct, frozen=True):
     outside_readers: bool = False
 
 
-class Reading(msgspec.Struct, frozen=True):
+class ForeignTopic(msgspec.Struct, frozen=True):
     """The topic of another program that an ordered queue serves."""
 
     topic: str
@@ -53,7 +53,7 @@ class WholeQueue(msgspec.Struct, frozen=True):
     """The ordered queue of a partition, for a broker that keeps all partitions in one topic."""
 
     name: str
-    reading: Reading | None = None
+    reading: ForeignTopic | None = None
 
 
 class Queue(msgspec.Struct, frozen=True):

@@ -19,7 +19,7 @@ from acemq.core.codec import Payload
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.retry import RetryPolicy
 from acemq.core.topology import Topology, check_name
-from acemq.core.topology.objects import Reading, WholeQueue
+from acemq.core.topology.objects import ForeignTopic, WholeQueue
 from acemq.core.transport import DividesTopics
 from acemq.errors import CapabilityError, ConfigurationError
 from acemq.patterns.ordered.count import check_change
@@ -54,7 +54,7 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
     """Whether `on_failure` was called."""
     holding: Holding | None = None
     """An `App` with a database sets this."""
-    source: Reading | None = None
+    source: ForeignTopic | None = None
 
     if not TYPE_CHECKING:
         __await__ = __aenter__ = __aexit__ = described(".declare()")
@@ -120,7 +120,7 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
             )
         if group is not None:
             check_name("group", group)
-        source = Reading(check_name("topic", topic), from_first=start == From.first(), group=group)
+        source = ForeignTopic(check_name("topic", topic), from_first=start == From.first(), group=group)
         return replace(self, source=source, moves_keys=True)  # The other program chooses the partition of each key.
 
     def policy(self) -> RetryPolicy:
@@ -171,7 +171,7 @@ def as_one_topic(described: Ordered[T], partitions: Topology) -> Topology:
     )
 
 
-async def _declare_reader(described: Ordered[T], source: Reading) -> OrderedQueue[T]:
+async def _declare_reader(described: Ordered[T], source: ForeignTopic) -> OrderedQueue[T]:
     runtime = runtime_of(described.connection)
     transport = runtime.transport
     if implements(transport, DividesTopics):

@@ -51,6 +51,8 @@ class Clients:
             "allow.auto.create.topics": False,
             "enable.metrics.push": False,
             "log_level": 0,  # Errors arrive by callbacks. The client would also print them.
+            # With the default, each client of a cluster that is down connects twenty times a second.
+            "metadata.recovery.strategy": "none",
             "reconnect.backoff.max.ms": 2_000,
             "socket.connection.setup.timeout.ms": 10_000,
             "socket.keepalive.enable": True,

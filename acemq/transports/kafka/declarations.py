@@ -23,8 +23,8 @@ from acemq.transports.base.topology import as_created, binding_finding, check_bi
 
 from .admin import Admin, Topic
 from .clients import log
-from .entries import Entry, ExchangeEntry, QueueEntry, Start
-from .layout import DIRECT_EXCHANGES, TOPIC_NAME, Layout
+from .entries import Entry, ExchangeEntry, QueueEntry, StartOffsets
+from .layout import DIRECT_EXCHANGES, TOPIC_NAME, TopicLayout
 from .options import KafkaOptions
 from .registry import Registry
 
@@ -44,7 +44,7 @@ class Declarations:
     async def apply(self, topology: Topology, mode: ApplyMode) -> Sequence[Finding]:
         registry = self._registry
         await registry.refresh()
-        layout = Layout(topology, self._options, registry.queues)
+        layout = TopicLayout(topology, self._options, registry.queues)
         topics = await self._admin.topics(layout.topic_names)
         if any(entry.key not in registry.entries for _, entry in (*layout.queues, *layout.exchanges)):
             await registry.refresh()
@@ -90,7 +90,7 @@ class Declarations:
 
     # Comparing
 
-    def _compare(self, layout: Layout, topics: Mapping[str, Topic]) -> Iterator[Finding]:
+    def _compare(self, layout: TopicLayout, topics: Mapping[str, Topic]) -> Iterator[Finding]:
         registry = self._registry
         for exchange, new in layout.exchanges:
             options = ("kind", "partitions") if exchange.partitions else ("kind",)
@@ -104,7 +104,7 @@ class Declarations:
         for binding, bound in layout.bindings:
             yield binding_finding(binding, is_present=bound.key in registry.entries)
 
-    def _check_clashes(self, layout: Layout) -> None:
+    def _check_clashes(self, layout: TopicLayout) -> None:
         """Refuse two objects that would write to one topic. In this, Kafka does not tell `_` from `.`."""
         registry = self._registry
         users: dict[str, str] = {}
@@ -115,7 +115,7 @@ class Declarations:
                 if (first := users.setdefault(topic.replace("_", "."), user)) != user:
                     raise TopologyError(f"{user} and {first} would share the topic {topic!r}; rename one")
 
-    def _check_bindings(self, layout: Layout) -> None:
+    def _check_bindings(self, layout: TopicLayout) -> None:
         registry = self._registry
         declared = {queue.name: entry for queue, entry in layout.queues}
         for binding, _ in layout.bindings:
@@ -130,7 +130,7 @@ class Declarations:
 
     # Creating
 
-    async def _create_owners(self, layout: Layout, topics: Mapping[str, Topic]) -> None:
+    async def _create_owners(self, layout: TopicLayout, topics: Mapping[str, Topic]) -> None:
         """Create the topics, and the entries of all but private queues."""
         registry = self._registry
         before = dict(registry.entries)
@@ -182,7 +182,7 @@ class Declarations:
         count = entry.partitions if entry.is_split else topic.count
         return replace(entry, is_foreign=True, partitions=count, start=await self._start_of(topic, at_end=from_end))
 
-    async def _create_readers(self, layout: Layout) -> None:
+    async def _create_readers(self, layout: TopicLayout) -> None:
         """Write the entries that begin at the end of a topic: private queues and bindings."""
         registry = self._registry
         expiry = time.time() + PRIVATE_SECONDS
@@ -195,15 +195,15 @@ class Declarations:
             topics = await self._admin.topics([topic for _, topic in missing])
             starts = {name: await self._start_of(topic, at_end=True) for name, topic in topics.items()}
             await registry.refresh()
-            started = [replace(entry, start=starts.get(topic, Start())) for entry, topic in missing]
+            started = [replace(entry, start=starts.get(topic, StartOffsets())) for entry, topic in missing]
             await registry.write([each for each in started if each.key not in registry.entries])
         for name in {*self._private, *(entry.name for entry in private)} & registry.queues.keys():
             self._private[name] = registry.with_dependents(registry.queues[name])
 
-    async def _start_of(self, topic: Topic, *, at_end: bool) -> Start:
+    async def _start_of(self, topic: Topic, *, at_end: bool) -> StartOffsets:
         ask = self._admin.ends if at_end else self._admin.beginnings
         offsets = await ask(topic.partitions)
-        return Start(topic.id, tuple(offsets[each] for each in topic.partitions))
+        return StartOffsets(topic.id, tuple(offsets[each] for each in topic.partitions))
 
     # Private queues
 

@@ -13,7 +13,7 @@ PRIVATE_TOPIC = "acemq.private"
 """Holds the messages of all private queues."""
 
 
-class Start(msgspec.Struct, frozen=True):
+class StartOffsets(msgspec.Struct, frozen=True):
     """The offsets of a topic at a declaration."""
 
     topic_id: str = ""
@@ -37,7 +37,7 @@ class QueueEntry(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, 
     is_read_only: bool = False
     retry_topic: str | None = None
     """Takes retries and replays, which other readers of the topic must not see."""
-    start: Start = Start()
+    start: StartOffsets = StartOffsets()
     ordered: bool = False
     dead_letter: bool = False
     target: str | None = None
@@ -77,7 +77,7 @@ class BindingEntry(msgspec.Struct, frozen=True, tag="binding"):
     queue: str
     exchange: str
     pattern: str
-    start: Start = Start()
+    start: StartOffsets = StartOffsets()
 
     @property
     def key(self) -> str:

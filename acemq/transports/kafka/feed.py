@@ -23,17 +23,17 @@ from acemq.transports.base.leases import DeliveryLease, LeaseHolder
 
 from .admin import Commit, Topic
 from .entries import QueueEntry
-from .fetcher import RECORD_OVERHEAD_BYTES, Cursor, offset_of, weight_of
+from .fetcher import RECORD_OVERHEAD_BYTES, FetchCursor, offset_of, weight_of
 from .member import Assignment
-from .progress import MAX_NOTE_BYTES, Progress
+from .progress import MAX_NOTE_BYTES, FeedProgress
 from .records import Origin, to_delivery
-from .registry import Source
+from .registry import SourceTopic
 
 CAREFUL_DELIVERIES = 200
 """Deliveries that are committed in advance after a crash. If its cause lies further on, the next crash gets nearer."""
 
 
-class Receipt(DeliveryLease):
+class RecordReceipt(DeliveryLease):
     feed: Feed
     message: Message
     offset: int
@@ -56,15 +56,15 @@ class FeedReader(Protocol):
     def update(self) -> None: ...
 
 
-class Feed(Cursor):
+class Feed(FetchCursor):
     def __init__(
         self,
         entry: QueueEntry,
-        source: Source,
+        source: SourceTopic,
         topic: Topic,
         number: int,
         *,
-        progress: Progress,
+        progress: FeedProgress,
         assignment: Assignment,
         reader: FeedReader,
     ) -> None:
@@ -81,7 +81,7 @@ class Feed(Cursor):
         )
         self.position = progress.first
         """All records before this offset have arrived."""
-        self.unsettled: set[Receipt] = set()
+        self.unsettled: set[RecordReceipt] = set()
         self.problem: str | None = None
         self.is_leaving = False
         self.is_committing = False
@@ -96,7 +96,7 @@ class Feed(Cursor):
         self._returned: list[tuple[int, Message]] = []
         self._is_note_full = False
 
-    # The methods of `Cursor`
+    # The methods of `FetchCursor`
 
     def receive(self, messages: list[Message], position: int, /) -> None:
         self.reader.fetched(self, messages, position)
@@ -138,11 +138,6 @@ class Feed(Cursor):
             self._open.pop(offset_of(message), None)
         return True
 
-    def rewind(self, offset: int) -> None:
-        """Forget all progress, as the offsets now belong to other records. Nothing may be unsettled."""
-        self.drop_before(max(self.position, self._known_end))
-        self.position = self._known_end = offset
-
     def _forget_awaited(self, before: int) -> None:
         for offset in [each for each in self._awaited if each < before]:
             self._awaited.remove(offset)
@@ -167,15 +162,15 @@ class Feed(Cursor):
         messages = [*(each.message for each in self.unsettled), *islice(self._ready, 1)]
         return min((at / 1000 for each in messages if (at := each.timestamp()[1]) > 0), default=None)
 
-    def take(self, most: int, holder: LeaseHolder) -> list[Receipt]:
-        taken: list[Receipt] = []
+    def take(self, most: int, holder: LeaseHolder) -> list[RecordReceipt]:
+        taken: list[RecordReceipt] = []
         while len(taken) < most and (message := self._next()) is not None:
             offset = offset_of(message)
             is_known = offset in self._open
             count = self._open[offset] = self._open.get(offset, 0) + 1
             may_repeat = is_known or self._careful > 0
             self._careful -= 1
-            taken.append(Receipt(self, message, offset, count, may_repeat, holder=holder, until=inf))
+            taken.append(RecordReceipt(self, message, offset, count, may_repeat, holder=holder, until=inf))
         self.unsettled.update(taken)
         return taken
 
@@ -192,29 +187,29 @@ class Feed(Cursor):
 
     # Settling
 
-    def finish(self, receipt: Receipt) -> None:
+    def finish(self, receipt: RecordReceipt) -> None:
         self._release(receipt)
         del self._open[receipt.offset]
         self.reader.commit_soon(self)
 
-    def put_back(self, receipt: Receipt, *, is_counted: bool) -> None:
+    def put_back(self, receipt: RecordReceipt, *, is_counted: bool) -> None:
         self._release(receipt)
         if not is_counted:
             self._open[receipt.offset] -= 1
         heappush(self._returned, (receipt.offset, receipt.message))
         self.reader.advance(self)
 
-    def _release(self, receipt: Receipt) -> None:
+    def _release(self, receipt: RecordReceipt) -> None:
         receipt.is_released = True
         self.unsettled.remove(receipt)
         receipt.holder.release(receipt)
 
     @property
-    def progress(self) -> Progress:
+    def progress(self) -> FeedProgress:
         undelivered = offset_of(self._ready[0]) if self._ready else self.position
-        return Progress(max(undelivered, self._known_end), self._open, not self.is_leaving or bool(self.unsettled))
+        return FeedProgress(max(undelivered, self._known_end), self._open, not self.is_leaving or bool(self.unsettled))
 
     def to_commit(self) -> Commit:
-        commit = self.progress.to_commit()
+        commit = self.progress.to_commit(self.topic.id)
         self._is_note_full = len(commit.note) > MAX_NOTE_BYTES * 3 // 4
         return commit

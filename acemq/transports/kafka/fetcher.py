@@ -42,7 +42,7 @@ def weight_of(messages: Sequence[Message]) -> int:
     return sum(map(len, messages)) + RECORD_OVERHEAD_BYTES * len(messages)
 
 
-class Cursor(ABC):
+class FetchCursor(ABC):
     """A position in one partition. The fetcher calls its methods on the event loop."""
 
     def __init__(self, partition: Partition, offset: int) -> None:
@@ -71,16 +71,16 @@ class Fetcher(ClientThread[Consumer]):
 
     def __init__(self, clients: Clients, group: str) -> None:
         """The client demands a `group`, although it neither joins nor commits."""
-        self._wanted: dict[Partition, Cursor] = {}
-        self._assigned: dict[Partition, Cursor] = {}
+        self._wanted: dict[Partition, FetchCursor] = {}
+        self._assigned: dict[Partition, FetchCursor] = {}
         self._topics: set[str] = set()
         super().__init__(clients, Consumer, f"fetches {group}", {**_SETTINGS, "group.id": group})
 
-    def add(self, cursor: Cursor) -> None:
+    def add(self, cursor: FetchCursor) -> None:
         self._wanted[cursor.partition] = cursor
         self._has_work.set()
 
-    def remove(self, cursor: Cursor) -> None:
+    def remove(self, cursor: FetchCursor) -> None:
         if self._wanted.get(cursor.partition) is cursor:
             del self._wanted[cursor.partition]
 
@@ -121,8 +121,8 @@ class Fetcher(ClientThread[Consumer]):
         del self._assigned[partition]
 
     def _pass_on(self, messages: list[Message]) -> None:
-        batches: defaultdict[Cursor, list[Message]] = defaultdict(list)
-        errors: dict[Cursor, KafkaError] = {}
+        batches: defaultdict[FetchCursor, list[Message]] = defaultdict(list)
+        errors: dict[FetchCursor, KafkaError] = {}
         for message in messages:
             cursor = self._assigned.get(cast("Partition", (message.topic(), message.partition())))
             if cursor is None:
@@ -143,7 +143,7 @@ class Fetcher(ClientThread[Consumer]):
         for cursor, error in errors.items():
             self._handle(cursor, error)
 
-    def _handle(self, cursor: Cursor, error: KafkaError) -> None:
+    def _handle(self, cursor: FetchCursor, error: KafkaError) -> None:
         topic, number = cursor.partition
         if error.name() == "_AUTO_OFFSET_RESET":
             self._go_on_at_earliest(cursor)
@@ -154,7 +154,7 @@ class Fetcher(ClientThread[Consumer]):
         else:
             self._on_error(error)
 
-    def _go_on_at_earliest(self, cursor: Cursor) -> None:
+    def _go_on_at_earliest(self, cursor: FetchCursor) -> None:
         self._unassign(cursor.partition)
         try:
             earliest, end = self.client.get_watermark_offsets(TopicPartition(*cursor.partition), timeout=2)

@@ -31,7 +31,7 @@ _SHORT_LIVED = {"cleanup.policy": "delete", "retention.ms": str(_HOUR_MS), "segm
 _COMPACTED = {"cleanup.policy": "compact", "max.compaction.lag.ms": str(24 * _HOUR_MS)}
 
 
-class Layout:
+class TopicLayout:
     """The entries and topics of one declaration. Making it refuses all that Kafka cannot have."""
 
     def __init__(self, topology: Topology, options: KafkaOptions, stored: Mapping[str, QueueEntry]) -> None:

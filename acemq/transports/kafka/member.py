@@ -49,7 +49,7 @@ class GroupEvents(Protocol):
         """`trusted_until` or `problem` may have changed."""
 
 
-class Member(ClientThread[Consumer]):
+class GroupMember(ClientThread[Consumer]):
     def __init__(self, clients: Clients, group: str, topic: str, events: GroupEvents) -> None:
         self.trusted_until = 0.0
         """By `time.monotonic`. Later, as after a freeze of the process, the group may have gone on without it."""

@@ -19,7 +19,7 @@ from .declarations import Declarations
 from .options import KafkaAddress, KafkaOptions
 from .positions import Positions
 from .producer import RecordWriter
-from .publisher import Publisher
+from .publisher import KafkaPublisher
 from .readers import Readers
 from .registry import Registry
 from .tables import Tables
@@ -43,7 +43,9 @@ class KafkaParts:
         self.registry = Registry(options.prefix, self.admin, self.tables, self.writer)
         self.declarations = Declarations(options, self.admin, self.registry)
         self.positions = Positions(self.admin, self.registry, self.tables, self.writer)
-        self.publisher = Publisher(options.max_message, self.cluster, self.registry, self.declarations, self.writer)
+        self.publisher = KafkaPublisher(
+            options.max_message, self.cluster, self.registry, self.declarations, self.writer
+        )
         self.readers = Readers(self)
         self._on_change = on_change
         self._last_loss: str | None = None

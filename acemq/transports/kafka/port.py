@@ -36,9 +36,8 @@ from .keys import murmur2
 from .options import KafkaAddress, KafkaOptions
 from .parts import KafkaParts
 from .producer import refused
-from .readers import can_be_exclusive
 from .records import to_record
-from .registry import Place
+from .registry import QueuePlace
 from .risks import find_risks
 from .settler import settle
 from .subscription import KafkaSubscription
@@ -51,6 +50,7 @@ class KafkaTransport(LifeCycle[KafkaParts]):
         super().__init__(str(address), options.clock, options.on_change, log)
         self.address, self.options = address, options
         self._can = capabilities_for(options)
+        self._can_in_order = replace(self._can, ordering="fifo")
 
     def __repr__(self) -> str:
         return f"<KafkaTransport {self._name} {self._phase}>"
@@ -65,8 +65,7 @@ class KafkaTransport(LifeCycle[KafkaParts]):
         """Exact once this connection has declared or used any queue."""
         if kind == "exchange" or self._parts is None or (place := self._parts.registry.place_of(name)) is None:
             return self._can
-        entry = place.entry
-        return replace(self._can, ordering="fifo" if entry.ordered else "none", exclusive=can_be_exclusive(entry))
+        return self._can_in_order if place.entry.ordered else self._can
 
     @property
     def state(self) -> TransportState:
@@ -124,7 +123,7 @@ class KafkaTransport(LifeCycle[KafkaParts]):
                 advice = f"Delete {place.entry.name!r}, which has all partitions"
                 raise CapabilityError("kafka", "deleting one partition", f"delete({name!r})", advice)
             return False
-        if only_if_empty and any(await parts.positions.backlog(Place(entry, None), parts.readers.feeds_of(entry))):
+        if only_if_empty and any(await parts.positions.backlog(QueuePlace(entry, None), parts.readers.feeds_of(entry))):
             return False
         await parts.readers.leave(entry)
         parts.tables.forget(entry.topic)

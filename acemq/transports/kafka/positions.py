@@ -13,16 +13,16 @@ from .clients import log
 from .entries import MarkEntry, QueueEntry
 from .feed import Feed
 from .producer import RecordWriter
-from .progress import Progress
-from .records import Record
-from .registry import Place, Registry, Source
+from .progress import FeedProgress
+from .records import NewRecord
+from .registry import QueuePlace, Registry, SourceTopic
 from .tables import Tables
 
 
-class Input(NamedTuple):
+class QueueInput(NamedTuple):
     """One partition that a queue reads."""
 
-    source: Source
+    source: SourceTopic
     topic: Topic
     number: int
 
@@ -40,31 +40,31 @@ class Positions:
     def __init__(self, admin: Admin, registry: Registry, tables: Tables, writer: RecordWriter) -> None:
         self._admin, self._registry, self._tables, self._writer = admin, registry, tables, writer
 
-    async def inputs_of(self, entry: QueueEntry) -> list[Input]:
+    async def inputs_of(self, entry: QueueEntry) -> list[QueueInput]:
         sources = self._registry.sources_of(entry)
         topics = await self._admin.topics([each.topic for each in sources])
         return [
-            Input(source, topics[source.topic], number)
+            QueueInput(source, topics[source.topic], number)
             for source in sources
             if source.topic in topics
             for number in range(topics[source.topic].count)
         ]
 
-    async def read(self, entry: QueueEntry, inputs: Collection[Input]) -> dict[Input, Progress]:
+    async def read(self, entry: QueueEntry, inputs: Collection[QueueInput]) -> dict[QueueInput, FeedProgress]:
         """Return the stored progress of each input."""
         if entry.kind == "letters":
-            return {each: Progress((await self._tables.letters(each.topic, each.number)).first) for each in inputs}
+            return {each: FeedProgress((await self._tables.letters(each.topic, each.number)).first) for each in inputs}
         commits = {} if entry.kind == "private" else await self._admin.commits(entry.group)
         return {each: self._progress_of(entry, each, commits.get(each.partition)) for each in inputs}
 
-    def _progress_of(self, entry: QueueEntry, input: Input, commit: Commit | None) -> Progress:
+    def _progress_of(self, entry: QueueEntry, input: QueueInput, commit: Commit | None) -> FeedProgress:
         source, topic, number = input
         reader = entry.target or entry.name
         if commit is None:
             handled = self._registry.mark(reader, "handled", topic, number)
-            progress = Progress(handled or entry.start.offset(topic.id, number))
+            progress = FeedProgress(handled or entry.start.offset(topic.id, number))
         else:
-            progress = Progress.from_commit(commit)
+            progress = FeedProgress.from_commit(commit, topic.id)
         bindings = self._registry.bindings_of(reader, source.exchange)
         progress.skip_to(min((each.start.offset(topic.id, number) for each in bindings), default=0))
         progress.skip_to(self._registry.mark(reader, "purged", topic, number))
@@ -72,7 +72,7 @@ class Positions:
 
     async def note_handled(self, entry: QueueEntry, feeds: Collection[Feed]) -> None:
         """Store positions that outlast the group's offsets, and delete the retries that are handled."""
-        stored = await self.read(entry, [Input(each.source, each.topic, each.number) for each in feeds])
+        stored = await self.read(entry, [QueueInput(each.source, each.topic, each.number) for each in feeds])
         moved = {
             each: progress.first
             for each, progress in stored.items()
@@ -86,7 +86,7 @@ class Positions:
         except AccessDenied as error:
             log.warning("the handled retries of %r stay in their topics: %s", entry.name, error)
 
-    async def backlog(self, place: Place, feeds: Mapping[Partition, Feed]) -> Backlog:
+    async def backlog(self, place: QueuePlace, feeds: Mapping[Partition, Feed]) -> Backlog:
         """Count offsets, as Kafka's lag does. `feeds` are those of this process, which know more than the commits."""
         entry = place.entry
         inputs = await self._inputs_at(place)
@@ -116,7 +116,7 @@ class Positions:
             held += unsettled
         return Backlog(ready, held)
 
-    async def _first_not_due(self, entry: QueueEntry, inputs: list[Input]) -> dict[Partition, int]:
+    async def _first_not_due(self, entry: QueueEntry, inputs: list[QueueInput]) -> dict[Partition, int]:
         """A record counts for its retry queue or delay queue while it waits, and then for the queue that reads it."""
         waits = {each.partition: each.source.wait_ms or entry.wait_ms for each in inputs}
         offsets: dict[Partition, int] = {}
@@ -125,7 +125,7 @@ class Positions:
             offsets |= await self._admin.first_since(partitions, int(time.time() * 1000) - wait_ms)
         return offsets
 
-    async def purge(self, place: Place, feeds: Mapping[Partition, Feed]) -> None:
+    async def purge(self, place: QueuePlace, feeds: Mapping[Partition, Feed]) -> None:
         """Remove dead letters. Any other queue passes over its records, which stay for the topic's other readers."""
         entry = place.entry
         inputs = await self._inputs_at(place)
@@ -134,7 +134,9 @@ class Positions:
             for each in inputs:
                 keys = list((await self._tables.letters(each.topic, each.number)).offsets.keys() - held)
                 for at in range(0, len(keys), 10_000):
-                    await self._writer.write_all([Record(*each.partition, key, None) for key in keys[at : at + 10_000]])
+                    await self._writer.write_all(
+                        [NewRecord(*each.partition, key, None) for key in keys[at : at + 10_000]]
+                    )
                 if each.partition in feeds:
                     feeds[each.partition].drop_before(feeds[each.partition].position)
             return
@@ -146,7 +148,7 @@ class Positions:
             [MarkEntry(reader, "purged", each.topic.id, each.number, ends[each.partition]) for each in inputs]
         )
 
-    async def _inputs_at(self, place: Place) -> list[Input]:
+    async def _inputs_at(self, place: QueuePlace) -> list[QueueInput]:
         entry, number = place
         inputs = await self.inputs_of(entry)
         return [each for each in inputs if number is None or each.number % entry.partitions == number]

@@ -26,7 +26,7 @@ from acemq.transports.base.events import TimedEvent
 
 from .admin import CALL_SECONDS, Admin
 from .clients import POLL_SECONDS, Clients, ClientThread, error_in, is_denied, log
-from .records import Record
+from .records import NewRecord
 
 _SETTINGS = {
     # An idempotent producer keeps the order of a partition, also behind a record whose caller has stopped waiting.
@@ -59,7 +59,7 @@ class _ProducerThread(ClientThread[Producer]):
         fixed = {"batch.num.messages": 1} if is_alone else {}
         super().__init__(clients, Producer, "writes to Kafka", _SETTINGS, fixed)
 
-    def send(self, records: Sequence[Record]) -> _Sending:
+    def send(self, records: Sequence[NewRecord]) -> _Sending:
         sending = _Sending(len(records))
         self._unanswered.add(sending)
         produce = self.client.produce
@@ -111,7 +111,7 @@ class RecordWriter:
     def outstanding(self) -> int:
         return sum(each.count - len(each.answers) for each in list(self._unanswered))
 
-    async def write(self, records: Sequence[Record], within: float) -> list[PublishResult]:
+    async def write(self, records: Sequence[NewRecord], within: float) -> list[PublishResult]:
         """Return a result for each record. One without an answer in time may still be stored."""
         if not records:
             return []
@@ -130,7 +130,7 @@ class RecordWriter:
             for at, record in enumerate(records)
         ]
 
-    async def write_all(self, records: Sequence[Record]) -> None:
+    async def write_all(self, records: Sequence[NewRecord]) -> None:
         """Write records of the transport's own. Raises the first error."""
         for result in await self.write(records, CALL_SECONDS):
             if result.error is not None:
@@ -140,7 +140,9 @@ class RecordWriter:
         for sending in list(self._unanswered):
             await sending.answered.wait()
 
-    async def _send(self, records: Sequence[Record], within: float, *, is_alone: bool) -> dict[int, KafkaError | None]:
+    async def _send(
+        self, records: Sequence[NewRecord], within: float, *, is_alone: bool
+    ) -> dict[int, KafkaError | None]:
         producer = self._producers.get(is_alone)
         if producer is None or producer.is_stopping:
             producer = self._producers[is_alone] = _ProducerThread(self._clients, self._unanswered, is_alone=is_alone)
@@ -148,7 +150,7 @@ class RecordWriter:
         await sending.answered.wait(within)
         return sending.answers.copy()
 
-    async def _result_of(self, record: Record, error: KafkaError | None, deadline: float) -> PublishResult:
+    async def _result_of(self, record: NewRecord, error: KafkaError | None, deadline: float) -> PublishResult:
         if error is None:
             return ROUTED
         topic = f"topic {record.topic!r}"

@@ -3,10 +3,11 @@
 A commit has the lowest unfinished offset, which other programs understand. Its metadata, the *note*, says what is
 finished behind that, and how often each unfinished record was delivered:
 
-    offset 40, note "acemq1 [1,60,0,1,3,9,2,1]"
+    offset 40, note "acemq1 KbLGxlSF [1,60,0,1,3,9,2,1]"
 
-Here a process has the partition (1). All is finished before offset 40 + 60, except for two runs. Each run is a gap, a
-length and a count: offset 40 has had three deliveries, and the offsets 50 and 51 have had one.
+The version is followed by the beginning of the topic's id. Here a process has the partition (1). All is finished before
+offset 40 + 60, except for two runs. Each run is a gap, a length and a count: offset 40 has had three deliveries, and
+the offsets 50 and 51 have had one.
 """
 
 from __future__ import annotations
@@ -18,11 +19,12 @@ from .admin import Commit
 MAX_NOTE_BYTES = 4_000
 """A little less than the default of the broker's `offset.metadata.max.bytes`."""
 _VERSION = "acemq1 "
+_ID_LENGTH = 8
 _MAX_OPEN = 10_000_000
 _decode = msgspec.json.Decoder(list[int]).decode
 
 
-class Progress(msgspec.Struct):
+class FeedProgress(msgspec.Struct):
     end: int
     """All records before this offset are finished, except for the open ones."""
     open: dict[int, int] = {}
@@ -38,7 +40,7 @@ class Progress(msgspec.Struct):
         self.end = max(self.end, offset)
         self.open = {each: count for each, count in self.open.items() if each >= offset}
 
-    def to_commit(self) -> Commit:
+    def to_commit(self, topic_id: str) -> Commit:
         """A note that would be too long ends early. A successor then repeats what is finished behind its end."""
         first = behind = self.first
         end = self.end
@@ -49,21 +51,24 @@ class Progress(msgspec.Struct):
                 break
             runs += f",{start - behind},{length},{count}"
             behind = start + length
-        return Commit(first, f"{_VERSION}[{self.is_owned:d},{end - first}{runs}]")
+        return Commit(first, f"{_VERSION}{topic_id[:_ID_LENGTH]} [{self.is_owned:d},{end - first}{runs}]")
 
     @staticmethod
-    def from_commit(commit: Commit) -> Progress:
+    def from_commit(commit: Commit, topic_id: str) -> FeedProgress:
         """The note of another program or version is ignored, so that only the offset counts."""
         if not commit.note.startswith(_VERSION):
-            return Progress(commit.offset)
+            return FeedProgress(commit.offset)
+        noted_id, _, text = commit.note.removeprefix(_VERSION).rstrip("\0").partition(" ")
+        if noted_id != topic_id[:_ID_LENGTH]:
+            return FeedProgress(0)  # The topic was made anew, and a process has committed before it knew that.
         try:
-            is_owned, span, *numbers = _decode(commit.note.removeprefix(_VERSION).rstrip("\0"))
+            is_owned, span, *numbers = _decode(text)
             runs = list(zip(numbers[::3], numbers[1::3], numbers[2::3], strict=True))
         except (ValueError, msgspec.DecodeError):
-            return Progress(commit.offset)
+            return FeedProgress(commit.offset)
         if min([span, *numbers]) < 0 or sum(numbers[1::3]) > _MAX_OPEN:
-            return Progress(commit.offset)
-        progress = Progress(commit.offset + span, {}, bool(is_owned))
+            return FeedProgress(commit.offset)
+        progress = FeedProgress(commit.offset + span, {}, bool(is_owned))
         behind = commit.offset
         for gap, length, count in runs:
             progress.open |= dict.fromkeys(range(behind + gap, behind + gap + length), count)

@@ -30,7 +30,7 @@ from .cluster import Cluster
 from .declarations import Declarations
 from .layout import DIRECT_EXCHANGES
 from .producer import RecordWriter, refused
-from .records import Record, as_letter, to_record
+from .records import NewRecord, as_letter, to_record
 from .registry import Registry
 
 
@@ -44,7 +44,7 @@ class _Route(msgspec.Struct, frozen=True, kw_only=True):
     has_reader: bool = True
 
 
-class Publisher:
+class KafkaPublisher:
     """Routes by the registry as last read. Before it calls a message unroutable, it asks the cluster."""
 
     def __init__(
@@ -69,7 +69,7 @@ class Publisher:
             errors = await self._look_up({_name_of(batch[at]) for at in unknown}, deadline - self._loop.time())
             for at in unknown:
                 prepared[at] = self._prepare(batch[at]) or self._undeliverable(batch[at], errors)
-        records = [each for each in prepared if type(each) is Record]
+        records = [each for each in prepared if type(each) is NewRecord]
         if (left := deadline - self._loop.time()) > 0:
             written = await self._writer.write(records, left)
         else:
@@ -79,7 +79,7 @@ class Publisher:
         results = iter(written)
         return [each if isinstance(each, PublishResult) else next(results) for each in prepared]
 
-    def _prepare(self, out: Outgoing) -> Record | PublishResult | None:
+    def _prepare(self, out: Outgoing) -> NewRecord | PublishResult | None:
         """Return the record, or its refusal. `None`: no reader of the message is known."""
         if out.delay:
             return refused(CapabilityError("kafka", "delayed publishes", f"delay={out.delay}"))

@@ -28,11 +28,12 @@ from acemq.transports.base.leases import LeaseHolder
 from .admin import Partition
 from .clients import log
 from .entries import QueueEntry
-from .feed import Feed, Receipt
+from .feed import Feed, RecordReceipt
 from .fetcher import Fetcher
 from .intake import Intake
-from .member import Assignment, Member
-from .positions import Input
+from .member import Assignment, GroupMember
+from .positions import QueueInput
+from .progress import FeedProgress
 from .risks import RetentionWatch
 
 if TYPE_CHECKING:
@@ -68,16 +69,18 @@ class QueueReader:
         """The feeds that deliver to each queue, in the order of their next turns."""
         self._uncommitted: set[Feed] = set()
         self._timers: dict[str, asyncio.TimerHandle] = {}
+        self._restarts: dict[tuple[str, int], FeedProgress] = {}
+        """By topic id and number, the new beginning of partitions that end before their committed offset."""
         self._failure: str | None = None
         self._is_outdated = TimedEvent()
         self._intake = Intake(entry, parts.registry, parts.tables, self.advance)
         self._fetcher = Fetcher(parts.clients, entry.group)
-        self._member: Member | None = None
+        self._member: GroupMember | None = None
         if entry.kind == "private":
             self.assigned([Assignment(0)])
         else:
             divided = parts.registry.topic if entry.kind == "letters" else entry.topic
-            self._member = Member(parts.clients, entry.group, divided, self)
+            self._member = GroupMember(parts.clients, entry.group, divided, self)
         self._handovers = TaskSet()
         self._tasks = [
             supervise(self._keep_feeds, f"acemq follows the partitions of {entry.name}"),
@@ -124,13 +127,13 @@ class QueueReader:
 
     # Delivering
 
-    async def take(self, queue: str, most: int, holder: LeaseHolder) -> list[Receipt]:
+    async def take(self, queue: str, most: int, holder: LeaseHolder) -> list[RecordReceipt]:
         """Return waiting records, from the feeds in turn. It waits only if their counts must be committed first."""
         turns = self._turns[queue]
         feeds = [feed for feed in turns if feed.has_records and not feed.is_committing]
         if not feeds or self._trusted_seconds <= 0:
             return []
-        taken: list[Receipt] = []
+        taken: list[RecordReceipt] = []
         for feed in feeds:
             if some := feed.take(most - len(taken), holder):
                 taken += some
@@ -145,7 +148,7 @@ class QueueReader:
             return await self._commit_in_advance(taken)
         return taken
 
-    async def _commit_in_advance(self, taken: list[Receipt]) -> list[Receipt]:
+    async def _commit_in_advance(self, taken: list[RecordReceipt]) -> list[RecordReceipt]:
         feeds = {each.feed for each in taken}
         is_stored = False
         for feed in feeds:
@@ -161,7 +164,7 @@ class QueueReader:
             self.put_back([each for each in taken if not is_stored or each.feed.is_leaving], is_counted=False)
         return [each for each in taken if not each.is_released]
 
-    def put_back(self, receipts: Iterable[Receipt], *, is_counted: bool) -> None:
+    def put_back(self, receipts: Iterable[RecordReceipt], *, is_counted: bool) -> None:
         for receipt in list(receipts):
             if not receipt.is_released:
                 receipt.feed.put_back(receipt, is_counted=is_counted)
@@ -225,9 +228,11 @@ class QueueReader:
         where = f"partition {feed.number} of topic {feed.topic.name!r}"
         if earliest < missing:
             log.warning("%s has no offset %d, so %r reads it again from %d", where, missing, feed.queue, earliest)
-            self._take_back([feed], LostBy.QUEUE)
-            feed.rewind(earliest)
-        elif self.entry.kind == "work":
+            self._restarts[feed.topic.id, feed.number] = FeedProgress(earliest)
+            self._drop([feed], LostBy.QUEUE)
+            self._outdate()
+            return
+        if self.entry.kind == "work":
             text = f"offsets {missing} to {earliest - 1} of {where} were deleted before {feed.queue!r} had read them"
             self._parts.report_lost(feed.queue, earliest - missing, f"{text}; raise the retention")
         self.fetched(feed, [], earliest)
@@ -284,16 +289,18 @@ class QueueReader:
         missing = [each.topic for each in self._sources if each.topic not in ids]
         return f"there is no topic {missing[0]!r}, which {self.entry.name!r} reads" if missing else None
 
-    def _owner_of(self, input: Input) -> Assignment | None:
+    def _owner_of(self, input: QueueInput) -> Assignment | None:
         entry = self.entry
         if entry.kind != "work":
             return self._assignments.get(0)
         is_paired = entry.is_split or input.topic.name == entry.topic
         return self._assignments.get(input.number if is_paired else input.number % entry.partitions)
 
-    async def _add_feeds(self, owners: dict[Input, Assignment]) -> None:
+    async def _add_feeds(self, owners: dict[QueueInput, Assignment]) -> None:
         entry = self.entry
         stored = await self._parts.positions.read(entry, owners)
+        for each in owners:
+            stored[each] = self._restarts.pop((each.topic.id, each.number), stored[each])
         feeds = [
             Feed(entry, *each, progress=stored[each], assignment=owner, reader=self)
             for each, owner in owners.items()
@@ -363,14 +370,11 @@ class QueueReader:
             with suppress(ValueError):
                 self._turns[feed.queue].remove(feed)
 
-    def _take_back(self, feeds: Collection[Feed], by: LostBy) -> None:
+    def _drop(self, feeds: Collection[Feed], by: LostBy) -> None:
+        self._stop(feeds)
         for subscription in self.all_subscriptions() if feeds else ():
             subscription.recall(feeds, by)
         self.put_back((each for feed in feeds for each in feed.unsettled), is_counted=True)
-
-    def _drop(self, feeds: Collection[Feed], by: LostBy) -> None:
-        self._stop(feeds)
-        self._take_back(feeds, by)
         for feed in feeds:
             if self.feeds.get(feed.partition) is feed:
                 del self.feeds[feed.partition]

@@ -14,7 +14,7 @@ from acemq.transports.base.leases import PulledDeliveries
 
 from .admin import CALL_SECONDS, Partition
 from .entries import QueueEntry
-from .feed import Feed, Receipt
+from .feed import Feed, RecordReceipt
 from .reader import QueueReader
 from .subscription import KafkaSubscription
 
@@ -30,7 +30,7 @@ class Readers:
         self._parts = parts
         self._open: dict[str, QueueReader] = {}
         self._pulls = Counter[QueueReader]()
-        self._pulled = PulledDeliveries[Receipt]()
+        self._pulled = PulledDeliveries[RecordReceipt]()
         self._lingering: dict[QueueReader, asyncio.TimerHandle] = {}
         self._closing = TaskSet()
         self._is_closed = False
@@ -51,7 +51,7 @@ class Readers:
 
     async def subscribe(self, queue: str, sink: Sink, *, prefetch: int, exclusive: bool) -> KafkaSubscription:
         entry = (await self._parts.registry.require(queue)).entry
-        if exclusive and not can_be_exclusive(entry):
+        if exclusive and entry.partitions > 1 and not entry.is_split:
             advice = f"Declare {queue!r} with partitions=1, or use an ordered queue"
             raise CapabilityError("kafka", "exclusive consumers of several partitions", "exclusive=True", advice)
         reader = await self._reader_of(entry)
@@ -159,7 +159,3 @@ class Readers:
             await asyncio.wait(self._closing, timeout=within)
         for task in list(self._closing):
             await end_task(task)
-
-
-def can_be_exclusive(entry: QueueEntry) -> bool:
-    return entry.is_split or entry.partitions == 1

@@ -44,7 +44,7 @@ _read_names = lru_cache(maxsize=64)(msgspec.json.Decoder(tuple[str, ...]).decode
 RecordHeaders = list[tuple[str, str | bytes | None]]
 
 
-class Record(msgspec.Struct, gc=False):
+class NewRecord(msgspec.Struct, gc=False):
     """A record on its way to the broker."""
 
     topic: str
@@ -72,9 +72,9 @@ class Origin(msgspec.Struct, frozen=True):
 # Writing
 
 
-def to_record(out: Outgoing, *, with_routing_key: bool) -> Record:
+def to_record(out: Outgoing, *, with_routing_key: bool) -> NewRecord:
     """Return a record without a destination. Raises `MessageRefused` if it cannot be stored unchanged."""
-    record = Record("", -1, None, out.body, [], len(out.body))
+    record = NewRecord("", -1, None, out.body, [], len(out.body))
     properties = {
         _OWN_CONTENT_TYPE if _CONTENT_TYPE in out.headers else _CONTENT_TYPE: out.content_type,
         _MESSAGE_ID: None if out.message_id == out.headers.get(h.ID) else out.message_id,
@@ -97,7 +97,7 @@ def to_record(out: Outgoing, *, with_routing_key: bool) -> Record:
     return record
 
 
-def as_letter(record: Record, own_key: str) -> Record:
+def as_letter(record: NewRecord, own_key: str) -> NewRecord:
     """Make the record fit for a compacted topic."""
     if record.key is not None:
         _add(record, _ORIGINAL_KEY, record.key)
@@ -108,7 +108,7 @@ def as_letter(record: Record, own_key: str) -> Record:
     return record
 
 
-def _write_headers(record: Record, out: Outgoing) -> None:
+def _write_headers(record: NewRecord, out: Outgoing) -> None:
     written = record.headers
     in_json: list[str] = []
     for name, value in out.headers.items():
@@ -126,7 +126,7 @@ def _write_headers(record: Record, out: Outgoing) -> None:
         _add(record, _IN_JSON, h.as_json(in_json))
 
 
-def _write_header(record: Record, name: str, value: h.HeaderValue, in_json: list[str], *, is_checked: bool) -> None:
+def _write_header(record: NewRecord, name: str, value: h.HeaderValue, in_json: list[str], *, is_checked: bool) -> None:
     if "\0" in name:
         raise BadHeader(f"header name {name!r} holds a NUL, at which Kafka's client would cut it", name=name)
     if not is_checked:
@@ -143,12 +143,12 @@ def _write_header(record: Record, name: str, value: h.HeaderValue, in_json: list
         _add(record, name, h.to_text({"v": value}, arrived=True).removeprefix('{"v":')[:-1].encode())
 
 
-def _add(record: Record, name: str, value: bytes | None) -> None:
+def _add(record: NewRecord, name: str, value: bytes | None) -> None:
     record.headers.append((name, value))
     record.size += len(name.encode()) + len(value or b"") + _BYTES_OF_LENGTHS
 
 
-def _restore_oddities(record: Record, oddities: Any) -> None:
+def _restore_oddities(record: NewRecord, oddities: Any) -> None:
     if oddities.get("is_null") and not record.value:
         record.value = None
     record.key = oddities.get("key", record.key)

@@ -16,21 +16,21 @@ from acemq.transports.base.routing import TopologySnapshot
 from .admin import Admin, Topic
 from .entries import TOPOLOGY_TOPIC, BindingEntry, Entry, ExchangeEntry, MarkEntry, QueueEntry
 from .producer import RecordWriter
-from .records import Record
+from .records import NewRecord
 from .tables import Table, Tables
 
 _PARTITION = re.compile(r"(.+)\.(0|[1-9][0-9]{0,5})(\.dlq|\.parked|)")
 _decode: Callable[[bytes], Entry] = msgspec.json.Decoder(Entry).decode
 
 
-class Place(NamedTuple):
+class QueuePlace(NamedTuple):
     """The entry of a queue, and its partition if the entry is split."""
 
     entry: QueueEntry
     number: int | None
 
 
-class Source(NamedTuple):
+class SourceTopic(NamedTuple):
     """A topic that a queue reads."""
 
     topic: str
@@ -83,36 +83,40 @@ class Registry:
         await self._table.wait_for(await self._tables.end_of(self._table))
 
     async def write(self, entries: Collection[Entry]) -> None:
-        await self._store([Record(self.topic, 0, each.key.encode(), msgspec.json.encode(each)) for each in entries])
+        await self._store([NewRecord(self.topic, 0, each.key.encode(), msgspec.json.encode(each)) for each in entries])
 
     async def remove(self, entries: Collection[Entry]) -> None:
-        await self._store([Record(self.topic, 0, each.key.encode(), None) for each in entries])
+        await self._store([NewRecord(self.topic, 0, each.key.encode(), None) for each in entries])
 
-    async def require(self, queue: str) -> Place:
+    async def require(self, queue: str) -> QueuePlace:
         """Return the place of a queue as it is now. Raises `QueueMissing`."""
         await self.refresh()
         if (place := self.place_of(queue)) is None:
             raise QueueMissing(f"there is no queue {queue!r}; declare it first")
         return place
 
-    def place_of(self, queue: str) -> Place | None:
+    def place_of(self, queue: str) -> QueuePlace | None:
         entry = self.queues.get(queue)
         if entry is not None:
-            return None if entry.is_split else Place(entry, None)
+            return None if entry.is_split else QueuePlace(entry, None)
         if (parts := split_name(queue)) is not None:
             stem, number, suffix = parts
             entry = self.queues.get(stem + suffix)
             if entry is not None and entry.is_split and number < entry.partitions:
-                return Place(entry, number)
+                return QueuePlace(entry, number)
         return None
 
-    def sources_of(self, entry: QueueEntry) -> list[Source]:
+    def sources_of(self, entry: QueueEntry) -> list[SourceTopic]:
         """Return the topics that a queue reads, its own first."""
         exchanges = sorted({each.exchange for each in self._bindings.get(entry.name, ())} & self.exchanges.keys())
         return [
-            *(Source(topic) for topic in (entry.topic, entry.retry_topic) if topic is not None),
-            *(Source(self.exchanges[name].topic, exchange=name) for name in exchanges),
-            *(Source(each.topic, wait_ms=each.wait_ms) for each in self.queues.values() if each.target == entry.name),
+            *(SourceTopic(topic) for topic in (entry.topic, entry.retry_topic) if topic is not None),
+            *(SourceTopic(self.exchanges[name].topic, exchange=name) for name in exchanges),
+            *(
+                SourceTopic(each.topic, wait_ms=each.wait_ms)
+                for each in self.queues.values()
+                if each.target == entry.name
+            ),
         ]
 
     def bindings_of(self, queue: str, exchange: str) -> list[BindingEntry]:
@@ -133,7 +137,7 @@ class Registry:
         of_queues = (each for each in entries if isinstance(each, BindingEntry | MarkEntry))
         return [*(each for each in of_queues if each.queue == entry.name), entry]
 
-    async def _store(self, records: list[Record]) -> None:
+    async def _store(self, records: list[NewRecord]) -> None:
         if records:
             await self._writer.write_all(records)
             await self.refresh()

@@ -11,20 +11,20 @@ from acemq.transports.base.leases import report_stale
 
 from .admin import CALL_SECONDS
 from .clients import log
-from .feed import FeedReader, Receipt
+from .feed import FeedReader, RecordReceipt
 from .producer import RecordWriter
-from .records import Record
+from .records import NewRecord
 
 _COMMIT_WAIT_SECONDS = 2.0
 
 
 async def settle(batch: Sequence[Settlement], writer: RecordWriter) -> list[Settled]:
     results = [Settled.DONE] * len(batch)
-    letters: dict[Receipt, int] = {}
+    letters: dict[RecordReceipt, int] = {}
     urgent: set[FeedReader] = set()
     for at, item in enumerate(batch):
         receipt = item.delivery.receipt
-        if not isinstance(receipt, Receipt) or receipt.is_released or receipt in letters:
+        if not isinstance(receipt, RecordReceipt) or receipt.is_released or receipt in letters:
             results[at] = report_stale(item, log)
         elif item.verb is Verb.REQUEUE:
             results[at] = _requeue(item, receipt)
@@ -45,7 +45,7 @@ async def settle(batch: Sequence[Settlement], writer: RecordWriter) -> list[Sett
     return results
 
 
-def _requeue(item: Settlement, receipt: Receipt) -> Settled:
+def _requeue(item: Settlement, receipt: RecordReceipt) -> Settled:
     if item.delay or item.headers is not None:
         log.warning("Kafka cannot requeue message %r with a delay or other headers", item.delivery.message_id)
         return Settled.FAILED
@@ -53,9 +53,9 @@ def _requeue(item: Settlement, receipt: Receipt) -> Settled:
     return Settled.DONE
 
 
-async def _remove_letters(letters: list[Receipt], writer: RecordWriter) -> list[Receipt]:
+async def _remove_letters(letters: list[RecordReceipt], writer: RecordWriter) -> list[RecordReceipt]:
     """Write a tombstone for each dead letter. Return those that may still be there, which are delivered again."""
-    tombstones = [Record(*each.feed.partition, each.message.key(), None) for each in letters]
+    tombstones = [NewRecord(*each.feed.partition, each.message.key(), None) for each in letters]
     are_removed = [False] * len(letters)
     try:
         results = await writer.write(tombstones, CALL_SECONDS)

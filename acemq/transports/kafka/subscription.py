@@ -11,7 +11,7 @@ from acemq.core.transport import Delivery, KnowsWork, LostBy, Sink, Subscription
 from acemq.transports.base.subscription import PolledSubscription
 
 from .clients import log
-from .feed import Feed, Receipt
+from .feed import Feed, RecordReceipt
 from .reader import QueueReader
 
 if TYPE_CHECKING:
@@ -23,7 +23,7 @@ class KafkaSubscription(PolledSubscription):
         self, parts: KafkaParts, reader: QueueReader, queue: str, sink: Sink, *, prefetch: int, exclusive: bool
     ) -> None:
         super().__init__(queue, sink, prefetch, parts.clients.options.clock, log)
-        self.held: dict[Receipt, Delivery] = {}
+        self.held: dict[RecordReceipt, Delivery] = {}
         self._parts, self._reader = parts, reader
         self._is_exclusive = exclusive
         reader.subscriptions[queue].append(self)
@@ -51,12 +51,12 @@ class KafkaSubscription(PolledSubscription):
 
     # The methods of `LeaseHolder`
 
-    def release(self, lease: Receipt, *, has_failed: bool = False) -> None:
+    def release(self, lease: RecordReceipt, *, has_failed: bool = False) -> None:
         self.held.pop(lease, None)
         if not self.wake_up.is_set:
             self.wake_up.set()
 
-    def extend(self, lease: Receipt, until: float) -> None:
+    def extend(self, lease: RecordReceipt, until: float) -> None:
         """A delivery has no time limit."""
 
     # Calls of the reader
@@ -82,7 +82,7 @@ class KafkaSubscription(PolledSubscription):
         if not implements(self._sink, KnowsWork):
             return False
         receipts = (each.receipt for each in self._sink.in_work())
-        return any(isinstance(each, Receipt) and each.feed in feeds for each in receipts)
+        return any(isinstance(each, RecordReceipt) and each.feed in feeds for each in receipts)
 
     # Delivering
 
@@ -104,7 +104,7 @@ class KafkaSubscription(PolledSubscription):
                 self._deliver(await self._reader.take(self.queue, room, self))
             await self.wake_up.wait()
 
-    def _deliver(self, taken: list[Receipt]) -> None:
+    def _deliver(self, taken: list[RecordReceipt]) -> None:
         if self._is_paused or self._is_stopped:
             self._reader.put_back(taken, is_counted=False)
         elif taken:

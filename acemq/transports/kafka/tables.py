@@ -12,10 +12,10 @@ from acemq.transports.base.events import Condition
 from .admin import CALL_SECONDS, Admin, Partition, Topic
 from .clients import Clients
 from .entries import TOPOLOGY_TOPIC
-from .fetcher import Cursor, Fetcher, offset_of, weight_of
+from .fetcher import FetchCursor, Fetcher, offset_of, weight_of
 
 
-class Table(Cursor):
+class Table(FetchCursor):
     """Follows a partition from its start."""
 
     def __init__(self, topic: Topic, number: int) -> None:

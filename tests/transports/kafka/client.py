@@ -6,6 +6,7 @@ from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, Producer, To
 from confluent_kafka import admin as kafka
 
 from tests.services.kafka import GUEST
+from tests.waiting import until
 
 SECONDS = 30
 
@@ -97,3 +98,17 @@ class OtherProgram:
         results(self.admin.create_acls([kafka.AclBinding(*subject, each, "allow") for each in operations]))
         while not self.admin.describe_acls(kafka.AclBindingFilter(*subject, operations[-1], "allow")).result(SECONDS):
             self.admin.poll(0.01)
+
+
+class Inbox(list):
+    """The messages that its handler has got."""
+
+    async def handle(self, message):
+        self.append(message)
+
+    @property
+    def payloads(self):
+        return [each.payload for each in self]
+
+    async def has(self, count):
+        await until(lambda: len(self) >= count)

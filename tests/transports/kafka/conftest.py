@@ -4,7 +4,9 @@ import secrets
 
 import pytest
 
+import acemq
 from tests.transports.kafka.client import OtherProgram
+from tests.transports.kafka.worker import Workers
 
 
 @pytest.fixture
@@ -18,3 +20,16 @@ def other(kafka):
 @pytest.fixture
 def url(kafka, other):
     return f"{kafka.url}?prefix={other.prefix}&partitions=2&session_timeout=4"
+
+
+@pytest.fixture
+async def mq(url):
+    async with acemq.connect(url) as connection:
+        yield connection
+
+
+@pytest.fixture
+def workers(url, tmp_path):
+    started = Workers(url, tmp_path / "handled")
+    yield started
+    started.kill_all()

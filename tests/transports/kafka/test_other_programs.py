@@ -1,0 +1,258 @@
+"""acemq beside programs that use Kafka by hand."""
+
+import asyncio
+import time
+
+import pytest
+from confluent_kafka import Producer
+from sqlalchemy.ext.asyncio import create_async_engine
+
+from acemq import Ack, App, ConfigurationError, EncryptedCodec, From, JsonCodec, Keyring, Message, Topology
+from tests.transports.kafka.client import SECONDS, Inbox, OtherProgram
+from tests.waiting import until, until_async
+
+pytestmark = pytest.mark.full
+
+KEYS = ["", "ä", *(f"account-{7**number}" for number in range(40))]
+SECRET = EncryptedCodec(JsonCodec(), Keyring({"k": bytes(32)}, current="k"))
+
+
+@pytest.fixture
+async def engine(tmp_path):
+    made = create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/shop.db")
+    yield made
+    await made.dispose()
+
+
+async def until_published(outbox):
+    async def is_published():
+        return not await outbox.store.pending_count()
+
+    await until_async(is_published)
+
+
+def reader(mq, other, payload=int, **options):
+    return mq.ordered("fraud", payload).reading(f"{other.prefix}payments", **options).declare()
+
+
+@pytest.mark.parametrize("codec", [JsonCodec(), SECRET], ids=["plain", "encrypted"])
+async def test_a_key_goes_where_other_clients_put_it(codec, url, other, engine):
+    other.create("theirs", 6)
+    other.create("payments", 6)
+    other.write_each("theirs", [{"key": key} for key in KEYS])
+    expected = {each.key().decode(): each.partition() for each in other.read("theirs")}
+    app = App(url, database=engine, codec=codec, control="off")
+    outbox, ledger = app.outbox(), app.ordered("ledger", int).partitions(6)
+    await app.create_tables()
+    async with app.lifespan():
+        for number, key in enumerate(KEYS):
+            options = {"key": key, "headers": {"number": str(number)}}
+            await ledger.send(1, **options)
+            async with engine.begin() as transaction:
+                await outbox.bind(transaction).send(ledger, 1, **options)
+                await outbox.bind(transaction).send("payments", 1, **options)
+        await until_published(outbox)
+        assert dict(zip(KEYS, map((await ledger.declared()).partition_of, KEYS), strict=True)) == expected
+    records = other.read("ledger") + other.read("payments")
+    assert len(records) == 3 * len(KEYS)
+    for record in records:
+        key = KEYS[int(dict(record.headers())["number"])]
+        assert (record.partition(), record.key()) == (expected[key], None if codec is SECRET else key.encode())
+        assert codec is not SECRET or "account" not in str(record.headers())
+
+
+async def test_a_reader_begins_at_its_declaration_and_never_changes_the_topic(mq, other):
+    other.create("payments", 3)
+    other.write("payments", b"0")
+    fraud = await reader(mq, other)
+    other.write("payments", b"1", b"2", key="a")
+    async with fraud.consume((inbox := Inbox()).handle):
+        await inbox.has(2)
+    assert (inbox.payloads, len(fraud.queues)) == ([1, 2], 3)
+    with pytest.raises(ConfigurationError, match="only reads"):
+        await fraud.send(3, key="a")
+    await mq.purge("fraud.0")
+    await mq.delete("fraud")
+    assert len(other.read("payments")) == 3
+
+
+async def test_a_reader_takes_over_a_stopped_group(mq, other):
+    other.create("payments")
+    other.write("payments", b"0", b"1", b"2")
+    other.commit("legacy", "payments", 1, "a note of theirs")
+    async with (await reader(mq, other, group=f"{other.prefix}legacy")).consume((inbox := Inbox()).handle):
+        await inbox.has(2)
+    assert (inbox.payloads, other.offsets("legacy", "payments")) == ([1, 2], {0: 3})
+
+
+async def test_the_keys_of_another_program_run_at_once_and_each_in_order(mq, other):
+    other.create("payments")
+    other.write_each("payments", [{"key": bytes([255, number % 2]), "value": str(number)} for number in range(6)])
+    handled = []
+
+    async def handle(message):
+        await until(lambda: message.payload != 0 or 5 in handled)
+        handled.append(message.payload)
+
+    async with (await reader(mq, other, start=From.first())).consume(handle, concurrency=4):
+        await until(lambda: len(handled) == 6)
+    assert handled == [1, 3, 5, 0, 2, 4]
+
+
+async def test_a_copy_keeps_what_is_odd_about_a_record_and_gets_the_time_of_now(mq, other):
+    odd = [("twice", b"1"), ("null", None), ("binary", b"\xff"), ("twice", b"2")]
+    other.create("payments")
+    began = int(time.time() * 1000)
+    other.write("payments", None, key=b"\xfe", headers=odd, timestamp=began - 86_400_000)
+    seen = []
+
+    async def reject(message):
+        seen.append(message)
+        return Ack.reject("no")
+
+    fraud = await reader(mq, other, bytes, start=From.first())
+    async with fraud.consume(reject):
+        await until(lambda: seen)
+    assert dict(seen[0].headers) == {"twice": "2", "null": None, "binary": b"\xff"}
+    await mq.replay("fraud.dlq").run()
+    (copy,) = other.read("fraud.retry")
+    assert (copy.key(), copy.value()) == (b"\xfe", None)
+    assert [each for each in copy.headers() if each[0] == "twice"] == [odd[0], odd[3]]
+    assert set(odd) <= set(copy.headers())
+    assert copy.timestamp()[1] >= began
+    async with fraud.consume(reject):
+        await until(lambda: len(seen) == 2)
+    assert seen[1].id == seen[0].id
+
+
+async def test_a_record_that_cannot_be_decoded_halts_its_partition(mq, other):
+    other.create("payments")
+    other.write("payments", b"no number", b"2", key="a")
+    fraud = await reader(mq, other, start=From.first())
+    async with fraud.consume((inbox := Inbox()).handle):
+        await until(lambda: fraud.halted_partitions)
+        assert (fraud.halted_partitions[0].key, inbox) == ("a", [])
+        await fraud.skip(0)
+        await inbox.has(1)
+    assert [each.value() for each in other.read("fraud.parked")] == [b"no number"]
+
+
+async def test_aborted_records_and_markers_leave_no_lag(mq, other):
+    topic = other.create("payments")
+    producer = Producer(other.settings | {"transactional.id": topic})
+    producer.init_transactions(SECONDS)
+    for value in (b"1", b"2", b"3"):
+        producer.begin_transaction()
+        producer.produce(topic, value)
+        producer.flush(SECONDS)
+        (producer.abort_transaction if value == b"2" else producer.commit_transaction)(SECONDS)
+    fraud = await reader(mq, other, start=From.first())
+    async with fraud.consume((inbox := Inbox()).handle):
+        await until(lambda: other.offsets("fraud", "payments") == {0: 6})
+    assert (inbox.payloads, await fraud.depths()) == ([1, 3], {0: 0})
+
+
+async def test_a_topic_that_is_made_anew_repeats_no_id(mq, other):
+    other.create("payments")
+    async with (await reader(mq, other)).consume((inbox := Inbox()).handle):
+        other.write("payments", b"1")
+        await inbox.has(1)
+        other.delete_topics("payments")
+        other.create("payments")
+        other.write("payments", b"2")
+        other.write("payments", b"3", headers={"ce_source": "/shop", "ce_id": "7"})
+        await until(lambda: inbox.payloads[-2:] == [2, 3])
+    assert inbox[0].id != inbox[-2].id
+    assert inbox[-1].id == "/shop#7"
+
+
+async def test_an_added_partition_is_read_from_its_start_and_reported(mq, other, caplog):
+    other.create("payments")
+    fraud = await reader(mq, other)
+    async with fraud.consume((inbox := Inbox()).handle):
+        await until(lambda: fraud.owned_partitions)
+        other.grow("payments", 2)
+        other.write("payments", b"1", b"2", partition=1)
+        await inbox.has(2)
+    assert inbox.payloads == [1, 2]
+    assert "keys of ordered queue 'fraud' have moved" in caplog.text
+    assert await (await reader(mq, other)).depths() == {0: 0, 1: 0}
+
+
+async def test_a_queue_keeps_its_position_when_kafka_forgets_its_group(mq, other):
+    await mq.declare(Topology().queue("orders", partitions=1))
+    inbox = Inbox()
+    for number in (1, 2):
+        await mq.send("orders", number)
+        async with mq.consume("orders", int, inbox.handle):
+            await inbox.has(number)
+        other.forget_group("orders")
+    assert inbox.payloads == [1, 2]
+
+
+async def test_retention_is_warned_of_before_and_reported_afterwards(mq, other, caplog):
+    await mq.declare(Topology().queue("orders", partitions=1, native={"kafka": {"retention.ms": 3_600_000}}))
+    other.write("orders", b"0", b"1", b"2", b"3", timestamp=int((time.time() - 2_400) * 1000))
+    async with mq.consume("orders", int, lambda _: None) as consumer:
+        consumer.pause()
+        await until(lambda: "deletes it after 1:00:00" in caplog.text)
+    other.delete_before("orders", 3)
+    async with mq.consume("orders", int, (inbox := Inbox()).handle):
+        await inbox.has(1)
+        health = await mq.health()
+    assert (inbox.payloads, mq.state.lost, health.status) == ([3], {"orders": 3}, "degraded")
+    assert "offsets 0 to 2 of partition 0" in caplog.text
+    assert "offsets 0 to 2 of partition 0" in str(health)
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(240)
+async def test_javas_tools_feed_two_services_read_the_outbox_and_see_no_lag(kafka, url, other, engine):
+    payments, alerts = other.create("payments", 6), other.create("alerts", 6)
+    fraud, books, booked = App(url, database=engine), App(url), {}
+    outbox = fraud.outbox()
+    checked = set()
+
+    @fraud.ordered("fraud", int).reading(payments).consume(concurrency=4)
+    async def check(message: Message[int]) -> None:
+        async with engine.begin() as transaction:
+            await outbox.bind(transaction).send("alerts", message.payload, key=f"account-{message.payload}")
+        checked.add(message.payload)
+
+    @books.ordered("books", int).reading(payments).consume()
+    async def book(message: Message[int]) -> None:
+        booked[message.payload] = message.queue.removeprefix("books.")
+
+    await fraud.create_tables()
+    lines = "".join(f"account-{number}\t{number}\n" for number in range(50))
+    async with fraud.lifespan(), books.lifespan():
+        arguments = "--topic", payments, "--property", "parse.key=true"
+        await asyncio.to_thread(kafka.tool, "ConsoleProducer", *arguments, stdin=lines)
+        await until(lambda: len(booked) == len(checked) == 50)
+        await until_published(outbox)
+        groups = "--group", f"{other.prefix}fraud", "--group", f"{other.prefix}books"
+        lags = await asyncio.to_thread(kafka.tool, "consumer.group.ConsumerGroupCommand", "--describe", *groups)
+    assert [line.split()[5] for line in lags.splitlines() if payments in line] == ["0"] * 12, lags
+    shown = "--property", "print.key=true", "--property", "print.partition=true"
+    read = kafka.tool("consumer.ConsoleConsumer", "--topic", alerts, "--from-beginning", "--max-messages", "50", *shown)
+    expected = {f"Partition:{partition}\taccount-{number}\t{number}" for number, partition in booked.items()}
+    assert {line for line in read.splitlines() if line.startswith("Partition")} == expected
+
+
+async def test_the_service_of_the_manual(url, kafka, other, snippet, monkeypatch, request):
+    team = OtherProgram(kafka.address, "payments")
+    request.addfinalizer(team.delete_topics)
+    team.create("", 2)
+    other.create("alerts")
+    monkeypatch.setenv("ACEMQ_URL", url)
+    monkeypatch.setenv("DATABASE_URL", "sqlite+aiosqlite:///fraud.db")
+    service = snippet("kafka/fraud.py")
+    await service.app.create_tables()
+    small, large = (b'{"account":"amy","cents":%d}' % cents for cents in (5, 5_000_000))
+    async with service.app.lifespan():
+        team.write("", small, large, key="amy")
+        payments = await service.payments.declared()
+        await until(lambda: payments.counters.handled == 2)
+        await until_published(service.outbox)
+    await service.engine.dispose()
+    assert [(each.key(), each.value()) for each in other.read("alerts")] == [(b"amy", large)]

@@ -1,0 +1,165 @@
+"""The patterns on Kafka."""
+
+import asyncio
+import time
+
+import pytest
+
+import acemq
+from acemq import Ack, CapabilityError, RetryPolicy, Topology
+from tests.docs.test_readme import run_the_bank
+from tests.examples.test_flights import lines_of, run
+from tests.transports.kafka.client import Inbox
+from tests.waiting import until, until_async
+
+
+async def test_a_retry_a_dead_letter_and_a_replay_reach_no_other_service(mq, other):
+    both = Topology().exchange("news", "fanout").queue("mail").queue("books").bind("mail", "news").bind("books", "news")
+    await mq.declare(both)
+    mail, attempts = Inbox(), []
+
+    async def book(message):
+        attempts.append(message.attempt)
+        return Ack.retry("not yet") if len(attempts) < 3 else None
+
+    async def is_replayed():
+        return (await mq.replay("books.dlq").run()).replayed == 1
+
+    async with mq.consume("mail", int, mail.handle), mq.consume("books", int, book, retry=RetryPolicy.fixed(2, 0.01)):
+        await mq.publish("news", "placed", 7)
+        await until_async(is_replayed)
+        await until(lambda: len(attempts) == 3 and mail)
+    assert (attempts, mail.payloads) == ([1, 2, 1], [7])
+    assert [each.value() for each in other.read("news")] == [b"7"]
+    assert other.read("books") == other.read("books.retry") == []  # A stop deletes the handled retries.
+
+
+@pytest.mark.full
+async def test_a_long_retry_waits_in_a_topic_and_outlasts_its_consumer(mq, other):
+    policy = RetryPolicy(max_attempts=2, first=3, broker_from=1)
+    await mq.declare(Topology().queue("orders"))
+    tried = []
+
+    async def handle(message):
+        tried.append((message.attempt, time.time()))
+        return Ack.retry("later") if message.attempt == 1 else None
+
+    await mq.send("orders", 1)
+    async with mq.consume("orders", int, handle, retry=policy):
+        await until(lambda: tried)
+    assert len(other.read("orders.retry.3s")) == 1
+    async with mq.consume("orders", int, handle, retry=policy):
+        await until(lambda: len(tried) == 2)
+    assert tried[1][0] == 2
+    assert tried[1][1] - tried[0][1] >= 3
+    assert other.settings_of("orders.retry.3s")["retention.ms"] == "-1"
+
+
+@pytest.mark.full
+async def test_a_replayed_letter_does_not_return_when_kafka_forgets_the_group(url, other):
+    async with acemq.connect(url) as mq:
+        await mq.declare(Topology().queue("orders", dead_letter=True))
+        await mq.send_many("orders.dlq", range(4))
+        assert (await mq.replay("orders.dlq").run(where=lambda each: each.body in b"13")).replayed == 2
+    other.forget_group("orders.dlq")
+    async with acemq.connect(url) as mq:
+        assert (await mq.depth("orders.dlq")).ready == 2
+        assert [each.payload for each in await mq.pull_many("orders.dlq", int)] == [0, 2]
+
+
+@pytest.mark.full
+async def test_two_replays_at_once_copy_each_letter_once(mq, url, other):
+    await mq.declare(Topology().queue("orders", dead_letter=True))
+    await mq.send_many("orders.dlq", range(300))
+    async with acemq.connect(url) as second:
+        await asyncio.gather(mq.replay("orders.dlq").run(), second.replay("orders.dlq").run())
+    assert sorted(int(each.value()) for each in other.read("orders.retry")) == [*range(300)]
+
+
+@pytest.mark.full
+async def test_an_ordered_queue_is_one_topic_and_is_deleted_whole(mq, other):
+    ledger = await mq.ordered("ledger", int).partitions(3).sharing().declare()
+    handled = []
+
+    async def book(message):
+        handled.append(message.queue)
+        return Ack.reject("no") if len(handled) == 1 else None
+
+    async def is_replayed():
+        return (await mq.replay("ledger.dlq").run()).replayed == 1
+
+    number = ledger.partition_of("a")
+    async with ledger.consume(book):
+        await ledger.send(1, key="a")
+        await until_async(is_replayed)
+        await until(lambda: len(handled) == 2)
+    assert handled == [f"ledger.{number}"] * 2
+    assert {each.partition() for each in other.read("ledger.dlq")} == {number}
+    assert other.topics() == {"acemq.topology": 1, "ledger": 3, "ledger.retry": 3, "ledger.dlq": 3, "ledger.parked": 3}
+    with pytest.raises(CapabilityError, match="Delete 'ledger'"):
+        await mq.delete("ledger.2")
+    assert await mq.delete("ledger")
+    assert "ledger" not in other.topics()
+    assert not await mq.exists("ledger.0")
+
+
+@pytest.mark.slow
+async def test_more_partitions_are_refused_until_the_last_consumer_has_stopped(mq, url, other):
+    async with acemq.connect(url) as old:
+        small = await old.ordered("ledger", int).partitions(1).declare()
+        await small.consume(Inbox().handle)
+        await until(lambda: small.owned_partitions)
+        with pytest.raises(acemq.PartitionCountError, match="a process consumes"):
+            await mq.ordered("ledger", int).partitions(2).declare()
+    ledger = await mq.ordered("ledger", int).partitions(2).keyed_by(str).declare()
+    async with ledger.consume((inbox := Inbox()).handle):
+        await ledger.send_many(range(20))
+        await inbox.has(20)
+    assert {each.queue for each in inbox} == {"ledger.0", "ledger.1"}
+    assert other.topics()["ledger.dlq"] == 2
+
+
+@pytest.mark.full
+async def test_requests_and_private_subscriptions_need_no_topic_for_a_process(mq, url, other):
+    await mq.declare(Topology().queue("quotes").exchange("news", "topic"))
+
+    async def double(message):
+        return 2 * message.payload
+
+    async with mq.respond("quotes", int, double), acemq.connect(url) as second:
+        assert await mq.request("", "quotes", 1, int) == 2
+        await mq.subscribe("news", "a.*", int, Inbox().handle, group=None)
+        topics = other.topics()
+        assert await second.request("", "quotes", 2, int) == 4
+        async with second.subscribe("news", "a.*", int, (inbox := Inbox()).handle, group=None):
+            await mq.publish("news", "a.b", 5)
+            await inbox.has(1)
+        assert other.topics() == topics
+
+
+@pytest.mark.full
+async def test_an_old_build_does_not_drop_what_a_new_build_has_bound(mq, url):
+    old = Topology().exchange("news", "topic", outside_readers=True).queue("mail").bind("mail", "news", "a")
+    await mq.declare(old)
+    async with mq.consume("mail", str, (inbox := Inbox()).handle), acemq.connect(url) as new:
+        await new.publish("news", "b", "before its binding", ordering_key="k")
+        await new.declare(old.bind("mail", "news", "b").exchange("more").bind("mail", "more", "c"))
+        for exchange, key in (("news", "unbound"), ("news", "b"), ("more", "c")):
+            await new.publish(exchange, key, key, ordering_key="k")
+        await inbox.has(2)
+    assert sorted(inbox.payloads) == ["b", "c"]
+    assert (await mq.depth("mail")).ready == 0
+
+
+@pytest.mark.slow
+async def test_the_service_of_the_readme(url, snippet, monkeypatch):
+    await run_the_bank(url, snippet, monkeypatch)
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(300)
+def test_the_demo_has_right_sums_also_in_a_second_run(url):
+    for _ in range(2):
+        done = run("--departures", "150", url=url)
+        assert (done.returncode, done.stderr) == (0, ""), done.stdout + done.stderr
+        assert "aircraft in order 150" in lines_of(done.stdout, "3. ")

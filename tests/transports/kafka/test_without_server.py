@@ -1,0 +1,92 @@
+"""URLs, the notes of commits, and what other transports make of the options for Kafka."""
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+import acemq
+from acemq import AcemqError, App, CapabilityError, ConfigurationError, From, Message, Topology
+from acemq.transports.kafka import transport
+from acemq.transports.kafka.admin import Commit
+from acemq.transports.kafka.progress import MAX_NOTE_BYTES, FeedProgress
+from tests.secret import PASSWORD
+from tests.waiting import until
+
+
+def test_a_url_names_several_nodes_and_settings_of_the_client():
+    made = transport(f"kafkas://amy:{PASSWORD}@one,[::1]:9093/?sasl=SCRAM-SHA-512&compression.type=zstd")
+    assert made.state.endpoint == "one:9092,[::1]:9093"
+    assert made.address.settings == {"compression.type": "zstd"}
+
+
+@pytest.mark.parametrize(
+    ("rest", "text"),
+    [
+        ("", "has hosts"),
+        ("one/orders", "no path"),
+        ("one:port", "must be a number"),
+        ("amy@one", "lacks a user or a password"),
+        (f"amy:{PASSWORD}?x@one", "%3F"),
+        ("one?acks=1", "could be lost"),
+        ("one?enable.auto.commit=true", "only what is handled"),
+        ("one?group.id=mine", "a group for each queue"),
+        ("one?partitioner=random", "Java"),
+        ("one?transactional.id=a", "Use an outbox"),
+        ("one?sasl=plain", "needs a login"),
+        ("one?sasl=kerberos", "must be one of"),
+        ("one?prefix=a:b", "letters of ASCII"),
+        ("one?partitions=0", "between 1"),
+        ("one?tls_verify=false", "kafkas://"),
+        ("one?prefx=a", "known are prefix"),
+    ],
+)
+def test_a_wrong_url_is_refused_with_its_reason(rest, text):
+    with pytest.raises(AcemqError, match=text):
+        transport(f"kafka://{rest}")
+
+
+@given(st.dictionaries(st.integers(0, 300), st.integers(0, 20)), st.booleans())
+def test_a_commit_keeps_the_open_records_and_their_counts(counts, is_owned):
+    progress = FeedProgress(301, counts, is_owned)
+    commit = progress.to_commit("id")
+    assert commit.offset == min(counts, default=301)
+    assert FeedProgress.from_commit(commit, "id") == progress
+    assert FeedProgress.from_commit(commit, "new") == FeedProgress(0)
+
+
+def test_a_note_that_would_be_too_long_calls_no_open_record_finished():
+    counts = dict.fromkeys(range(0, 20_000, 2), 1)
+    commit = FeedProgress(20_000, counts).to_commit("id")
+    read = FeedProgress.from_commit(commit, "id")
+    assert len(commit.note) <= MAX_NOTE_BYTES
+    assert 0 < len(read.open) < len(counts)
+    assert all(offset in read.open or offset >= read.end for offset in counts)
+
+
+@pytest.mark.parametrize(
+    "note", ["", "host-7", "acemq2 id [1,9]", "acemq1 id [1]", "acemq1 id [1,9,0]", "acemq1 id [1,-9]"]
+)
+def test_of_another_programs_commit_only_the_offset_counts(note):
+    assert FeedProgress.from_commit(Commit(7, note), "id") == FeedProgress(7)
+
+
+async def test_in_memory_a_reader_of_a_topic_is_an_ordinary_ordered_queue():
+    app, handled = App("memory://"), []
+    app.declare(Topology().queue("orders", partitions=3).exchange("news", partitions=3, outside_readers=True))
+    fraud = app.ordered("fraud.payments", int).reading("payments")
+
+    @fraud.consume()
+    async def check(message: Message[int]) -> None:
+        handled.append(message.payload)
+
+    async with app.lifespan():
+        await fraud.send(1, key="a")
+        await until(lambda: handled == [1])
+
+
+async def test_reading_is_refused_on_a_broker_without_topics(tmp_path):
+    async with acemq.connect(f"sqlite:///{tmp_path}/broker.db") as mq:
+        with pytest.raises(CapabilityError, match=r"reading\('payments'\)"):
+            await mq.ordered("fraud", int).reading("payments").declare()
+        with pytest.raises(ConfigurationError, match="set the group's offsets"):
+            await mq.ordered("fraud", int).reading("payments", start=From.offset(7)).declare()
