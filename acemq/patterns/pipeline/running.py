@@ -208,11 +208,7 @@ class RunningPipeline(Closable, Generic[In, Out]):
 
     def _handler_of(self, step: PipelineStep) -> Callable[[Message[Any]], Any]:
         """Route and target are checked before the call, so that a bad one does not waste the work."""
-        call = step.handler
-        assert call is not None
-        if (once := _once_with_result(step)) is not None:
-            key = _key_under_once(self._course, step.name, once.claim_key)
-            call = once.for_pipeline(key, functools.partial(self._encode_result, step))
+        call = self._call_of(step)
 
         async def handle(message: Message[Any]) -> _Outcome:
             way = self._way_from(step, message)
@@ -233,6 +229,13 @@ class RunningPipeline(Closable, Generic[In, Out]):
         chosen.__name__ = step.name
         note_inner_handler(chosen, lambda _: call)
         return chosen
+
+    def _call_of(self, step: PipelineStep) -> Callable[[Message[Any]], Any]:
+        if (once := _once_with_result(step)) is not None:
+            key = _key_under_once(self._course, step.name, once.claim_key)
+            return once.for_pipeline(key, functools.partial(self._encode_result, step))
+        assert step.handler is not None
+        return step.handler
 
     def _way_from(self, step: PipelineStep, message: Message[Any], result: object = None) -> _Outcome:
         arrival = self._course.arrival(message, step.name)
