@@ -39,4 +39,5 @@ RULES = {
     15: patterns.streams_are_read_in_order,
     16: patterns.replays_are_exact,
     17: delivery.relays_keep_their_waits,
+    18: outcomes.refusals_are_remembered,
 }

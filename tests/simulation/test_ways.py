@@ -4,7 +4,8 @@ import pytest
 
 from acemq.core.consuming.refusals import Refusals
 from acemq.patterns.once.hops import RunHops
-from tests.simulation.ways import DrawnWays
+from tests.simulation import quotes
+from tests.simulation.ways import GUARANTEES, DrawnWays
 
 
 @pytest.mark.parametrize("seed", [0, *(pytest.param(each, marks=pytest.mark.full) for each in range(1, 12))])
@@ -24,3 +25,8 @@ async def _decline(*_):
 def test_a_forgotten_record_is_noticed(fault, monkeypatch):
     monkeypatch.setattr(*fault)
     assert any(map(DrawnWays().failure_of, range(12)))
+
+
+def test_it_quotes_the_manual():
+    page = " ".join((quotes.GUARANTEES / "messages.md").read_text().split())
+    assert [each for each in GUARANTEES if each not in page] == []

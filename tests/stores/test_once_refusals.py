@@ -138,6 +138,27 @@ async def test_a_skipped_message_is_not_booked_behind_its_successors(shop, is_re
     assert shop.notes() == ["2"]
 
 
+async def test_the_duplicate_of_a_skipped_entry_of_a_stream_is_not_handled(shop):
+    app, broken = shop.app(), [True]
+    app.declare(Topology().stream("audit"))
+    audit = app.stream("audit", int)
+
+    @app.once()
+    async def keep(amount: int, session: shop.Session):
+        if broken:
+            raise FatalError("unknown currency")
+        await note(session, amount)
+
+    async with running(app) as h, h.mq.stream("audit", int).read(keep) as reader:
+        for amount in (1, 1, 2):
+            await audit.publish(amount, message_id=f"m-{amount}")
+        await h.advance(1)
+        broken.clear()
+        reader.resume(skip=True)
+        await h.advance(1)
+    assert shop.notes() == ["2"]
+
+
 @on_all
 async def test_a_refusal_outlasts_a_purge_and_ends_with_the_retention(shop):
     app, calls = paying(shop, Ack.reject(), Ack.reject())
@@ -168,7 +189,7 @@ async def test_no_dead_letter_is_made_of_a_message_whose_duplicate_was_just_comm
     inbox = InboxWithHitch(shop.engine)
 
     async def commit_duplicate():
-        await asyncio.to_thread(shop.notes)
+        await asyncio.sleep(0.002)  # The token of a claim is its time in milliseconds.
         async with shop.engine.begin() as connection:
             await inbox.claim_within("pay:m-5", connection)
 
@@ -177,6 +198,24 @@ async def test_no_dead_letter_is_made_of_a_message_whose_duplicate_was_just_comm
     async with running(app) as h:
         await send(h, 5)
         assert await h.dead_letters("pay", int) == []
+
+
+async def test_a_dead_letter_waits_until_its_refusal_is_stored(shop):
+    inbox, away = InboxWithHitch(shop.engine), [True]
+
+    async def connect():
+        if away:
+            raise ConnectionRefusedError
+
+    inbox.hitch = connect
+    app, calls = paying(shop, Ack.reject(), inbox=inbox)
+    async with running(app) as h:
+        await h.mq.send("pay", 5)
+        await h.advance(20)
+        assert (await h.dead_letters("pay", int), (await h.mq.health()).status) == ([], "degraded")
+        away.clear()
+        await h.advance(5)
+        assert (len(await h.dead_letters("pay", int)), (await h.mq.health()).status, calls) == (1, "up", [5])
 
 
 async def test_a_refusal_that_can_never_be_stored_does_not_hold_up_its_dead_letter(shop, caplog):

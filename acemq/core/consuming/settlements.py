@@ -155,6 +155,12 @@ class Settlements:
         else:
             await self._settle(decision, message, span, began)
 
+    async def remember_refusal(self, decision: Decision, message: Message[Any]) -> None:
+        """Let `once` remember a message that is given up without a copy. A stop ends the wait for its database."""
+        if self.refusals is not None:
+            with suppress(Interrupted):
+                await self.refusals.remember(decision, message)
+
     def start(self, decision: Decision, message: Message[Any], span: Span | None, began: float) -> asyncio.Task[bool]:
         """Start to settle a message. The task returns whether it was settled. If not, the broker delivers it again."""
         settling = self._settle(self._settler.recorder.redact(decision), message, span, began)

@@ -85,6 +85,9 @@ class EntryProcessor(Processor):
         self._pauses = InterruptibleSleep(runtime.clock)
         self._claim_pauses = Pauses(_FIRST_CLAIM_PAUSE_SECONDS, PUT_BACK_AFTER.total_seconds())
         self._checking: asyncio.Task[None] | None = None
+        self._stopped_by: tuple[Decision, Message[Any]] | None = None
+        self._remembering: asyncio.Task[None] | None = None
+        """Stores the refusal of a skipped entry for `once`."""
 
     @property
     def stop(self) -> ReaderStop | None:
@@ -147,6 +150,9 @@ class EntryProcessor(Processor):
         try:
             if self._checking is not None:
                 self._end_check()
+            if self._remembering is not None:
+                await self._remembering  # This entry may be the duplicate of the skipped one.
+                self._remembering = None
             offset = offset_of(work)
             if self._stop is not None:
                 await self._unsubscribe()  # a reconnect has subscribed again
@@ -249,6 +255,7 @@ class EntryProcessor(Processor):
         decision = self._settler.recorder.redact(decision)
         self._messages.record_try(message, decision, span, began, attempt=self._tries, halts=is_stop)
         if is_stop:
+            self._stopped_by = decision, message
             await self._stop_at(offset, decision.reason or "no reason given", message.id, decision.error)
             return False
         if self._subscriber.state is not ConsumerState.DRAINING:
@@ -396,6 +403,10 @@ class EntryProcessor(Processor):
         if skip:
             self.counters.skipped += 1
             self._advance(stop.offset)
+            if self._stopped_by is not None:
+                remembering = self._settlements.remember_refusal(*self._stopped_by)
+                self._remembering = asyncio.create_task(remembering, name=f"reader of {self._stream} remembers a skip")
+        self._stopped_by = None
         self._subscription.resume()
         return True
 
@@ -407,5 +418,11 @@ class EntryProcessor(Processor):
 
     async def flush(self, deadline: Deadline) -> None:
         self._end_check()
+        if self._remembering is not None:
+            await deadline.wait_for(asyncio.wait({self._remembering}))
         if self.saver is not None:
             await self.saver.close(deadline)
+
+    def close(self) -> None:
+        if self._remembering is not None:
+            self._remembering.cancel()
