@@ -21,7 +21,7 @@ from acemq.jobs.headers import QUEUE_OF_TASK_HEADER, REDACT_HEADER
 from acemq.jobs.limits import KEY_LIMIT, NODE_LIMIT, actor_of, check_instant, check_job_name, check_text, optional_span
 from acemq.jobs.records import REDACTED
 from acemq.jobs.runtime import JobRuntime
-from acemq.jobs.schedules.declaring import DeclaredSchedules, change_of, check_comes_due, check_schedule
+from acemq.jobs.schedules.declaring import DeclaredSchedules, change_of, check_comes_due, check_schedule, creation_of
 from acemq.jobs.schedules.past_runs import check_past_due, make_up, pass_made_up
 from acemq.jobs.schedules.planning import check_readable, cron_of, plan_manual_run
 from acemq.jobs.store_calls import try_again
@@ -94,7 +94,8 @@ class Schedules:
                 raise ConfigurationError(f"schedule {name!r} exists already; edit it, or choose another name")
             if revision and (found := None if old is None else old.revision) != revision:
                 raise StaleRevisionError(f"schedule {name!r}", seen=revision, found=found)
-            change = replace(change_of(old, record), actor=actor, detail=f"saved: {cron}, {zone}, {call.task}")
+            change = await creation_of(record, store) if old is None else change_of(old, record)
+            change = replace(change, actor=actor, detail=f"saved: {cron}, {zone}, {call.task}")
             if change.record.revision == refused:  # the snapshot of a caller's transaction lacks the newer one
                 raise StaleRevisionError(f"schedule {name!r}", seen=refused - 1, found=refused)
             if await store.save_schedule(change):

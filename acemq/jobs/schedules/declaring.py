@@ -27,9 +27,18 @@ from acemq.jobs.headers import QUEUE_OF_TASK_HEADER, REDACT_HEADER, VERSION_HEAD
 from acemq.jobs.limits import check_all, check_choice, check_job_name, check_span
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.planning import cron_of
+from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import PAGE_LIMIT, check_new_jobs
 from acemq.jobs.task import Call
-from acemq.jobs.values.schedules import Misfire, Overlap, ScheduleChange, ScheduledCall, ScheduleRecord, Scope
+from acemq.jobs.values.schedules import (
+    REMOVED_AT,
+    Misfire,
+    Overlap,
+    ScheduleChange,
+    ScheduledCall,
+    ScheduleRecord,
+    Scope,
+)
 
 log = logging.getLogger("acemq")
 
@@ -91,7 +100,9 @@ class DeclaredSchedules:
         if not self._has_scope(declared):
             raise NodeIdRequiredError(name)
         stored = await self._runtime.store.schedule(name)
-        if stored is None or stored.version < declared.version:
+        if stored is None:
+            return await creation_of(declared, self._runtime.store)
+        if stored.version < declared.version:
             return change_of(stored, declared)
         if stored.unreadable is not None:  # there is nothing to compare; the ticker and the health report it
             return None
@@ -216,6 +227,14 @@ def change_of(old: ScheduleRecord | None, new: ScheduleRecord) -> ScheduleChange
     """Other times count from now. Any other change keeps the occurrences that came due during a deploy."""
     restart = old is None or not old.enabled or (old.cron, old.zone, old.scope) != (new.cron, new.zone, new.scope)
     return ScheduleChange(record=replace(new, revision=1 if old is None else old.revision + 1), restart=restart)
+
+
+async def creation_of(new: ScheduleRecord, store: JobStore) -> ScheduleChange:
+    """The revisions go on from those of a removed namesake, so that an edit which was meant for that one is stale."""
+    acts = (await store.audit(None, PAGE_LIMIT, new.name)).rows
+    details = (act.detail or "" for act in acts if act.action == "remove_schedule")
+    last = max((int(each.removeprefix(REMOVED_AT)) for each in details if each.startswith(REMOVED_AT)), default=0)
+    return ScheduleChange(record=replace(new, revision=last + 1), restart=True, follows_removal=last > 0)
 
 
 def check_schedule(record: ScheduleRecord, **durations: Duration) -> ScheduleRecord:

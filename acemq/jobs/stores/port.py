@@ -261,11 +261,14 @@ class JobStore(Protocol):
         ...
 
     async def save_schedule(self, change: ScheduleChange) -> bool:
-        """Store the record if the stored revision is the one before it. A missing schedule has revision 0."""
+        """Store the record if the stored revision is `change.expected_revision`."""
         ...
 
     async def remove_schedule(self, name: str, revision: int, actor: Actor) -> bool:
-        """Delete a schedule of this revision with its scopes, and audit that. Its jobs and occurrences stay."""
+        """Delete a schedule of this revision with its scopes, and audit that. Its jobs and occurrences stay.
+
+        The detail of the audit record should be `REMOVED_AT`, followed by the revision.
+        """
         ...
 
     async def tick(self, tick: Tick) -> list[Occurrence] | None:

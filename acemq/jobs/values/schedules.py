@@ -12,6 +12,8 @@ import msgspec
 from acemq.jobs.values.job import NewJob
 from acemq.jobs.values.records import Actor
 
+REMOVED_AT = "its last revision was "
+"""Begins the detail of a removal in the audit. A new schedule of that name counts on from the number that follows."""
 NODE_TIMEOUT = timedelta(days=1)
 """Time after which a due job that its node has not fetched is dead, unless its schedule has another."""
 NODE_KEPT = timedelta(days=90)
@@ -100,6 +102,13 @@ class ScheduleChange(msgspec.Struct, frozen=True, kw_only=True):
     actor: Actor | None = None
     """With an actor, the change is audited as `edit_schedule`."""
     detail: str = ""
+    follows_removal: bool = False
+    """The name must be free, although the revision is not 1. Only a store that audits `REMOVED_AT` gets this."""
+
+    @property
+    def expected_revision(self) -> int:
+        """The revision that the store must have for this change. A missing schedule has 0."""
+        return 0 if self.follows_removal else self.record.revision - 1
 
 
 class Occurrence(msgspec.Struct, frozen=True, kw_only=True):

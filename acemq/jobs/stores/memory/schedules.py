@@ -13,6 +13,7 @@ from acemq.jobs.stores.memory.worker_operations import WorkerOperations
 from acemq.jobs.stores.rules import check_page, decide_overlap
 from acemq.jobs.values import Actor, Cursor, Page
 from acemq.jobs.values.schedules import (
+    REMOVED_AT,
     NewOccurrence,
     Occurrence,
     Overlap,
@@ -45,7 +46,7 @@ class MemorySchedules(WorkerOperations, Controls):
         now = self._data.now()
         name = change.record.name
         stored = data.schedules.get(name)
-        if change.record.revision - 1 != (0 if stored is None else stored.revision):
+        if change.expected_revision != (0 if stored is None else stored.revision):
             return False
         data.schedules[name] = change.record
         if change.restart:
@@ -63,7 +64,7 @@ class MemorySchedules(WorkerOperations, Controls):
         del data.schedules[name]
         for key in self._scopes(name):
             del data.checked_until[key]
-        self._write_audit(actor, "remove_schedule", name, now)
+        self._write_audit(actor, "remove_schedule", name, now, detail=f"{REMOVED_AT}{revision}")
         return True
 
     def _scopes(self, name: str) -> list[tuple[str, str]]:

@@ -13,7 +13,15 @@ from acemq.jobs.stores.redis.runner import RedisJobRunner
 from acemq.jobs.stores.redis.searching import entry_of
 from acemq.jobs.stores.rules import check_new_jobs, check_page, unreadable_schedule
 from acemq.jobs.values import Actor, Cursor, JobStoreCapabilities, Page
-from acemq.jobs.values.schedules import NewOccurrence, Occurrence, Overlap, ScheduleChange, ScheduleRecord, Tick
+from acemq.jobs.values.schedules import (
+    REMOVED_AT,
+    NewOccurrence,
+    Occurrence,
+    Overlap,
+    ScheduleChange,
+    ScheduleRecord,
+    Tick,
+)
 
 
 class RedisSchedules:
@@ -33,11 +41,17 @@ class RedisSchedules:
         record = change.record
         schedule = {name: getattr(record, name) for name in ("revision", "enabled", "scope", "node_timeout")}
         schedule["json"] = msgspec.json.encode(record).decode()
-        how = {"restart": change.restart, "actor": change.actor, "detail": change.detail}
+        how = {
+            "expected": change.expected_revision,
+            "restart": change.restart,
+            "actor": change.actor,
+            "detail": change.detail,
+        }
         return bool(await self._runner.step("save_schedule", name=record.name, schedule=schedule, **how))
 
     async def remove_schedule(self, name: str, revision: int, actor: Actor) -> bool:
-        return bool(await self._runner.step("remove_schedule", name=name, revision=revision, actor=actor))
+        how = {"actor": actor, "detail": f"{REMOVED_AT}{revision}"}
+        return bool(await self._runner.step("remove_schedule", name=name, revision=revision, **how))
 
     async def tick(self, tick: Tick) -> list[Occurrence] | None:
         request = asdict(tick) | {"due": [self._with_job(each) for each in tick.due]}

@@ -18,6 +18,7 @@ from acemq.jobs.stores.sql.tables import MYSQL
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.values import Actor, Cursor, Page
 from acemq.jobs.values.schedules import (
+    REMOVED_AT,
     NewOccurrence,
     Occurrence,
     Overlap,
@@ -55,11 +56,11 @@ def save(tx: JobTransaction, change: ScheduleChange) -> bool:
     s = tx.tables.schedules
     t = tx.tables.ticks
     record = change.record
-    if record.revision == 1:
+    if change.expected_revision == 0:
         insert = tx.dialect_insert(s).execution_options(preserve_rowcount=True)
         write = insert if tx.dialect in MYSQL else insert.on_conflict_do_nothing()
     else:
-        write = sa.update(s).where(s.c.name == record.name, s.c.revision == record.revision - 1)
+        write = sa.update(s).where(s.c.name == record.name, s.c.revision == change.expected_revision)
     try:
         if not tx.change(write.values(_to_row(record))):
             return False
@@ -81,7 +82,7 @@ def remove(tx: JobTransaction, name: str, revision: int, actor: Actor) -> bool:
     if not tx.change(sa.delete(s).where(s.c.name == name, s.c.revision == revision)):
         return False
     tx.change(sa.delete(t).where(t.c.name == name))
-    write_audit(tx, actor, "remove_schedule", name)
+    write_audit(tx, actor, "remove_schedule", name, detail=f"{REMOVED_AT}{revision}")
     return True
 
 

@@ -27,7 +27,7 @@ end
 
 function steps.save_schedule(request)
   local name = request.name
-  if ((Schedules:get(name) or NONE).revision or 0) ~= request.schedule.revision - 1 then
+  if ((Schedules:get(name) or NONE).revision or 0) ~= request.expected then
     return false
   end
   Schedules:put(name, request.schedule)
