@@ -1,13 +1,14 @@
 """The rule by which dead letters and dead jobs are grouped into faults.
 
 Two failures have the same fault if their errors have the same class, place in the code, and first line of text. Words
-with a digit or an `@` are not compared, because they are numbers, ids or addresses.
+with a digit or an `@` are not compared, because they are numbers, ids or addresses. Nor is the path of a URL.
 """
 
 from __future__ import annotations
 
 import re
 from hashlib import blake2b
+from itertools import groupby
 
 from acemq.errors import ConfigurationError
 
@@ -15,12 +16,14 @@ MASK = "#"
 _MAX_WORDS = 60
 _MAX_CHARACTERS = 1_000
 _WORD = re.compile(r"(-?\w+(?:[-+.,:@]\w+)*)", re.ASCII)
+_URL = re.compile(r"""(https?://[^\s/?'"]+)[/?][^\s'"]*""")
 _OF_A_VALUE = frozenset("0123456789@")
 
 
 def fault_id(*causes: str, text: str) -> str:
     """Return 16 characters that are equal, in every process, for all failures of one fault."""
-    masked = (part if _OF_A_VALUE.isdisjoint(part) else "0" for part in _parts_of(text))
+    parts = _parts_of(_URL.sub(r"\1", text[:_MAX_CHARACTERS]))
+    masked = (part if _OF_A_VALUE.isdisjoint(part) else "0" for part in parts)
     return blake2b("\n".join((*causes, *masked)).encode(errors="replace"), digest_size=8).hexdigest()
 
 
@@ -37,11 +40,14 @@ class SharedText:
 
     def add(self, text: str) -> None:
         """Compare the text of another error of the same fault."""
-        pairs = zip(self._parts, _parts_of(text), strict=False)
+        self.merge(SharedText(text))
+
+    def merge(self, other: SharedText) -> None:
+        pairs = zip(self._parts, other._parts, strict=False)
         self._parts = [known if known == new else MASK for known, new in pairs]
 
     def __str__(self) -> str:
-        return "".join(self._parts)
+        return "".join(part for part, _ in groupby(self._parts))  # Masks that follow each other become one.
 
 
 def _parts_of(text: str) -> list[str]:

@@ -12,7 +12,7 @@ from acemq.core.message import NO_FAILURE, Message
 from acemq.errors import ConfigurationError
 from acemq.patterns.replay import replay_count
 from acemq.patterns.replay.copies import has_moved_since
-from acemq.patterns.replay.faults import fault_of
+from acemq.patterns.replay.faults import fault_of, has_fault
 
 MessageFilter = Callable[[Message[bytes]], bool]
 
@@ -55,6 +55,7 @@ def parse(text: str) -> MessageFilter:
     must_equal = form["operator"] == "="
     if field == "fault":
         check_fault_id(value)  # With a mistyped id, `!=` would select the very fault that it is to spare.
+        return lambda message: has_fault(message, value) is must_equal
     if field == "error-type":  # A class may be named with or without its module.
         return lambda message: f".{read(message)}".endswith(f".{value}") is must_equal
     return lambda message: (read(message) == value) is must_equal

@@ -21,7 +21,7 @@ from acemq.core.message import Message
 from acemq.core.topology import check_name
 from acemq.core.topology.names import DEAD_LETTER_SUFFIXES as DEAD_LETTER_SUFFIXES
 from acemq.errors import ConfigurationError
-from acemq.patterns.replay.faults import FaultCounter, MessageFault, fault_of
+from acemq.patterns.replay.faults import FaultCounter, MessageFault, has_fault
 from acemq.patterns.replay.result import ReplayResult
 from acemq.patterns.replay.run import ReplayRun
 from acemq.patterns.replay.sources import source_depths
@@ -167,7 +167,7 @@ class Replay(msgspec.Struct, frozen=True):
         replay = self
         if fault is not None:
             check_fault_id(fault)
-            replay = replay.where(lambda message: fault_of(message) == fault, hold=MAX_SEARCHED_MESSAGES)
+            replay = replay.where(lambda message: has_fault(message, fault), hold=MAX_SEARCHED_MESSAGES)
         if where is not None:
             replay = replay.where(where, hold=replay.hold)
         if into is not None:
