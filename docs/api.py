@@ -56,7 +56,7 @@ SUBJECTS = {
     "ordered": "Ordered OrderedQueue OrderedConsumer OrderedCounters PartitionFailure Halt HeldKey",
     "streams": "Stream StreamReader ReadOptions From StreamFailure StreamCounters OffsetStore DbOffsetStore "
     "MemoryOffsetStore SharedOffsetStore",
-    "replay": "Replay ReplayResult ReplayStopReason MessageFault",
+    "replay": "Replay ReplayResult ReplayStopReason MessageFault ops.corrections.correct_dead_letter",
     "scheduler": "Scheduler Scheduled ScheduleOptions SchedulerCounters",
     "request-reply": "RequestOptions RequestHandler Responder RequestCounters",
     "saga": "Saga SagaStep SagaResult",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Annotated
 
 import typer
@@ -13,9 +14,11 @@ from acemq.cli.command import NO_AUDIT, command
 from acemq.cli.options import SOURCE_HELP, OldLimit, Where
 from acemq.cli.output import Output, counted, search_progress
 from acemq.core.message import FailureInfo
-from acemq.errors import ConfigurationError
+from acemq.errors import ConfigurationError, PayloadStoreError
+from acemq.mq import AceMQ
 from acemq.ops import dead_letters, filters, looks
 from acemq.ops.attention import remedies
+from acemq.ops.bodies import MessageBody
 from acemq.ops.bulk import MAX_ITEMS
 from acemq.ops.facts import format_body, message_facts
 from acemq.ops.wording import class_and_text
@@ -59,9 +62,9 @@ def show_dead_letters(
         if where:
             raise ConfigurationError("an id names one message; leave out --where")
         with search_progress(output):
-            found = broker.run(lambda mq: dead_letters.find(mq, source, id))
+            found, body = broker.run(lambda mq: _find(mq, source, id, broker))
         output.json_items("dlq.message", [found])
-        _show_dead_letter(found, output)
+        _show_dead_letter(found, body, output)
         return
     rows = limit or LISTED_ROWS
     with search_progress(output):
@@ -89,6 +92,15 @@ def show_dead_letters(
         output.line(f"These are the first {len(messages):,} of {scan.matches:,}.")
     if where or read.unread:
         output.line(extent)
+
+
+async def _find(mq: AceMQ, source: str, id: str, broker: BrokerAccess) -> tuple[dead_letters.DeadLetter, bytes]:
+    """Return a message, and its body as JSON if the codec of the program can read it."""
+    message = await dead_letters.find(mq, source, id)
+    if (program := broker.finder.program) is not None:
+        with suppress(ConfigurationError, PayloadStoreError):
+            return message, await MessageBody(mq, source, message, program).as_json()
+    return message, message.body
 
 
 def _show_faults(faults: Sequence[MessageFault], output: Output) -> None:
@@ -131,7 +143,7 @@ def _short_error(message: dead_letters.DeadLetter) -> str:
     return class_and_text(message.error_type, FailureInfo(message.error, how=message.how).reason)
 
 
-def _show_dead_letter(message: dead_letters.DeadLetter, output: Output) -> None:
+def _show_dead_letter(message: dead_letters.DeadLetter, body: bytes, output: Output) -> None:
     output.table(("MESSAGE", f"{message.place} in the queue"), message_facts(message))
     output.line()
     if message.traceback is not None:
@@ -139,4 +151,4 @@ def _show_dead_letter(message: dead_letters.DeadLetter, output: Output) -> None:
         output.line()
     output.table(("HEADER", "VALUE"), [(name, str(value)) for name, value in sorted(message.listed_headers.items())])
     output.line()
-    output.line(format_body(message.body))
+    output.line(format_body(body))

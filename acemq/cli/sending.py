@@ -65,7 +65,7 @@ def send_message(
         options["message_id"] = id
     if delay is not None:
         options["delay"] = delay
-    body = _body(payload, file)
+    body = read_json(payload, file)
     program = broker.finder.program
     own = broker.finder.connect_options("topology")
     if broker.finder.app and program is None:
@@ -94,7 +94,7 @@ def _headers(pairs: list[str]) -> dict[str, str]:
     return headers
 
 
-def _body(payload: str | None, file: str | None) -> bytes:
+def read_json(payload: str | None, file: str | None) -> bytes:
     """Return the JSON from the argument, the file or standard input, in UTF-8."""
     if payload is not None and file is not None:
         raise ConfigurationError("there is a payload and --file; give only one of them")

@@ -14,6 +14,7 @@ from starlette.responses import HTMLResponse, Response
 from acemq.deck import formats
 from acemq.deck.addresses import address, packed, root_of
 from acemq.jobs.deaths import error_line
+from acemq.jobs.step_failures import is_step_retrying
 from acemq.ops.partition_load import busiest_key, handler_time
 from acemq.ops.wording import counted
 
@@ -49,6 +50,7 @@ cast("dict[str, object]", _templates.filters).update(
     cut_error=formats.cut_error,
     error_line=error_line,
     handler_time=handler_time,
+    is_step_retrying=is_step_retrying,
     number=formats.number,
     packed=packed,
     prose=formats.prose,

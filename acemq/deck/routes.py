@@ -35,9 +35,10 @@ class DeckRoute(NamedTuple):
 
 def _routes_of_acts() -> Iterator[DeckRoute]:
     for name, act in SINGLE_ACTS.items():
-        yield DeckRoute("POST", f"/acts/{name}", act.role, partial(single.carry_out, act))
+        seconds = None if act.reads_queue else REQUEST_SECONDS
+        yield DeckRoute("POST", f"/acts/{name}", act.role, partial(single.carry_out, act), seconds)
         if act.form is not None:
-            yield DeckRoute("GET", f"/acts/{name}", act.role, partial(single.ask, act))
+            yield DeckRoute("GET", f"/acts/{name}", act.role, partial(single.ask, act), seconds)
     for name, many in BULK_ACTS.items():
         seconds = None if many.reads_queue else REQUEST_SECONDS
         yield DeckRoute("GET", f"/acts/{name}", many.role, partial(bulk.show_preview, name, many), seconds)

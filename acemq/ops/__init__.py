@@ -11,7 +11,8 @@
     control.py       status and acts of running processes     facts.py         what is shown of one message or job
     broker_survey.py processes and queues of a broker         worker_health.py the health of a process, over HTTP
     wording.py       parts of sentences                       sending.py       one message from a shell
-    depths.py        counts of many queues at the same time
+    depths.py        counts of many queues at the same time   workflows.py     timelines and repeated steps
+    bodies.py        a dead letter's codec and class          corrections.py   its replay with another body
 
 `attention/` has the attention list, and `explain/` the events of one id. Both read the `Sources` of `sources.py`.
 

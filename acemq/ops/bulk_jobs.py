@@ -166,8 +166,15 @@ async def requeue(
         if not tally.goes_on:
             return tally.result
         batch = found[start : start + JOBS_PER_TRANSACTION]
-        options = msgspec.structs.asdict(spread(how, scope.affected + tally.result.affected))
-        call = partial(jobs.dead.requeue_many, [id for _, id in batch], by=by, **options)
+        call = partial(
+            jobs.dead.requeue_many,
+            [id for _, id in batch],
+            by=by,
+            inspected=how.inspected,
+            delay=spread(how, scope.affected + tally.result.affected).delay,
+            priority=how.priority,
+            per_second=how.per_second,
+        )
         await tally.change(len(batch), call, Cursor(*batch[-1]))
     tally.no_more_found()
     return tally.result

@@ -210,7 +210,7 @@ class Erasure:
         for source, depth in dead_letter_depths(survey, sources).items():
             with self._noting_failure(f"{source} was searched only in part"):
                 if depth is not None or await mq.exists(source):
-                    await self._search_queue(mq, source, depth or 0)
+                    await self._search_queue(mq, source, depth or 0, sources)
         self.has_topics = implements(runtime_of(mq).transport, DividesTopics)
         if self._may_miss_held and not self._is_sole_reader:
             self.gaps.append(
@@ -218,10 +218,10 @@ class Erasure:
                 "Stop such readers, check that these queues have no unacknowledged message, and add --sole-reader."
             )
 
-    async def _search_queue(self, mq: AceMQ, source: str, depth: int) -> None:
+    async def _search_queue(self, mq: AceMQ, source: str, depth: int, sources: Sources) -> None:
         covered = set[int]()
         delete = partial(_delete_messages, source, covered)
-        payloads = PayloadReader(runtime_of(mq).codecs)
+        payloads = PayloadReader(runtime_of(mq).codecs, *_codecs_of_handlers(sources))
 
         async def see(place: int, message: Message[bytes]) -> None:
             fields: dict[str, object] = {
@@ -270,7 +270,12 @@ class Erasure:
 
 def _payload_reader(sources: Sources) -> PayloadReader:
     codec = None if sources.program is None else sources.program.options.get("codec")
-    return PayloadReader(Codecs.default() if codec is None else Codecs.of(codec))
+    return PayloadReader(Codecs.default() if codec is None else Codecs.of(codec), *_codecs_of_handlers(sources))
+
+
+def _codecs_of_handlers(sources: Sources) -> list[Codecs]:
+    handlers = sources.program.handlers if sources.program else ()
+    return [Codecs.of(each.codec) for each in handlers if each.codec is not None]
 
 
 async def _check_store(jobs: Jobs) -> None:

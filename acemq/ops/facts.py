@@ -8,8 +8,10 @@ import msgspec
 
 from acemq.jobs.deaths import error_line
 from acemq.jobs.headers import expiry_of, is_reserved, timeout_of
+from acemq.jobs.step_failures import is_step_retrying
 from acemq.jobs.values import JobRecord, JobState, JobView
 from acemq.ops.wording import counted
+from acemq.ops.workflows import summary_of
 
 if TYPE_CHECKING:
     from acemq.jobs import JobWait
@@ -74,16 +76,18 @@ def format_body(body: bytes) -> str:
 
 
 def job_facts(details: JobDetails) -> Facts:
-    job, history, steps, next_step, saga, waits, unread_signals = details
+    job = details.job
+    saga = details.saga
     is_put_off = job.view in (JobView.SUSPENDED, JobView.BUSY)
-    note = next((each.detail for each in reversed(history) if is_put_off and each.kind == "snoozed"), None)
+    last_end = next((each for each in reversed(details.history) if each.kind in ("snoozed", "retried")), None)
+    note = last_end.detail if is_put_off and last_end and last_end.kind == "snoozed" else None
     headers = {name: value for name, value in job.headers.items() if not is_reserved(name)}
     facts: Facts = [
         ("task", job.task),
         ("queue", job.queue),
         ("state", state_of(job)),
-        ("next step", next_step),
-        *(fact for each in waits for fact in _wait_facts(each)),
+        ("next step", details.next_step),
+        *(fact for each in details.waits for fact in _wait_facts(each)),
         ("note", note or None),
         ("due", None if job.view is JobView.SUSPENDED else job.due_at),  # without a timeout, it is in ten years
         ("expires", None if job.requeued_by else expiry_of(job.headers, job.scheduled_for or job.created_at)),
@@ -100,8 +104,8 @@ def job_facts(details: JobDetails) -> Facts:
         ("attempt", str(job.attempt) if saga else f"{job.attempt} of {job.max_attempts or 'any number'}"),
         ("worker", job.worker),
         ("progress", job.progress_note if job.progress is None else f"{job.progress} % {job.progress_note or ''}"),
-        ("recorded steps", ", ".join(steps) or None),
-        ("unread signals", ", ".join(unread_signals) or None),
+        ("timeline", summary_of(details.timeline) or None),
+        ("unread signals", ", ".join(details.unread_signals) or None),
         ("saga", saga and str(saga)),
         ("cancelled by", job.cancel_requested_by),
         ("error", error_line(job.error_type, job.last_error) or None),
@@ -130,4 +134,6 @@ def _dependencies(job: JobRecord) -> str:
 
 
 def state_of(job: JobRecord) -> str:
+    if job.view is JobView.SUSPENDED and is_step_retrying(job):
+        return "retrying a step"
     return f"dead: {job.reason}" if job.state is JobState.DEAD else str(job.view or job.outcome or job.state)

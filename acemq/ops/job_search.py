@@ -26,7 +26,7 @@ _NAMED = re.compile(r"([\w.-]+)=(.*)", re.DOTALL)
 class JobQuery(NamedTuple):
     retrying: bool = False
     argument: str = ""
-    """`NAME=VALUE`, where the name may be nested as in `order.id`, or any text."""
+    """`NAME=VALUE`, where the name may be nested as in `order.id`, or any text, or a whole dedupe key."""
     id_ending: str = ""
     """A job whose id ends with this is selected, even if its arguments do not match."""
 
@@ -34,7 +34,7 @@ class JobQuery(NamedTuple):
         """`job` is redacted already, so a search sees no more than its list shows."""
         if self.retrying and not is_retrying(job):
             return False
-        if not self.argument or (self.id_ending and job.id.endswith(self.id_ending)):
+        if self.argument in ("", job.dedupe_key) or (self.id_ending and job.id.endswith(self.id_ending)):
             return True
         job = with_plain_arguments(job)
         named = _NAMED.fullmatch(self.argument)

@@ -28,10 +28,13 @@ from acemq.jobs import (
     Place,
     QueueView,
     SagaProgress,
+    TimelineEntry,
 )
 from acemq.jobs.admin.dead_jobs import newest_jobs
+from acemq.jobs.admin.step_repeats import final_failures
+from acemq.jobs.admin.timeline import read_timeline
 from acemq.jobs.headers import is_reserved, start_within_of, timeout_of
-from acemq.jobs.jobs import tasks_of
+from acemq.jobs.jobs import runtime_of, tasks_of
 from acemq.jobs.lag import Lag, lag_of
 from acemq.jobs.limits import check_span
 from acemq.jobs.signals import names_of_signals, unread_after_success
@@ -69,6 +72,9 @@ class JobDetails(NamedTuple):
     waits: Sequence[JobWait] = ()
     unread_signals: Sequence[str] = ()
     """Names of the signals that the job has succeeded without reading."""
+    timeline: Sequence[TimelineEntry] = ()
+    failed_steps: Sequence[str] = ()
+    """The steps of a dead job that a requeue repeats only if it names them."""
 
 
 class _KeptValue(msgspec.Struct):
@@ -110,7 +116,10 @@ async def details(jobs: Jobs, job_id: str, *, revealed_by: Actor | None = None) 
         job = msgspec.structs.replace(job, progress=progress.percent, progress_note=progress.note)
     history = await jobs.read.explain(job_id)
     waits = await jobs.read.waits(job_id)
-    return JobDetails(job, history, steps, _next_step(job, saga), saga, waits, await _unread_signals(jobs, job))
+    unread = await _unread_signals(jobs, job)
+    timeline = await read_timeline(job, runtime_of(jobs))
+    failed = list(final_failures(await jobs.store.steps(job_id))) if job.state is JobState.DEAD else []
+    return JobDetails(job, history, steps, _next_step(job, saga, failed), saga, waits, unread, timeline, failed)
 
 
 async def _unread_signals(jobs: Jobs, job: JobRecord) -> list[str]:
@@ -119,9 +128,11 @@ async def _unread_signals(jobs: Jobs, job: JobRecord) -> list[str]:
     return names_of_signals(unread_after_success(await jobs.store.steps(job.id)))
 
 
-def _next_step(job: JobRecord, saga: SagaProgress | None) -> str | None:
+def _next_step(job: JobRecord, saga: SagaProgress | None, failed_steps: Sequence[str]) -> str | None:
     if job.reason is None or job.state is not JobState.DEAD:
         return None
+    if failed_steps:
+        return f"{job.reason.next_step}; the failed step {failed_steps[-1]!r} runs again only if the requeue names it"
     if saga is not None and job.reason is DeadReason.CANCELLED:
         return "the saga is half done; requeue to undo its steps" if saga.is_half_done else "none"
     return f"the saga is half done; {job.reason.next_step}" if saga and saga.is_half_done else job.reason.next_step
@@ -143,6 +154,17 @@ async def result_text(jobs: Jobs, job_id: str) -> str | None:
 
 async def cancel(jobs: Jobs, job_id: str, *, by: Actor, note: str) -> CancelResult:
     return await jobs.cancel((await _find_job(jobs, job_id)).id, by=by, note=note)
+
+
+async def describe_cancelled(jobs: Jobs, job_id: str) -> str:
+    """Tell the operator what the cancel of a job leaves behind. A saga has advice of its own."""
+    done = sum(each.state == "done" for each in await jobs.read.steps(job_id))
+    if not done or await jobs.read.saga(job_id):
+        return "The job is cancelled."
+    return (
+        f"The job is cancelled after {counted(done, 'step')}. No further step runs, not even one in `finally`; "
+        "if its task has no on_death=, check what needs a cleanup."
+    )
 
 
 async def signal(

@@ -61,8 +61,8 @@ def _texts_in(fields: Mapping[str, object]) -> Iterator[tuple[str, str]]:
 class PayloadReader:
     """Decodes payloads without their classes, as a format may escape or encrypt the value."""
 
-    def __init__(self, codecs: Codecs) -> None:
-        self._readers = [Reader(each, object) for each in (codecs, Codecs.default())]
+    def __init__(self, *codecs: Codecs) -> None:
+        self._readers = [Reader(each, object) for each in (*codecs, Codecs.default())]
         self.unreadable = 0
         """The number of payloads that were neither decoded nor plain text."""
 

@@ -44,7 +44,7 @@ async def send(
 
     Raises `ConfigurationError`, and sends nothing, if the target is missing or the payload does not fit the program.
     """
-    part = _pattern_of(program, name)
+    part = pattern_of(program, name)
     described: Ordered[Any] | Pipeline[Any, Any] | None = None if part is None else part.described
     if isinstance(described, Ordered):
         return await _send_ordered(mq, replace(described, connection=mq), body, options, key, is_of_program=True)
@@ -102,7 +102,7 @@ async def _send_ordered(
     return await queue.send(payload, key=key, **options)
 
 
-def _pattern_of(program: Program | None, name: str) -> PatternPart[Any, Any] | None:
+def pattern_of(program: Program | None, name: str) -> PatternPart[Any, Any] | None:
     if program is None:
         return None
     from acemq.app.patterns import PatternPart  # Most commands do not need it.

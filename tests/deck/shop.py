@@ -10,9 +10,18 @@ from re import DOTALL, sub
 
 import httpx
 
-from acemq import Envelope, FatalError, MemoryJobStore, MemoryOutboxStore, MovableClock, OutboxRecord, Topology
+from acemq import (
+    Envelope,
+    FatalError,
+    MemoryJobStore,
+    MemoryOutboxStore,
+    MovableClock,
+    OutboxRecord,
+    RetryPolicy,
+    Topology,
+)
 from acemq.deck import Deck, Operator
-from acemq.jobs import JobFilter, Jobs, Misfire, Place
+from acemq.jobs import Dedupe, JobContext, JobFilter, Jobs, Misfire, Place, Until
 from tests.patterns.control.ledger import Ledger
 from tests.waiting import until, until_async
 
@@ -94,6 +103,43 @@ class Shop:
             await until_async(are_dead)
         await self.clock.advance(timedelta(milliseconds=10))
         return [each.id for each in handles]
+
+    async def fail_workflows(self, count, *, retry=None, items=0):
+        """Without `retry`, each refunds its order and dies."""
+
+        async def echo(value=None):
+            return value
+
+        async def ship():
+            if self.is_failing:
+                raise ConnectionError(f"the carrier is away {self.cause}")
+
+        @self.jobs.task("fulfil", queue="workflows", retry=RetryPolicy.none())
+        async def fulfil(job: JobContext, order: int) -> None:
+            await job.step("validate", echo)
+            await job.step("charge", echo, f"receipt-7{self.text}")
+            await job.step("invoice", self.report.options(delay=timedelta(hours=1)).enqueue)
+            for number in range(items):
+                await job.step(f"pack {number}", echo)
+            try:
+                await job.step(f"ship{self.text}", ship, retry=retry or RetryPolicy.none())
+            except ConnectionError:
+                await job.step(f"refund{self.text}", echo)
+                raise
+
+        calls = [fulfil.options(dedupe=Dedupe(f"order-{each}", Until.DONE)).call(each) for each in range(count)]
+        handles = await self.jobs.enqueue_many(calls)
+        await self.run_workflows()
+        return [each.id for each in handles]
+
+    async def run_workflows(self):
+        async def are_at_rest():
+            await self.clock.advance(timedelta(milliseconds=10))
+            active = await self.jobs.read.page(Place.ACTIVE, JobFilter(queue="workflows"))
+            return all(each.view == "suspended" for each in active.rows)
+
+        async with self.jobs.work("workflows"):
+            await until_async(are_at_rest)
 
     async def dead_letter(self, count, prefix="m"):
         ids, before = [f"{prefix}-{number}{self.text[:100]}" for number in range(count)], await self.depth()

@@ -14,7 +14,7 @@ from acemq.deck.routes import ROUTES
 from tests.deck.shop import Page, Visitor
 
 ROLES = (None, "view", "operate", "purge")
-NEEDING_PURGE = {"purge-jobs", "purge-messages", "discard-records", "skip-message", "skip-entry"}
+NEEDING_PURGE = {"purge-jobs", "purge-messages", "discard-records", "skip-message", "skip-entry", "correct-message"}
 """All other acts need `operate`."""
 ON_STREAMS = {"resume-reader", "skip-entry"}
 """See test_streams.py: the shop has no stream."""
@@ -51,6 +51,8 @@ def forms_of(shop):
         "run-now": ({"job": shop.pending}, "edit"),
         "cancel-job": ({"job": shop.pending}, "cancel"),
         "reveal": ({"job": shop.dead[0]}, "reveal"),
+        "repeat-step": ({"job": shop.dead[-1], "step-ship": "on"}, "requeue"),
+        "correct-message": ({"source": "orders.dlq", "id": "m-0", "body": '"card 4242"'}, "correct_message"),
         "trigger-schedule": ({"schedule": "hourly"}, "trigger"),
         "enable-schedule": ({"schedule": "off"}, "edit_schedule"),
         "disable-schedule": ({"schedule": "hourly"}, "edit_schedule"),
@@ -84,6 +86,8 @@ async def test_an_act_needs_its_role_and_the_decks_own_page_and_is_audited(shop,
     await shop.jobs.breakers.open("mail.send", by="ben")
     await shop.jobs.schedules.save("off", "@daily", shop.report.call(), by="ben")
     await shop.jobs.schedules.edit("off", revision=1, by="ben", enabled=False)
+    if act == "repeat-step":
+        shop.dead += await shop.fail_workflows(1)
     deck, (form, action), before = shop.deck(), forms_of(shop)[act], await state_of(shop)
     needed = "purge" if act in NEEDING_PURGE else "operate"
     for role in ROLES[: ROLES.index(needed)]:

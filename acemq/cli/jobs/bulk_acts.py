@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
+from functools import partial
 from typing import Annotated
 
 import typer
@@ -22,8 +24,8 @@ from acemq.jobs import Jobs
 from acemq.jobs.admin.dead_jobs import SLOWEST_PER_SECOND, check_requeue
 from acemq.jobs.admin.readers import ALL
 from acemq.jobs.deaths import error_line
-from acemq.jobs.values import Acted, CancelResult, JobFilter, Place
-from acemq.ops import bulk_jobs
+from acemq.jobs.values import Acted, Actor, CancelResult, JobFilter, Place, Requeue
+from acemq.ops import bulk_jobs, workflows
 from acemq.ops import jobs as ops
 from acemq.ops.bulk import BulkResult, BulkScope, Pace
 from acemq.ops.bulk_jobs import JobSelection, JobVerb
@@ -71,7 +73,7 @@ def cancel_jobs(
     _refuse_filter(match, older_than, everything, dry_run)
     match result := store.run(lambda jobs: ops.cancel(jobs, id, by=actor, note=note)):
         case CancelResult.DONE:
-            return store.acted("The job is cancelled.", result=result)
+            return store.acted(store.run(lambda jobs: ops.describe_cancelled(jobs, id)), result=result)
         case CancelResult.REQUESTED:
             return store.acted("The job runs; its worker was asked to stop it.", result=result)
         case _:
@@ -100,6 +102,12 @@ def requeue_jobs(
     inspected: Annotated[
         bool, typer.Option("--inspected", help="Also requeue jobs that may be half done. Check their effects.")
     ] = False,
+    repeat_step: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="NAME", help="Run this failed step again, although others have followed. Can be repeated."
+        ),
+    ] = None,
     delay: Delay = None,
     priority: NewPriority = None,
     by: By = None,
@@ -108,6 +116,9 @@ def requeue_jobs(
     match = JobFilter(queue=queue, task=task, tag=tag, group=group, lock=lock, reason=reason, fault=fault)
     actor = operator(by)
     how = check_requeue(inspected, delay, priority, rate)
+    if repeat_step:
+        chosen = JobSelection(match=match, older_than=older_than, everything=everything, ids=tuple(ids or ()))
+        return _repeat_steps(store, chosen, repeat_step, how, actor, dry_run=dry_run, yes=yes)
     if not ids:
         chosen = JobSelection(match=match, older_than=older_than, everything=everything)
 
@@ -116,13 +127,36 @@ def requeue_jobs(
 
         return _by_filter(store, "requeue", chosen, act, dry_run=dry_run, yes=yes)
     _refuse_filter(match, older_than, everything, dry_run)
-    return _by_ids(
-        store,
-        "requeue",
+    acted = store.run(
         lambda jobs: jobs.dead.requeue_many(
             ids, by=actor, inspected=inspected, delay=delay, priority=priority, per_second=rate
-        ),
+        )
     )
+    return _report(store, "requeue", acted)
+
+
+def _repeat_steps(
+    store: StoreAccess, chosen: JobSelection, steps: list[str], how: Requeue, actor: Actor, *, dry_run: bool, yes: bool
+) -> None:
+    output = store.output
+    later = store.run(lambda jobs: workflows.preview_repeat(jobs, chosen, steps, store.timeout), has_own_limits=True)
+    entries = [entry for each in later.values() for entry in each]
+    names = ", ".join(map(repr, steps))
+    if entries:
+        output.line(f"These have followed {names}, and are not undone. Check that none is a refund or the like:")
+        counts = Counter((f"{each.kind} {each.name}", each.state) for each in entries)
+        output.table(("WHAT", "STATE", "JOBS"), [(*key, count) for key, count in counts.items()], right=("JOBS",))
+    else:
+        output.line(f"No step is recorded after {names}.")
+    if any(each.at is None for each in entries):
+        output.line("Some of them have no recorded time, and may also have run earlier.")
+    what = f"{names} in {counted(len(later), 'job')}"
+    if dry_run:
+        store.acted(f"This would repeat {what}.", len(later), dry=True, later=later)
+        return
+    confirm(f"Repeat {what}?", yes=yes)
+    repeat = partial(workflows.repeat, ids=later, steps=steps, how=how, by=actor, per_call=store.timeout)
+    _report(store, "requeue", store.run(repeat, has_own_limits=True))
 
 
 @command(commands, "purge", example="acemq jobs purge --task mail.send.v1 --older-than 7d", codes=CODES)
@@ -159,7 +193,8 @@ def purge_jobs(
     gone = (
         "not succeeded, or not in this store" if done else f"{ops.SKIP_REASONS['gone']}; a succeeded job needs --done"
     )
-    return _by_ids(store, "purge", lambda jobs: bulk_jobs.purge_by_ids(jobs, place, ids, by=actor), gone=gone)
+    acted = store.run(lambda jobs: bulk_jobs.purge_by_ids(jobs, place, ids, by=actor))
+    return _report(store, "purge", acted, gone=gone)
 
 
 def _refuse_filter(match: JobFilter, older_than: timedelta | None, everything: bool, dry_run: bool) -> None:
@@ -169,8 +204,7 @@ def _refuse_filter(match: JobFilter, older_than: timedelta | None, everything: b
         raise ConfigurationError("--dry-run is for a filter; `acemq jobs show ID` shows one job")
 
 
-def _by_ids(store: StoreAccess, verb: JobVerb, act: Callable[[Jobs], Awaitable[Acted]], **reasons: str) -> None:
-    acted = store.run(act)
+def _report(store: StoreAccess, verb: JobVerb, acted: Acted, **reasons: str) -> None:
     asked = acted.affected + sum(acted.skipped.values())
     result = BulkResult(
         asked=asked, affected=acted.affected, skipped=acted.skipped, sample=acted.sample, took=store.took

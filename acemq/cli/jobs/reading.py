@@ -10,7 +10,9 @@ from msgspec.structs import asdict
 
 from acemq.cli.command import command
 from acemq.cli.jobs.access import By, JobId, Limit, StoreAccess, operator
+from acemq.cli.jobs.timeline import show_timeline
 from acemq.errors import ConfigurationError
+from acemq.jobs.admin.history import outcome_of
 from acemq.jobs.deaths import error_line
 from acemq.jobs.values import Cursor, DeadReason, JobFilter, JobRecord, JobView, Place
 from acemq.ops import jobs as ops
@@ -19,6 +21,7 @@ from acemq.ops.attention.jobs import step_for_fault
 from acemq.ops.facts import job_facts, state_of
 from acemq.ops.job_search import EVERY_JOB, JobQuery, arguments_text, search_jobs
 from acemq.ops.wording import counted
+from acemq.ops.workflows import traceback_of
 
 MAX_LOOKED_AT = 10_000
 LISTED_CHARACTERS = 40
@@ -143,25 +146,25 @@ def list_faults(store: StoreAccess, queue: OfQueue = None, task: OfTask = None) 
 def show_job(
     store: StoreAccess,
     id: JobId,
-    reveal: Annotated[bool, typer.Option("--reveal", help="Show redacted arguments. The audit records this.")] = False,
+    reveal: Annotated[bool, typer.Option("--reveal", help="Show redacted values. The audit records this.")] = False,
     by: By = None,
 ) -> None:
-    """Show the state, arguments and history of a job. A dead one also has a next step."""
+    """Show the state, arguments, timeline and history of a job. A dead one also has a next step."""
     output = store.output
     revealed_by = operator(by) if reveal else None
-    job, history, steps, next_step, saga, waits, unread = found = store.run(
-        lambda jobs: ops.details(jobs, id, revealed_by=revealed_by)
-    )
-    output.json_items(
-        "job", [job], history=history, next_step=next_step, steps=steps, saga=saga, waits=waits, unread_signals=unread
-    )
+    found = store.run(lambda jobs: ops.details(jobs, id, revealed_by=revealed_by))
+    job = found.job
+    output.json_items("job", [job], **{name: value for name, value in found._asdict().items() if name != "job"})
     output.table(("JOB", job.id), job_facts(found))
     output.line()
-    output.table(("TIME", "EVENT", "BY", "DETAIL"), [(e.at, e.kind, e.by, e.detail) for e in history])
-    if job.traceback:
+    if found.timeline:
+        show_timeline(found.timeline, output)
         output.line()
-        output.line(job.traceback)
-    store.advise(store.run(lambda jobs: remedies.for_job(jobs, job)))
+    output.table(("TIME", "EVENT", "BY", "DETAIL"), [(e.at, e.kind, e.by, e.detail) for e in found.history])
+    if traceback := job.traceback or traceback_of(found.timeline):
+        output.line()
+        output.line(traceback)
+    store.advise(store.run(lambda jobs: remedies.for_job(jobs, job, found.failed_steps)))
 
 
 @command(commands, "attempts", example="acemq jobs attempts ID")
@@ -176,7 +179,7 @@ def list_attempts(store: StoreAccess, id: JobId) -> None:
     output.table(
         ("ATTEMPT", "FENCE", "ENDED", "OUTCOME", "WORKER", "ERROR"),
         [
-            (run.attempt, run.fence, run.ended_at, run.outcome, run.worker, error_line(run.error_type, run.text))
+            (run.attempt, run.fence, run.ended_at, outcome_of(run), run.worker, error_line(run.error_type, run.text))
             for run in runs
         ],
         right=("ATTEMPT", "FENCE"),

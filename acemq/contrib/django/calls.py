@@ -78,9 +78,11 @@ def signal_job(
     return project.signal(job_id, name, value, id)
 
 
-async def asignal_job(job_id: str, name: str, value: object = None, *, backend: str = DEFAULT_BACKEND) -> bool:
+async def asignal_job(
+    job_id: str, name: str, value: object = None, *, id: str | None = None, backend: str = DEFAULT_BACKEND
+) -> bool:
     """`signal_job` for an async view."""
-    return await sync_to_async(signal_job)(job_id, name, value, backend=backend)
+    return await sync_to_async(signal_job)(job_id, name, value, id=id, backend=backend)
 
 
 def save_schedule(

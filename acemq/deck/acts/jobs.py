@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from datetime import timedelta
 from functools import partial
+from urllib.parse import unquote
 
 from starlette.exceptions import HTTPException
 from starlette.responses import Response
 
-from acemq.deck.acts.bulk import BulkAct
+from acemq.deck.acts.bulk import REASONS, BulkAct
 from acemq.deck.acts.single import ActForm, FormInput, SingleAct
-from acemq.deck.addresses import address
+from acemq.deck.addresses import address, packed
 from acemq.deck.fields import FILTER_FIELDS, FormFields, WrongField, blaming
 from acemq.deck.formats import as_json
 from acemq.deck.views.jobs import SEARCH_FIELDS, show_details
@@ -21,6 +22,7 @@ from acemq.jobs.admin.readers import ALL
 from acemq.jobs.jobs import tasks_of
 from acemq.jobs.limits import check_job_name, check_note, check_text
 from acemq.jobs.records import REDACTED
+from acemq.jobs.stores.rules import needs_inspection
 from acemq.jobs.values import GROUP_LIMIT
 from acemq.ops import bulk_jobs
 from acemq.ops import jobs as ops
@@ -28,8 +30,8 @@ from acemq.ops.bulk import BulkResult, BulkScope, Pace, Preview
 from acemq.ops.bulk_jobs import JobSelection, JobVerb
 
 MAX_DELAY_SECONDS = 366 * 86_400
+MAX_OFFERED_STEPS = 200
 _CANCELLED = {
-    CancelResult.DONE: "The job is cancelled.",
     CancelResult.REQUESTED: "The job runs, and its worker is asked to stop it.",
     CancelResult.TOO_LATE: "The job has ended already. Nothing was changed.",
     CancelResult.UNKNOWN: "The job is gone. Nothing was changed.",
@@ -161,9 +163,48 @@ async def _signal(visit: Visit) -> Response:
     return visit.done(address("jobs", id), text)
 
 
+async def _repeat_form(visit: Visit) -> ActForm:
+    details = await ops.details(visit.jobs, visit.fields.required("job"))
+    job = details.job
+    if not (steps := details.failed_steps[:MAX_OFFERED_STEPS]):
+        raise HTTPException(409, "This job is not dead, or a plain requeue repeats all its failed steps.")
+    later = await visit.jobs.dead.steps_after(job.id, steps)
+    lead = f"No step is recorded after “{steps[0]}”."
+    if later:
+        lead = f"These have followed “{steps[0]}”, and are not undone. Check that none is a refund or the like."
+    if any(each.at is None for each in later):
+        lead += " Those without a time may also have run earlier."
+    inputs = [FormInput(f"step-{packed(each)}", f"Repeat {each}", "tick", len(steps) == 1) for each in steps]
+    if job.reason and needs_inspection(job.reason, abandoned=job.abandoned, retry_after_crash=job.retry_after_crash):
+        inputs.append(FormInput("inspected", "Inspected: its last run may be half done", "tick"))
+    return ActForm(
+        heading=f"Repeat a failed step of {job.task}",
+        lead=lead,
+        timeline=later,
+        button="Requeue",
+        to=address("acts", "repeat-step", job=job.id),
+        back=address("jobs", job.id),
+        inputs=inputs,
+    )
+
+
+async def _repeat(visit: Visit) -> Response:
+    id = visit.fields.required("job")
+    steps = [unquote(name.removeprefix("step-")) for name in visit.fields.given if name.startswith("step-")]
+    if not steps:
+        raise HTTPException(400, "No step is selected. Tick at least one.")
+    inspected = bool(visit.fields.text("inspected"))
+    acted = await visit.jobs.dead.requeue(id, by=visit.actor, inspected=inspected, repeat_step=steps)
+    if not acted.affected:
+        raise HTTPException(409, f"The job was not requeued: {REASONS[next(iter(acted.skipped))]}.")
+    return visit.done(address("jobs", id), f"The job is requeued, and repeats {', '.join(steps)}.")
+
+
 async def _cancel_one(visit: Visit) -> Response:
     id = visit.fields.required("job")
-    return visit.done(address("jobs", id), _CANCELLED[await ops.cancel(visit.jobs, id, by=visit.actor, note="")])
+    result = await ops.cancel(visit.jobs, id, by=visit.actor, note="")
+    said = await ops.describe_cancelled(visit.jobs, id) if result is CancelResult.DONE else _CANCELLED[result]
+    return visit.done(address("jobs", id), said)
 
 
 async def _reveal(visit: Visit) -> Response:
@@ -212,6 +253,7 @@ ACTS = {
     "edit-job": SingleAct(_edit, _edit_form),
     "run-now": SingleAct(_run_now),
     "signal": SingleAct(_signal, _signal_form),
+    "repeat-step": SingleAct(_repeat, _repeat_form),
     "cancel-job": SingleAct(_cancel_one),
     "reveal": SingleAct(_reveal),
 }

@@ -1,25 +1,31 @@
-"""Replay and purge of dead-lettered and parked messages."""
+"""Replay, correction and purge of dead-lettered and parked messages."""
 
 from __future__ import annotations
 
 from functools import partial
 from typing import Literal
 
+import msgspec
 from msgspec.structs import replace
 from starlette.exceptions import HTTPException
+from starlette.responses import Response
 
 from acemq.deck.acts.bulk import BulkAct
-from acemq.deck.acts.single import FormInput
-from acemq.deck.addresses import address
-from acemq.deck.fields import FormFields
+from acemq.deck.acts.single import ActForm, FormInput, SingleAct
+from acemq.deck.addresses import address, packed
+from acemq.deck.fields import FormFields, blaming
+from acemq.deck.formats import cut, cut_error
 from acemq.deck.kept_looks import kept_looks, known_depth
 from acemq.deck.views.dead import check_answer
 from acemq.deck.visit import Visit
 from acemq.ops import bulk_messages
 from acemq.ops.bulk import BulkResult, BulkScope, Pace, Preview
 from acemq.ops.bulk_messages import MessageSelection
+from acemq.ops.corrections import Correction
 from acemq.ops.dead_letters import DeadLetter
+from acemq.ops.facts import MAX_BODY_BYTES
 
+_UNCHECKED = "This Deck does not have the handler, so it cannot check the fields."
 _UNREAD = (
     "A preview counts up to 10,000 messages that no other process is reading. Those behind them stay, and may match"
 )
@@ -65,6 +71,46 @@ def _back(fields: FormFields) -> str:
     return address("dead", **fields.only("source"))
 
 
+async def _correction(visit: Visit) -> Correction:
+    source = visit.fields.required("source")
+    if len(ids := visit.fields.ids()) != 1:
+        raise HTTPException(400, "A correction is for one message. Go back, and open that message.")
+    await check_answer(visit, source)
+    async with visit.readings.turn("fetch"):
+        return await Correction.find(await visit.mq(), source, ids[0], visit.sources.program)
+
+
+async def _correct_form(visit: Visit) -> ActForm:
+    source = visit.fields.required("source")
+    correction = await _correction(visit)
+    message = correction.message
+    if len(text := await correction.body.as_json()) > MAX_BODY_BYTES:
+        raise HTTPException(400, "The body is too large for this form. Use `acemq dlq correct`.")
+    check = "It is checked against the handler's class." if correction.body.handler else _UNCHECKED
+    return ActForm(
+        heading=f"Correct {cut(message.id, 60)}",
+        lead="The message returns to the queue that it failed in, with its id and headers. Its present body is "
+        f"deleted for good. The error was: {cut_error(message.error, 400) or 'not recorded'}",
+        button="Correct and replay",
+        to=address("acts", "correct-message", source=source, id=packed(message.id)),
+        back=address("dead", source, message.id),
+        inputs=[FormInput("body", "Body", "json", msgspec.json.format(text).decode(), f"JSON. {check}")],
+    )
+
+
+async def _correct(visit: Visit) -> Response:
+    text = visit.fields.required("body")
+    correction = await _correction(visit)
+    with blaming("body"):
+        body = await correction.body.with_json(text.encode())
+    async with visit.readings.turn("fetch"):
+        kept_looks(visit).scans.clear()
+        queue = await correction.replay(body, by=visit.actor, jobs=visit.audit_jobs)
+    said = f"The message is corrected, and replayed into {queue}. If it fails again, it comes back here."
+    return visit.done(_back(visit.fields), said)
+
+
+ACTS = {"correct-message": SingleAct(_correct, _correct_form, role="purge", reads_queue=True)}
 BULK_ACTS = {
     "replay-messages": BulkAct(
         verb="replay",

@@ -12,6 +12,7 @@ from acemq.deck.access import Role
 from acemq.deck.fields import WrongField
 from acemq.deck.problems import Trouble, trouble_of
 from acemq.deck.visit import Visit
+from acemq.jobs import TimelineEntry
 
 
 class FormInput(msgspec.Struct, frozen=True):
@@ -35,6 +36,8 @@ class ActForm(msgspec.Struct, frozen=True, kw_only=True):
     inputs: Sequence[FormInput] = ()
     words: str | None = None
     """The words that the operator types to confirm."""
+    timeline: Sequence[TimelineEntry] = ()
+    """Entries of a workflow that the operator is to see first."""
 
 
 class SingleAct(msgspec.Struct, frozen=True):
@@ -42,6 +45,8 @@ class SingleAct(msgspec.Struct, frozen=True):
     form: Callable[[Visit], Awaitable[ActForm]] | None = None
     """`None`: a button is enough."""
     role: Role = "operate"
+    reads_queue: bool = False
+    """Whether it may pass many other messages before it reaches its own."""
 
 
 async def ask(act: SingleAct, visit: Visit, trouble: Trouble | None = None) -> Response:

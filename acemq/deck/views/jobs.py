@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from starlette.responses import Response
 
 from acemq.deck.fields import FILTER_FIELDS, WrongField
 from acemq.deck.problems import trouble_of
 from acemq.deck.visit import PAGE_ROWS, Visit
+from acemq.jobs import TimelineEntry
 from acemq.jobs.jobs import opened_store, tasks_of
 from acemq.jobs.values import DeadReason, JobState, Place
 from acemq.ops import jobs as ops
+from acemq.ops import workflows
 from acemq.ops.facts import job_facts
 from acemq.ops.job_search import EVERY_JOB, JobQuery, arguments_text, search_jobs
 
@@ -52,7 +56,18 @@ async def _page(visit: Visit, place: Place, details: ops.JobDetails | None) -> R
         job=details and details.job,
         facts=details and job_facts(details),
         trouble=None,
+        **_timeline(visit, details.timeline if details else ()),
     )
+
+
+def _timeline(visit: Visit, entries: Sequence[TimelineEntry]) -> dict[str, object]:
+    """A long timeline is folded. With the field `entries_from`, it shows one page from that entry on."""
+    window = visit.window(entries, "entries_from") if visit.fields.text("entries_from") else None
+    return {
+        "entries": window.rows if window else workflows.folded(entries),
+        "entry_window": window,
+        "entry_summary": workflows.summary_of(entries),
+    }
 
 
 def _form(visit: Visit, place: Place) -> dict[str, object]:

@@ -26,13 +26,11 @@ class JobEvent(msgspec.Struct, frozen=True):
 def history_of(job: JobRecord, attempts: Sequence[AttemptRecord], audit: Sequence[AuditRecord]) -> list[JobEvent]:
     events = [JobEvent(job.created_at, "enqueued", job.created_by)]
     for run in attempts:
-        whose = run.worker, run.attempt, run.fence
+        attempt = run.attempt if outcome_of(run) == run.outcome else None  # A step counts its own attempts.
+        whose = run.worker, attempt, run.fence
         if run.started_at is not None:
             events.append(JobEvent(run.started_at, "started", *whose))
-        if run.outcome == "snoozed" and run.reason is not None:  # The step counts its own attempts.
-            events.append(JobEvent(run.ended_at, "retried", run.worker, None, run.fence, _joined(run.reason, run.text)))
-        else:
-            events.append(JobEvent(run.ended_at, run.outcome, *whose, _joined(run.reason, run.text)))
+        events.append(JobEvent(run.ended_at, outcome_of(run), *whose, _joined(run.reason, run.text)))
     events += [JobEvent(act.at, act.action, act.by, detail=act.detail or "") for act in reversed(audit)]
     if job.state in (JobState.RUNNING, JobState.SUCCEEDED) and job.started_at is not None:
         whose = job.worker, job.attempt, job.fence
@@ -42,6 +40,11 @@ def history_of(job: JobRecord, attempts: Sequence[AttemptRecord], audit: Sequenc
     elif job.finished_at is not None and not any(e.kind == "dead" and e.at == job.finished_at for e in events):
         events.append(JobEvent(job.finished_at, "dead", detail=_joined(job.reason, job.last_error)))
     return sorted(events, key=lambda event: event.at)
+
+
+def outcome_of(run: AttemptRecord) -> str:
+    """A run that ends for the retry of a step is stored as snoozed, because it uses no attempt of its job."""
+    return "retried" if run.outcome == "snoozed" and run.reason is not None else run.outcome
 
 
 def _joined(*texts: str | None) -> str:

@@ -106,9 +106,13 @@ def for_dead_jobs(
     yield Remedy("If the work is not wanted, or was done by hand", NextStep("jobs purge", ids, selection))
 
 
-async def for_job(jobs: Jobs, job: JobRecord) -> list[Remedy]:
+async def for_job(jobs: Jobs, job: JobRecord, failed_steps: Sequence[str] = ()) -> list[Remedy]:
     if job.state is JobState.DEAD:
-        return list(for_dead_jobs([job], (job.id,), {}))
+        remedies = list(for_dead_jobs([job], (job.id,), {}))
+        if failed_steps:
+            repeat = NextStep("jobs requeue", (job.id,), {f"--repeat-step={failed_steps[-1]}": None})
+            remedies.insert(0, Remedy("If the failed step is to run again", repeat))
+        return remedies
     if job.state is JobState.SUCCEEDED:
         return []
     runs = await jobs.read.attempts(job.id)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import time
 from datetime import datetime, timedelta
+from typing import cast
 
 from msgspec.structs import replace
 
@@ -12,11 +13,12 @@ from acemq.core.telemetry.logs import CORRELATION
 from acemq.errors import AcemqError, JobRefusedError
 from acemq.jobs import JobRecord, Jobs, JobState, JobView, Place
 from acemq.jobs.jobs import opened_store, tasks_of
+from acemq.jobs.stores import WorkflowStore
 from acemq.jobs.stores.rules import ATTEMPTS_KEPT, PAGE_LIMIT
 from acemq.jobs.tracking import tracked_job_id
 from acemq.ops.attention.entries import NextStep
 from acemq.ops.explain.history import MAX_MATCHES, Event, Leads, Standing, Trace
-from acemq.ops.facts import awaited
+from acemq.ops.facts import awaited, state_of
 from acemq.ops.sources import reason_of
 
 _PLACES = {Place.ACTIVE: "active", Place.DEAD: "dead", Place.ARCHIVE: "succeeded"}
@@ -34,14 +36,14 @@ async def trace_of_job(jobs: Jobs, id: str) -> Trace | None:
 
 
 async def trace_of_related_jobs(jobs: Jobs, leads: Leads, within: timedelta) -> Trace:
-    """Return the history of the jobs that track a message, or that its handler has enqueued."""
+    """Return the history of the jobs with a dedupe key, or that track a message, or that its handler has enqueued."""
     seconds = within.total_seconds()
     unsearched = list[str]()
     try:
         async with asyncio.timeout(seconds):
-            found = {job.id: job for job in await _tracked(jobs, leads.text)}
+            found = {job.id: job for job in await _by_index(jobs, leads.text)}
         for place, name in _PLACES.items():
-            matches, stopped_after = await _correlated(jobs, place, leads.correlations, seconds)
+            matches, stopped_after = await _correlated(jobs, place, leads, seconds)
             found |= {job.id: job for job in matches}
             if stopped_after is not None:
                 unsearched.append(f"Only the newest {stopped_after:,} {name} jobs were searched.")
@@ -53,9 +55,7 @@ async def trace_of_related_jobs(jobs: Jobs, leads: Leads, within: timedelta) -> 
         )
 
 
-async def _correlated(
-    jobs: Jobs, place: Place, correlations: frozenset[str], seconds: float
-) -> tuple[list[JobRecord], int | None]:
+async def _correlated(jobs: Jobs, place: Place, leads: Leads, seconds: float) -> tuple[list[JobRecord], int | None]:
     """Return the newest matches, and how many jobs were read if that was not all. No store has an index for this."""
     ends_at = time.monotonic() + seconds
     matches = list[JobRecord]()
@@ -65,7 +65,7 @@ async def _correlated(
         async with asyncio.timeout(seconds):
             page = await jobs.read.page(place, after=after, most=PAGE_LIMIT)
         for job in page.rows:
-            if job.headers.get(CORRELATION) in correlations:
+            if job.headers.get(CORRELATION) in leads.correlations or job.dedupe_key == leads.text:
                 if len(matches) == MAX_MATCHES:
                     return matches, read
                 matches.append(job)
@@ -76,10 +76,13 @@ async def _correlated(
     return matches, read
 
 
-async def _tracked(jobs: Jobs, message_id: str) -> list[JobRecord]:
-    """Return the jobs that tasks of this program or of a worker have made of a message."""
+async def _by_index(jobs: Jobs, text: str) -> list[JobRecord]:
+    """Return the jobs that track this message or hold this dedupe key, for the tasks of this program and of workers."""
     tasks = set(tasks_of(jobs)).union(*(worker.tasks for worker in await jobs.workers.all()))
-    return [job for task in sorted(tasks) if (job := await jobs.get(tracked_job_id(task, message_id)))]
+    ids: list[str | None] = [tracked_job_id(task, text) for task in sorted(tasks)]
+    if jobs.store.capabilities.workflows:
+        ids += [await cast("WorkflowStore", jobs.store).key_holder(task, text) for task in sorted(tasks)]
+    return [job for job_id in ids if job_id and (job := await jobs.get(job_id))]
 
 
 async def _trace_of_jobs(jobs: Jobs, found: list[JobRecord]) -> Trace:
@@ -122,7 +125,7 @@ def _state_of(job: JobRecord) -> str:
         return f"dead: {job.reason}"
     until = "" if job.until is None or job.view is JobView.SUSPENDED else f" until {_time(job.until)}"
     progress = f", {job.progress} %" if job.state is JobState.RUNNING and job.progress is not None else ""
-    return f"{job.view or job.outcome or job.state}{until}{progress}"
+    return f"{state_of(job)}{until}{progress}"
 
 
 def _standing_of(job: JobRecord) -> Standing:

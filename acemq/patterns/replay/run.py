@@ -97,11 +97,14 @@ class ReplayRun:
         *,
         copies: bool = True,
         slice: timedelta | None = None,
+        body: bytes | None = None,
     ) -> None:
         """Without `copies` it is a purge, which only acknowledges the messages and counts them as replayed.
 
         `slice` is a deadline that counts from the first selected message, so that each of several runs gets further.
+        `body` replaces that of each copy, for the correction of one message.
         """
+        self._body = body
         self._slice = slice
         self._copies = copies
         self._replay, self._limit, self._dry = replay, limit, dry
@@ -357,6 +360,8 @@ class ReplayRun:
             build_replay_copy(each, self._targets.of(each), now=now, keep_attempts=keep, interop=interop)
             for each in some
         ]
+        if self._body is not None:
+            copies = [replace(each, body=self._body) for each in copies]
         if self._arrivals is not None:
             self._arrivals.expect(copies)
         self._in_doubt += len(some)

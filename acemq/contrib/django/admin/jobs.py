@@ -184,10 +184,14 @@ async def _tables(job_id: str, jobs: Jobs) -> list[RecordTable]:
     facts = job_facts(details)
     arguments = job.payload.encode() if job.arguments is None else msgspec.json.encode(job.arguments)
     history = [(each.at, each.kind, each.by, each.attempt, each.detail) for each in details.history]
+    timeline = [
+        (each.at, f"{each.kind} {each.name}", each.state, each.attempts, each.error) for each in details.timeline
+    ]
     return [
         RecordTable("Job", [fact for fact in facts if fact[0] != "arguments"]),
         RecordTable("Arguments", text=format_body(arguments)),
         RecordTable("Result", text=await ops.result_text(jobs, job_id)),
+        RecordTable("Timeline", timeline, ("Time", "What", "State", "Attempts", "Last error")),
         RecordTable("Attempts and audit", history, ("Time", "Event", "By", "Attempt", "Detail")),
         RecordTable("Traceback", text=without_secrets(job.traceback or "")),
     ]

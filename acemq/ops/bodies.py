@@ -1,0 +1,125 @@
+"""Reads and writes the body of a dead letter with the codec and the class of its handler."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+import msgspec
+
+from acemq.core.codec import Codecs, JsonCodec, Payload, Reader
+from acemq.core.connection import Connection, runtime_of
+from acemq.errors import ConfigurationError, DecodeError, EncodeError, HandlerTypeError
+from acemq.ops.dead_letters import DeadLetter
+from acemq.patterns.ordered.keys import queues_of
+
+if TYPE_CHECKING:
+    from acemq.app.parts import Input
+    from acemq.app.program import Program
+
+_JSON = "application/json"
+
+
+def handler_of(message: DeadLetter, source: str, program: Program | None) -> Input | None:
+    """Return the handler of the queue in which the message has failed. A bus has one for each type."""
+    queue = message.failed_queue or source.rpartition(".")[0]
+    for each in program.handlers if program else ():
+        partitions = queues_of(each.source, each.partitions) if each.partitions else ()
+        if queue in (each.source, *partitions) and (not each.types or message.type in each.types):
+            return each
+    return None
+
+
+class _JsonForm(NamedTuple):
+    text: bytes
+    kind: Payload[Any] | None
+    """The class into which the text is read for the codec. `None`: the body is JSON itself, and keeps its digits."""
+
+
+class MessageBody:
+    """The body of one dead letter. Its methods raise `ConfigurationError` for what this process cannot do."""
+
+    def __init__(self, mq: Connection, source: str, message: DeadLetter, program: Program | None) -> None:
+        self._message = message
+        self.handler = handler_of(message, source, program)
+        codec = self.handler.codec if self.handler else None
+        self._codecs = runtime_of(mq).codecs if codec is None else Codecs.of(codec)
+        self._class: Payload[Any] = self.handler.payload if self.handler else object
+
+    async def as_json(self) -> bytes:
+        return (await self._json_form()).text
+
+    async def with_json(self, text: bytes) -> bytes:
+        """Return a body of the same format for this JSON."""
+        form = await self._json_form()
+        try:
+            msgspec.json.decode(text)
+        except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
+            raise ConfigurationError(f"the new body is not JSON: {error}") from None
+        if form.kind is None:
+            return await self.with_payload(msgspec.json.format(text, indent=-1))
+        try:
+            return await self.with_payload(self._read_json(text, form.kind))
+        except ConfigurationError:
+            if form.kind is self._class:
+                raise
+        return await self.with_payload(self._read_json(text, self._class))  # A codec with schemas needs the class.
+
+    async def with_payload(self, payload: object) -> bytes:
+        """Return a body of the same format for this payload, which the handler can read."""
+        await self._check_decodable()
+        content_type = self._message.content_type
+        try:
+            # The codec that reads the body also writes it, so that an encrypted one stays encrypted.
+            body, _ = await Codecs(self._codecs.reader_of(content_type)).write_async(payload)
+        except (EncodeError, DecodeError) as error:
+            raise ConfigurationError(f"the new body cannot be encoded as {content_type}: {error}") from error
+        try:
+            await self.read(body)
+        except DecodeError as error:
+            if isinstance(payload, bytes):  # Unlike a codec that encrypts, this names the field.
+                self._read_json(payload, self._class)
+            raise _misfit(error) from error
+        return body
+
+    async def read(self, body: bytes, kind: Payload[Any] | None = None) -> Any:
+        """Return the payload that the handler would get, or one of another class. Raises `DecodeError`."""
+        reader = Reader(self._codecs, kind or self._class)
+        return await reader.read_async(body, self._message.content_type, self._message.type)
+
+    async def _check_decodable(self) -> None:
+        with suppress(DecodeError):
+            await self.read(self._message.body, object)
+            return
+        try:
+            await self.read(self._message.body)
+        except DecodeError as error:
+            advice = "send a new message instead" if self.handler else "use the App that has its codec, as with --app"
+            raise ConfigurationError(f"this process cannot decode the body: {error}; {advice}") from error
+
+    async def _json_form(self) -> _JsonForm:
+        """Prefer the forms that need no class, as it would drop the fields that it does not know."""
+        await self._check_decodable()
+        body = self._message.body
+        with suppress(DecodeError, msgspec.DecodeError, UnicodeError):
+            unwrapped: bytes = await self.read(body, bytes)
+            if msgspec.json.decode(unwrapped) == await self.read(body, object):
+                return _JsonForm(unwrapped, None)
+        kinds: list[Payload[Any]] = [object, self._class]
+        for kind in kinds:
+            with suppress(DecodeError, EncodeError, ConfigurationError):
+                value = await self.read(body, kind)
+                text = JsonCodec().encode(value)
+                if self._read_json(text, kind) == value:
+                    return _JsonForm(text, kind)
+        raise ConfigurationError("the body has values that JSON cannot hold; call correct_dead_letter() in Python")
+
+    def _read_json(self, text: bytes, kind: Payload[Any]) -> Any:
+        try:
+            return Reader(Codecs.default(), kind).read(text, _JSON, self._message.type)
+        except (DecodeError, HandlerTypeError) as error:
+            raise _misfit(error) from error
+
+
+def _misfit(error: Exception) -> ConfigurationError:
+    return ConfigurationError(f"the new body does not fit its handler: {error}; nothing was changed")

@@ -1,0 +1,114 @@
+"""Replays one dead letter with a corrected body."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, cast
+
+from acemq.core.message import Message
+from acemq.errors import ConfigurationError, DecodeError, TopologyError
+from acemq.jobs.limits import actor_of
+from acemq.jobs.values import Acted, Actor
+from acemq.mq import AceMQ
+from acemq.ops import dead_letters
+from acemq.ops.audit import audit_act
+from acemq.ops.bodies import MessageBody
+from acemq.ops.dead_letters import DeadLetter
+from acemq.ops.sending import pattern_of
+from acemq.patterns.ordered.builder import Ordered
+from acemq.patterns.ordered.keys import partition_of, queue_of
+from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, MAX_SEARCHED_MESSAGES, Replay, ReplayResult, target_of
+from acemq.patterns.replay.run import ReplayRun
+
+if TYPE_CHECKING:
+    from acemq.app import App
+    from acemq.app.program import Program
+    from acemq.jobs import Jobs
+
+
+async def correct_dead_letter(app: App | AceMQ, source: str, id: str, payload: object, *, by: str | Actor) -> str:
+    """Replay one dead-lettered or parked message with another payload, and return the name of its queue.
+
+    The message keeps its id, headers, route and codec. The original is deleted after the broker has confirmed the
+    copy. With a running `App`, the payload is checked against the handler's class, and the audit of its job store
+    records the act. With a connection, only the log does.
+
+    Raises `ConfigurationError` if the message is not there or cannot be decoded, or if the payload does not fit.
+    Raises `ReplayError` if the copy is not confirmed.
+    """
+    from acemq.app.app import App, program_of  # Most commands do not need it.
+
+    if not isinstance(app, App | AceMQ):  # pyright: ignore[reportUnnecessaryIsInstance]
+        raise ConfigurationError(f"a correction needs an App or an open AceMQ, not {type(app).__name__}")
+    actor = actor_of(by)
+    mq, program = (app.mq, program_of(app)) if isinstance(app, App) else (app, None)
+    correction = await Correction.find(mq, source, id, program)
+    jobs = next(iter(program.jobs), None) if program else None
+    return await correction.replay(await correction.body.with_payload(payload), by=actor, jobs=jobs)
+
+
+class Correction:
+    """A dead letter that an operator has read. It stays in its queue until `replay`."""
+
+    def __init__(self, mq: AceMQ, source: str, message: DeadLetter, program: Program | None) -> None:
+        self._mq = mq
+        self._source = source
+        self._program = program
+        self.message = message
+        self.body = MessageBody(mq, source, message, program)
+
+    @classmethod
+    async def find(cls, mq: AceMQ, source: str, id: str, program: Program | None) -> Correction:
+        if not source.endswith(DEAD_LETTER_SUFFIXES):
+            raise ConfigurationError(f"{source!r} is no queue of dead letters; name {source}.dlq or {source}.parked")
+        if not (isinstance(id, str) and id):  # pyright: ignore[reportUnnecessaryIsInstance]
+            raise ConfigurationError(f"id={id!r} must be the id of a message, as text")
+        message = await dead_letters.find(mq, source, id)
+        if message.id != id:  # If `o-1` has gone, it must not stand for `o-10`.
+            raise ConfigurationError(f"no message of {source} has the id {id!r}; give a whole id, as {message.id!r}")
+        return cls(mq, source, message, program)
+
+    async def replay(self, body: bytes, *, by: Actor, jobs: Jobs | None) -> str:
+        """Replay the message with a result of `self.body`, and return the name of its queue."""
+        await self._check_key(body)
+        id = self.message.id
+        acted = Acted()
+
+        def note(result: ReplayResult) -> None:
+            nonlocal acted
+            acted = Acted(affected=min(result.replayed + result.in_doubt, 1))
+
+        replay = Replay(self._mq, self._source, filters=(self._is_original,), hold=MAX_SEARCHED_MESSAGES, progress=note)
+        try:
+            result = await ReplayRun(replay, target_of(self._source), 1, dry=False, body=body).go()
+        finally:
+            if acted.affected:
+                await audit_act(by, "correct_message", self._source, acted, detail=f"message {id}", jobs=jobs)
+        if result.missing_targets:
+            raise TopologyError(f"the queue in which {id!r} has failed is gone", advice="Start its service")
+        if not result.replayed:
+            raise ConfigurationError(f"message {id!r} has changed or gone, or another process reads it; look again")
+        return next(iter(result.other_targets), result.target)
+
+    def _is_original(self, message: Message[bytes]) -> bool:
+        known = self.message
+        failed_in = message.failure.queue if message.failure else None
+        return (message.id, message.body, failed_in) == (known.id, known.body, known.failed_queue)
+
+    async def _check_key(self, body: bytes) -> None:
+        """The message returns to its partition, where another key would run beside that key's own messages."""
+        part = pattern_of(self._program, self.body.handler.source) if self.body.handler else None
+        if part is None or not isinstance(part.described, Ordered):
+            return
+        ordered = cast("Ordered[Any]", part.described)
+        if ordered.key is None:
+            return
+        key = ordered.key(await self.body.read(body))
+        try:
+            is_same = key == ordered.key(await self.body.read(self.message.body))
+        except DecodeError:  # The original does not fit the class, so only its partition is known.
+            is_same = self.message.failed_queue in (None, queue_of(ordered.name, partition_of(key, ordered.count)))
+        if not is_same:
+            raise ConfigurationError(
+                f"the new body has another key in the ordered queue {ordered.name!r}; "
+                "send it as a new message, and purge this one"
+            )

@@ -1,0 +1,75 @@
+"""Failing workflows and wrong messages in the Deck. `test_access.py` has the roles of these acts."""
+
+from datetime import timedelta
+
+import pytest
+
+from acemq import RetryPolicy
+from tests.deck.shop import Visitor
+
+MARKUP = """</textarea><b id="x">'&"""
+
+
+async def test_the_overview_leads_to_a_step_that_fails_under_its_own_retries(calm_shop, amy):
+    await calm_shop.fail_workflows(6, retry=RetryPolicy.fixed(9, timedelta(hours=1)))
+    overview = await amy.open()
+    assert "the carrier is away" in overview.text
+    listed = await amy.open(next(each["url"] for each in overview.links if "retrying" in str(each["url"])))
+    assert listed.text.count("retrying a step") == 6
+    job = await amy.press(listed, "fulfil ")
+    assert "ship retrying, 1 attempt, next at" in job.text
+    assert job.text.index("validate done") < job.text.index("charge done")
+    assert "report in reports" in (await amy.press(job, "report ")).text
+
+
+async def test_a_dedupe_key_finds_a_job_and_results_need_the_role_operate(calm_shop):
+    (id,) = await calm_shop.fail_workflows(1)
+    for role in ("view", "operate"):
+        visitor = Visitor(calm_shop.deck(), role)
+        assert "Job fulfil is dead" in (await visitor.open("explain/order-0")).text
+        assert ("receipt-7" in (await visitor.open(f"jobs/{id}")).html) == (role == "operate")
+
+
+async def test_a_step_is_repeated_after_a_look_at_the_later_ones_and_names_stay_text(calm_shop, amy):
+    calm_shop.text = calm_shop.cause = MARKUP
+    (id,) = await calm_shop.fail_workflows(1)
+    job = await amy.open(f"jobs/{id}")
+    form = await amy.press(job, "Repeat a failed step")
+    assert (f"refund{MARKUP} done" in form.text, "charge" in form.text) == (True, False)
+    assert (await amy.press(form, "Requeue")).status == 400
+    (tick,) = [given["name"] for _, given in form.tags if given.get("type") == "checkbox"]
+    done = await amy.press(form, "Requeue", **{tick: "on"})
+    assert f"repeats ship{MARKUP}" in done.text
+    assert not any(("b", {"id": "x"}) in each.tags for each in (job, form, done))
+    assert (await amy.press(form, "Requeue", **{tick: "on"})).status == 409
+    calm_shop.is_failing = False
+    await calm_shop.run_workflows()
+    assert (await calm_shop.jobs.get(id)).state == "succeeded"
+
+
+@pytest.mark.full
+async def test_a_timeline_of_1000_steps_is_folded(calm_shop, amy):
+    (id,) = await calm_shop.fail_workflows(1, items=995)
+    page = await amy.open(f"jobs/{id}")
+    assert ("ship failed" in page.text, page.text.count("pack ")) == (True, 4)
+    opened = await amy.press(page, "991 steps done")
+    assert "pack 50 done" in opened.text
+    assert "pack 51 done" in (await amy.press(opened, "Later entries")).text
+
+
+async def test_a_dead_letter_is_corrected_and_its_body_stays_text(calm_shop, amy):
+    calm_shop.text = MARKUP
+    (id,) = await calm_shop.dead_letter(1)
+    message = await amy.press(await amy.open("dead", source="orders.dlq"), "m-0")
+    form = await amy.press(message, "Correct")
+    assert "card 4111 </textarea>" in form.text
+    calm_shop.is_failing = False
+    for body, reason in ((MARKUP, "is not JSON"), ("7", "Expected `str`, got `int`")):
+        refused = await amy.press(form, "Correct and replay", body=body)
+        assert (refused.status, reason in refused.text, await calm_shop.depth()) == (400, True, 1)
+        assert ("b", {"id": "x"}) not in refused.tags
+    assert "replayed into orders" in (await amy.press(form, "Correct and replay", body='"card 4242"')).text
+    await calm_shop.until_handled(1)
+    assert (calm_shop.handled, await calm_shop.depth()) == ([id], 0)
+    assert "card" not in str(await calm_shop.audit())
+    assert (await amy.press(form, "Correct and replay", body='"card 4242"')).status == 400

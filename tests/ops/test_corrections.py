@@ -1,0 +1,170 @@
+"""A dead letter is replayed with another body."""
+
+from dataclasses import dataclass
+
+import msgspec
+import pytest
+
+from acemq import (
+    App,
+    ClaimCheckCodec,
+    Codecs,
+    ConfigurationError,
+    Depends,
+    EncryptedCodec,
+    FatalError,
+    JsonCodec,
+    Keyring,
+    MemoryPayloadStore,
+    MsgpackCodec,
+    PartitionFailure,
+    ReplayError,
+    Topology,
+    UnitOfWork,
+    connect,
+)
+from acemq.app.app import program_of
+from acemq.jobs import Actor
+from acemq.ops.corrections import Correction, correct_dead_letter
+from tests.waiting import until, until_async
+
+AMY = Actor(by="amy")
+ENCRYPTED = EncryptedCodec(JsonCodec(), Keyring({"k": bytes(32)}, current="k"))
+
+
+@dataclass
+class Order:
+    customer: str
+    street: str
+
+
+def check(order):
+    if not order.street:
+        raise FatalError("there is no such street")
+    return order
+
+
+async def until_dead(mq, source, count=1):
+    async def is_reached():
+        return await mq.replay(source).pending() == count
+
+    await until_async(is_reached)
+
+
+@pytest.fixture
+def app(name):
+    return App(f"memory://{name}")
+
+
+async def test_a_pipeline_goes_on_at_the_failed_step(app):
+    calls = []
+
+    async def charge(order: Order) -> Order:
+        calls.append("charge")
+        return order
+
+    async def label(order: Order) -> Order:
+        return check(order)
+
+    async def ship(order: Order) -> None:
+        calls.append(order.street)
+
+    pipeline = app.pipeline("fulfil", Order).step("charge", charge).step("label", label).step("ship", ship)
+    async with app.lifespan():
+        id = (await pipeline.send(Order("ben", ""))).message_id
+        await until_dead(app.mq, "fulfil.label.dlq")
+        with pytest.raises(ConfigurationError, match="missing required field `street`"):
+            await correct_dead_letter(app, "fulfil.label.dlq", id, {"customer": "ben"}, by="amy")
+        assert await correct_dead_letter(app, "fulfil.label.dlq", id, Order("ben", "Elm"), by="amy") == "fulfil.label"
+        await until(lambda: calls == ["charge", "Elm"])
+
+
+@pytest.mark.parametrize("broker", ["memory", "rabbit", "redis"])
+async def test_a_correction_passes_once_and_leaves_the_others(broker, request, name, tmp_path, caplog):
+    url = f"memory://{name}" if broker == "memory" else request.getfixturevalue(f"{broker}_url")
+    app, shipped, source = App(url, database=f"sqlite:///{tmp_path}/shop.db"), [], f"{name}.dlq"
+    app.declare(Topology().queue(name, dead_letter=True))
+
+    @app.consume(name, Order)
+    @app.once()
+    async def ship(message, unit: UnitOfWork = Depends()):
+        shipped.append((message.id, message.headers["x-tenant"], check(message.payload).street))
+
+    async with app.lifespan():
+        for id in ("o-10", "o-1"):
+            await app.mq.send(name, Order("ben", ""), message_id=id, headers={"x-tenant": "acme"})
+        await until_dead(app.mq, source, 2)
+        await correct_dead_letter(app, source, "o-1", Order("ben", "Elm"), by="amy")
+        await until(lambda: shipped == [("o-1", "acme", "Elm")])
+        await until_dead(app.mq, source, 1)
+        with pytest.raises(ConfigurationError, match="give a whole id"):
+            await correct_dead_letter(app, source, "o-1", Order("ben", "Elm"), by="amy")
+    assert ("amy (code): correct_message" in caplog.text, "Elm" in caplog.text) == (True, False)
+
+
+@pytest.mark.parametrize(
+    "codec", [MsgpackCodec(), ENCRYPTED, ClaimCheckCodec(ENCRYPTED, MemoryPayloadStore(), threshold=0)]
+)
+async def test_a_body_keeps_its_format_and_the_fields_that_its_class_lacks(app, codec):
+    app.declare(Topology().queue("orders", dead_letter=True))
+
+    @app.consume("orders", Order, codec=Codecs(JsonCodec(), codec))
+    async def ship(message):
+        raise FatalError("no")
+
+    async with app.lifespan():
+        await app.mq.send("orders", {"customer": "ben", "street": "", "floor": 3}, message_id="o-1", codec=codec)
+        await until_dead(app.mq, "orders.dlq")
+        first = await Correction.find(app.mq, "orders.dlq", "o-1", program_of(app))
+        text = await first.body.as_json()
+        with pytest.raises(ConfigurationError, match=r"\$.street"):
+            await first.body.with_json(text.replace(b'""', b"7"))
+        body = await first.body.with_json(text.replace(b'""', b'"Elm Street"'))
+        assert (b"Elm Street" in body) == isinstance(codec, MsgpackCodec)
+        await first.replay(body, by=AMY, jobs=None)
+        await until_dead(app.mq, "orders.dlq")
+        again = await Correction.find(app.mq, "orders.dlq", "o-1", program_of(app))
+        assert msgspec.json.decode(await again.body.as_json()) == {
+            "customer": "ben",
+            "street": "Elm Street",
+            "floor": 3,
+        }
+        with pytest.raises(ConfigurationError, match="has changed or gone"):
+            await first.replay(body, by=AMY, jobs=None)
+
+
+async def test_the_original_stays_if_it_cannot_be_decoded_or_its_copy_does_not_land(name):
+    async with connect(f"memory://{name}") as mq:
+        await mq.declare(Topology().queue("orders.dlq"))
+        await mq.send("orders.dlq", 1, message_id="secret", codec=ENCRYPTED)
+        await mq.send("orders.dlq", {1: b"\xff"}, message_id="binary", codec=MsgpackCodec())
+        await mq.send("orders.dlq", 1, message_id="plain")
+        with pytest.raises(ConfigurationError, match="cannot decode the body"):
+            await correct_dead_letter(mq, "orders.dlq", "secret", 2, by="amy")
+        with pytest.raises(ConfigurationError, match="JSON cannot hold"):
+            await (await Correction.find(mq, "orders.dlq", "binary", None)).body.with_json(b"2")
+        with pytest.raises(ReplayError, match="did not land"):
+            await correct_dead_letter(mq, "orders.dlq", "plain", 2, by="amy")
+        assert (await mq.pull_many("orders.dlq", bytes, most=9))[2].body == b"1"
+
+
+async def test_a_message_of_an_ordered_queue_keeps_its_key(app):
+    shipped = []
+    ledger = (
+        app.ordered("ledger", Order)
+        .partitions(4)
+        .keyed_by(lambda order: order.customer)
+        .on_failure(PartitionFailure.SKIP)
+    )
+
+    @ledger.consume()
+    async def ship(message):
+        shipped.append(check(message.payload).street)
+
+    async with app.lifespan():
+        await ledger.send(Order("ben", ""), message_id="o-1")
+        await until_dead(app.mq, "ledger.dlq")
+        with pytest.raises(ConfigurationError, match="has another key"):
+            await correct_dead_letter(app, "ledger.dlq", "o-1", Order("cy", "Elm"), by="amy")
+        await correct_dead_letter(app, "ledger.dlq", "o-1", Order("ben", "Elm"), by="amy")
+        await until(lambda: shipped == ["Elm"])
