@@ -27,6 +27,14 @@ def enqueued_by(step: str) -> str:
     return f"{ENQUEUED}{digest(step)} "
 
 
+def with_handles(value: Any, runtime: JobRuntime) -> Any:
+    """Replace a framework's objects for enqueued jobs by handles, if the value is one or a list of them."""
+    makers = runtime.handle_makers
+    if makers and value.__class__ is list:
+        return [makers[each.__class__](each) if each.__class__ in makers else each for each in value]
+    return makers[value.__class__](value) if value.__class__ in makers else value
+
+
 def pack_handles(value: JobHandle | Sequence[JobHandle]) -> dict[str, object]:
     if isinstance(value, JobHandle):
         return {_HANDLE: _fields_of(value)}

@@ -36,6 +36,7 @@ if TYPE_CHECKING:
 
 P = ParamSpec("P")
 T = TypeVar("T")
+T_co = TypeVar("T_co", covariant=True)
 Ts = TypeVarTuple("Ts")
 
 WAIT_NAME_LIMIT = 100
@@ -62,6 +63,13 @@ class Middleware(Protocol):
     async def __call__(self, job: JobContext, proceed: Callable[[], Awaitable[object]], /) -> object: ...
 
 
+class _DjangoResult(Protocol[T_co]):
+    """A `TaskResult` of `django.tasks`."""
+
+    @property
+    def return_value(self) -> T_co: ...
+
+
 class WaitRequest(NamedTuple):
     """A wait, as the handler asks for it. One without signals and jobs is a sleep."""
 
@@ -72,7 +80,7 @@ class WaitRequest(NamedTuple):
     """The type of each signal that ends it."""
     is_single: bool = False
     """It has the name of its signal, and is the only wait for it."""
-    jobs: Sequence[JobHandle] | None = None
+    jobs: Sequence[object] | None = None
 
 
 class StepControl(Protocol):
@@ -335,7 +343,7 @@ class JobContext:
         return found
 
     async def wait_for_jobs(
-        self, name: str, handles: Iterable[JobHandle[T]], /, *, timeout: Duration | None = None
+        self, name: str, handles: Iterable[JobHandle[T] | _DjangoResult[T]], /, *, timeout: Duration | None = None
     ) -> list[T]:
         """Suspend the job until these jobs have ended, at most 10,000. Return their results in the same order.
 
@@ -372,7 +380,7 @@ class JobContext:
         return found
 
     def wait_for_jobs_sync(
-        self, name: str, handles: Iterable[JobHandle[T]], /, *, timeout: Duration | None = None
+        self, name: str, handles: Iterable[JobHandle[T] | _DjangoResult[T]], /, *, timeout: Duration | None = None
     ) -> list[T]:
         """`wait_for_jobs` for a handler that is a plain function."""
         results: list[T] = self._run.steps.wait_sync(_wait_for_jobs(name, handles, timeout))
@@ -439,10 +447,13 @@ def _wait_for_any(name: str, signals: Mapping[str, object], timeout: Duration | 
     return _wait(name, timeout)._replace(signals={_name("signal name", each): kind for each, kind in signals.items()})
 
 
-def _wait_for_jobs(name: str, handles: Iterable[JobHandle], timeout: Duration | None) -> WaitRequest:
+def _wait_for_jobs(name: str, handles: Iterable[object], timeout: Duration | None) -> WaitRequest:
     jobs = list(islice(handles, BATCH_LIMIT + 1)) if hasattr(handles, "__iter__") else None
-    if jobs is None or not all(hasattr(each, "was_new") for each in jobs):
-        raise FatalError(f"wait {name!r} needs a list of handles, also for one job; for an id, use task.handle(id)")
+    if jobs is None or not all(hasattr(each, "was_new") or hasattr(each, "backend") for each in jobs):
+        raise FatalError(
+            f"wait {name!r} needs a list of handles, also for one job; for an id, use task.handle(id), "
+            "or task.get_result(id) with django.tasks"
+        )
     if len(jobs) > BATCH_LIMIT:
         raise FatalError(f"wait {name!r} has more than {BATCH_LIMIT:,} jobs; split it into several waits")
     return _wait(name, timeout)._replace(jobs=jobs)

@@ -8,7 +8,7 @@ from collections.abc import AsyncGenerator, Callable, Generator
 from contextlib import asynccontextmanager, contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, cast
+from typing import TYPE_CHECKING, Any, cast
 from weakref import WeakSet
 
 from acemq._util.aio.forks import after_fork
@@ -27,6 +27,9 @@ from acemq.jobs.stores.deaths import deaths_of
 from acemq.jobs.task import Call, Task
 from acemq.jobs.telemetry import JobTelemetry
 from acemq.jobs.values import Actor, CancelResult, JobRecord, JobStoreCapabilities, RateLimit, Requeue
+
+if TYPE_CHECKING:
+    from acemq.jobs.enqueueing import JobHandle
 
 _IN_LOOP_OF_CALLER = frozenset({"insert_in", "finish_in", "signal_in"})
 """These calls use only the connection of their caller."""
@@ -72,6 +75,8 @@ class JobRuntime:
         """Tasks by name and by alias."""
         self.omits_none: set[str] = set()
         """The names of the tasks that keep their results, but store nothing for `None`."""
+        self.handle_makers: dict[type, Callable[[Any], JobHandle]] = {}
+        """Maps a framework's own class for an enqueued job, such as Django's `TaskResult`, to its conversion."""
         self.deaths = DeathReports(self.tasks, report, self.telemetry)
         self.death_hooks: dict[str, Callable[[JobRecord], Call]] = {}
         """Functions that return the call that follows a dead job, by the names of the tasks that have a hook."""

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from acemq import App, MsgpackCodec, Topology, one_of
+from acemq import App, EncryptedCodec, JsonCodec, Keyring, MsgpackCodec, Topology, one_of
 
 
 @dataclass
@@ -24,3 +24,11 @@ mixed.ordered("ledger", one_of(Entry, int, names={"entry": Entry, "total": int})
 
 packed = App(codec=MsgpackCodec())
 packed.declare(Topology().queue("orders"))
+
+CIPHER = EncryptedCodec(JsonCodec(), Keyring({"k": bytes(32)}, current="k"))
+discreet = App()
+discreet.declare(Topology().queue("salaries", dead_letter=True))
+
+
+@discreet.consume("salaries", Entry, codec=CIPHER)
+async def pay(message) -> None: ...

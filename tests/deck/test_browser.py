@@ -11,6 +11,7 @@ import uvicorn
 from axe_playwright_python.async_playwright import Axe
 from playwright.async_api import async_playwright, expect
 
+from acemq import RetryPolicy
 from acemq.deck import Operator, long_requests
 from acemq.deck.acts import bulk
 from acemq.jobs import Place
@@ -180,3 +181,56 @@ async def test_an_act_goes_on_by_itself_after_a_page_of_progress(shop, site, bro
     await page.fill("#confirm", "purge 3")
     await page.click("button.main-act")
     await expect(page.locator(".verdict")).to_have_text("3 purged")
+
+
+@pytest.fixture(params=[1440, 360])
+async def operator(request, browser, tmp_path):
+    """A page at the width of a desk or phone, and a function that checks it and leaves a screenshot."""
+    page = await new_page(browser, viewport={"width": request.param, "height": 900})
+    await page.add_init_script(NO_REFRESH)
+
+    async def look(name):
+        await page.wait_for_load_state()
+        await page.screenshot(path=tmp_path / f"{name}-{request.param}.png", full_page=True)
+        await page.evaluate(Axe().axe_script)
+        assert await page.evaluate(FIND_PROBLEMS) == []
+
+    return page, look
+
+
+@pytest.mark.slow
+async def test_the_overview_leads_to_a_failing_step_and_to_a_corrected_message(operator, site, shop):
+    page, look = operator
+    await shop.fail_workflows(6, retry=RetryPolicy.fixed(9, timedelta(hours=1)))
+    await page.goto(site)
+    await look("overview")
+    await page.locator(".attention li", has_text="step 'ship' is retried").get_by_role("link").click()
+    await page.get_by_role("link", name="fulfil").first.click()
+    await page.locator("#timeline").get_by_text("Traceback", exact=True).click()
+    await expect(page.get_by_label("Traceback of ship")).to_contain_text("the carrier is away")
+    await look("step")
+
+    await page.goto(f"{site}dead?source=orders.dlq")
+    await page.get_by_role("link", name="m-1").click()
+    await page.get_by_role("link", name="Correct…").click()
+    shop.is_failing = False
+    for body, role, text in (("4242", "alert", "does not fit"), ('"card 4242"', "status", "is corrected")):
+        await page.get_by_label("Body").fill(body)
+        await page.get_by_role("button", name="Correct and replay").click()
+        await expect(page.get_by_role(role).filter(has_text=text)).to_be_visible()
+        await look(f"correction-{role}")
+    await until(lambda: shop.handled == ["m-1"])
+
+
+@pytest.mark.slow
+async def test_a_workflow_of_1000_steps_is_read_and_repaired(operator, site, shop):
+    page, look = operator
+    (id,) = await shop.fail_workflows(1, items=995)
+    await page.goto(f"{site}jobs/{id}")
+    await expect(page.locator("#timeline li")).to_have_count(11)
+    await look("long")
+    await page.get_by_role("link", name="Repeat a failed step…").click()
+    await expect(page.locator(".steps")).to_contain_text("refund")
+    await look("repeat")
+    await page.get_by_role("button", name="Requeue").click()
+    await expect(page.get_by_text("The job is requeued, and repeats ship.")).to_be_visible()

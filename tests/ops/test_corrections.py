@@ -4,6 +4,8 @@ from dataclasses import dataclass
 
 import msgspec
 import pytest
+from sqlalchemy import NullPool
+from sqlalchemy.ext.asyncio import create_async_engine
 
 from acemq import (
     App,
@@ -82,7 +84,8 @@ async def test_a_pipeline_goes_on_at_the_failed_step(app):
 @pytest.mark.parametrize("broker", ["memory", "rabbit", "redis"])
 async def test_a_correction_passes_once_and_leaves_the_others(broker, request, name, tmp_path, caplog):
     url = f"memory://{name}" if broker == "memory" else request.getfixturevalue(f"{broker}_url")
-    app, shipped, source = App(url, database=f"sqlite:///{tmp_path}/shop.db"), [], f"{name}.dlq"
+    engine = create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/shop.db", poolclass=NullPool)
+    app, shipped, source = App(url, database=engine), [], f"{name}.dlq"
     app.declare(Topology().queue(name, dead_letter=True))
 
     @app.consume(name, Order)

@@ -76,6 +76,8 @@ async def test_three_causes_are_three_faults_and_one_is_replayed_alone():
         ("no order 7", "no order 0b1c2d3e-abcd-4def-8123-456789abcdef", True),
         ("amy@example.org owes -1,200.50.", "ben.b@example.com owes 3.", True),
         ("duplicate key\n[parameters: amy]", "duplicate key\n[parameters: ben]", True),
+        ("away: 'https://a.example/users/amy'", "away: 'https://a.example/users/ben/cards?x=y'", True),
+        ("away: 'https://a.example/users/amy'", "away: 'https://b.example/users/amy'", False),
         ("'postcode'", "'street'", False),
         ("订单7已存在", "订单7已取消", False),
     ],
@@ -191,3 +193,17 @@ async def test_a_run_pulls_ahead_among_refused_messages_and_keeps_its_limit(monk
         assert (result.replayed, result.looked_at, len(pulls)) == (1, 251, 102)
         left = await mq.pull_many("orders.dlq", int, most=300)
         assert [each.payload for each in left] == [*range(250), *range(251, 300)]
+
+
+async def test_many_faults_of_one_class_and_place_are_folded_and_selected_together():
+    async def greet(message):
+        if message.payload >= 60:
+            address_of({})
+        raise CarrierError(f"no answer for {'a' * (message.payload + 1)} today")
+
+    async with failed(62, greet) as mq:
+        replay = mq.replay("orders.dlq")
+        folded, other = await replay.faults()
+        assert (folded.count, folded.text, other.count) == (60, "no answer for # today", 2)
+        assert (await replay.dry_run(where=filters.parse(f"fault!={folded.fault}"))).replayed == 2
+        assert (await replay.run(fault=folded.fault)).replayed == 60

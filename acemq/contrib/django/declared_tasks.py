@@ -22,8 +22,8 @@ from acemq.contrib.django.task_deaths import TaskDeaths
 from acemq.contrib.django.task_results import stored_result
 from acemq.contrib.django.tasks_api import InvalidTask, Task, TaskResult, TaskResultDoesNotExist
 from acemq.core.retry import RetryPolicy
-from acemq.errors import ConfigurationError, DecodeError, JobRefusedError
-from acemq.jobs import ConfiguredTask
+from acemq.errors import ConfigurationError, DecodeError, FatalError, JobRefusedError
+from acemq.jobs import ConfiguredTask, JobHandle
 from acemq.jobs import Task as JobTask
 from acemq.jobs.jobs import runtime_of
 from acemq.jobs.limits import LONGEST_DELAY, check_function
@@ -64,6 +64,17 @@ class DeclaredTasks:
         """The declared tasks, by the names that jobs store."""
         self._lock = threading.Lock()
         self.deaths = TaskDeaths(project)
+        runtime_of(project.jobs).handle_makers[TaskResult] = self._handle_of
+
+    def _handle_of(self, result: TaskResult) -> JobHandle:
+        """A step records a child by its handle, and a wait needs one."""
+        if result.backend != self._project.alias:
+            raise FatalError(
+                f"job {result.id} is in the backend {result.backend!r}, and its workflow in {self._project.alias!r}; "
+                "enqueue the child in the same backend, or return only its id"
+            )
+        name = self.add(result.task).job_task.name
+        return JobHandle(runtime_of(self._project.jobs), result.id, name, result.task.queue_name, was_new=True)
 
     def add(self, task: Task) -> Declared:
         """Declare a task, unless it is known. Raises Django's `InvalidTask`."""

@@ -40,6 +40,7 @@ MAX_READ_CHILDREN = 50
 """Each child costs a read of the store, and a workflow may have thousands."""
 NO_POSITION = -1
 """The position of a record without a stamp. It comes before all others."""
+_KINDS_OF_FAILURE = ("retry", "failed", "cancelled")
 _NO_TIME = datetime.min.replace(tzinfo=UTC)
 
 
@@ -107,6 +108,8 @@ class Timeline:
         self._runtime = runtime
         self._reader = RecordReader(runtime.codecs)
         self._failures = self._failures_by_step(runs)
+        last_notes = {note.name: note.kind for note in notes_of(entries) if note.kind in _KINDS_OF_FAILURE}
+        self._final = {name for name, kind in last_notes.items() if kind != "retry"}
         self._enqueued = _enqueued_ids(entries)
 
     async def read(self) -> list[TimelineEntry]:
@@ -131,12 +134,12 @@ class Timeline:
         """Return the failed attempts of each step, the oldest first."""
         found: defaultdict[str, list[_Failure]] = defaultdict(list)
         for note in notes_of(self._entries, with_repaired=True):
-            if note.kind in ("retry", "failed", "cancelled"):
+            if note.kind in _KINDS_OF_FAILURE:
                 found[note.name].append(self._noted_failure(note))
         for run in runs:
             if (step := failed_step_of(run, is_saga=is_saga(self._job))) is not None:
                 self._add_run(found[step], run)
-        return {step: sorted(each, key=lambda failure: failure.at or _NO_TIME) for step, each in found.items()}
+        return dict(found)
 
     def _noted_failure(self, note: Note) -> _Failure:
         at, position = _time_and_position(note.stamp)
@@ -155,8 +158,9 @@ class Timeline:
         if noted and not run.counted:  # The note of a retry and its run tell of the same attempt.
             failures[noted[-1]] = failures[noted[-1]]._replace(error=error, traceback=run.traceback)
         else:
-            last = len(self._entries)
-            failures.append(_Failure("retrying", run.ended_at, error, last, None, run.traceback, run.retry_at))
+            failure = _Failure("retrying", run.ended_at, error, len(self._entries), None, run.traceback, run.retry_at)
+            later = (number for number, each in enumerate(failures) if each.at and each.at > run.ended_at)
+            failures.insert(next(later, len(failures)), failure)
 
     # Steps
 
@@ -203,6 +207,8 @@ class Timeline:
     def _failing_step(self, name: str) -> PlacedEntry:
         failures = self._failures[name]
         last = failures[-1]
+        if name in self._final:  # The clocks of the worker and the store may disagree on which attempt was the last.
+            last = next(each for each in reversed(failures) if each.state != "retrying")
         entry = TimelineEntry("step", name, last.state, last.at, len(failures), last.error or None, last.traceback)
         if last.state == "retrying":
             entry = replace(entry, state="failed") if self._job.finished_at else replace(entry, until=last.retry_at)

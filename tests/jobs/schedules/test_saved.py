@@ -4,7 +4,8 @@ import asyncio
 
 import pytest
 
-from acemq import ConfigurationError, DbJobStore, JobContext, Jobs
+from acemq import ConfigurationError, DbJobStore, JobContext, Jobs, MemoryJobStore, StaleRevisionError
+from tests.jobs.databases import job_store, new_database
 
 
 async def test_the_workers_of_another_program_run_a_saved_schedule_until_it_is_removed(sim):
@@ -79,3 +80,18 @@ async def test_a_schedule_with_its_own_queue_says_why_it_stands_still(sim):
     await sim.jobs.work("default")
     await sim.advance(60)
     assert ([queue for queue, _ in runs], (await sim.jobs.health()).status) == (["default"] * 2, "up")
+
+
+@pytest.mark.parametrize("kind", ["memory", "sqlite", "postgresql", "mariadb", "redis"])
+async def test_an_edit_of_a_removed_schedule_does_not_overwrite_its_namesake(request, kind):
+    store = MemoryJobStore() if kind == "memory" else job_store(new_database(request, kind), create_schema=True)
+    async with Jobs(store) as jobs:
+        call = jobs.task("remind")(lambda: None).call()
+        for revision in (1, 2):
+            assert (await jobs.schedules.save("nightly", "@daily", call, by="amy")).revision == revision
+            await jobs.schedules.remove("nightly", revision=revision, by="amy")
+        jobs.schedule("nightly", "@daily", call)
+        await jobs.run("default", until_idle=True)
+        with pytest.raises(StaleRevisionError):
+            await jobs.schedules.edit("nightly", revision=1, by="ben", cron="@hourly")
+        assert (await jobs.schedules.edit("nightly", revision=3, by="ben", cron="@hourly")).revision == 4

@@ -17,7 +17,7 @@ from acemq.errors import (
     StoreFullError,
     UnreadableResultError,
 )
-from acemq.jobs.child_records import CHILD_RESULT
+from acemq.jobs.child_records import CHILD_RESULT, with_handles
 from acemq.jobs.deaths import error_line
 from acemq.jobs.enqueueing import Enqueuer, JobHandle
 from acemq.jobs.ids import derived_job_id, digest
@@ -43,9 +43,8 @@ _NO_RESULT = EncodedResult("", "none")
 class AwaitedJobs:
     """Copies the results of jobs into the journal. A job of `WAKE_TASK` with `after=` signals when all have ended."""
 
-    def __init__(
-        self, wait: str, handles: Sequence[JobHandle], run: JobRun, worker: WorkerContext, journal: Journal
-    ) -> None:
+    def __init__(self, wait: str, jobs: Sequence[object], run: JobRun, worker: WorkerContext, journal: Journal) -> None:
+        handles: list[JobHandle] = with_handles(list(jobs), worker.runtime)
         self._wait, self._handles, self._run, self._worker, self._journal = wait, handles, run, worker, journal
         self._signal = f"{PREFIX}jobs {digest(wait)}"
         self._wakes = 0

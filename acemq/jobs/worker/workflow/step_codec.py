@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, get_args, get_origin
 
-from acemq.jobs.child_records import pack_handles, unpack_handles
+from acemq.jobs.child_records import pack_handles, unpack_handles, with_handles
 from acemq.jobs.enqueueing import JobHandle
 from acemq.jobs.notes import Stamp
 from acemq.jobs.results import ResultCodec, result_type
@@ -18,13 +18,15 @@ class StepCodec:
 
     def __init__(self, name: str, call: Callable[..., object], runtime: JobRuntime) -> None:
         """Raises `HandlerTypeError` if nothing can be decoded by the return annotation."""
-        kind = result_type(call, JobHandle)
-        self.kind: object = Any if _is_for_handles(kind) else kind
+        classes = (JobHandle, *runtime.handle_makers)
+        kind = result_type(call, *classes)
+        self.kind: object = Any if _is_for_handles(kind, classes) else kind
         self._codec = ResultCodec(self.kind, runtime.codecs)
         self._what = f"the result of step {name!r}"
         self._runtime = runtime
 
     def encode(self, value: Any, stamp: Stamp | None = None) -> EncodedResult:
+        value = with_handles(value, self._runtime)
         return self._codec.encode(pack_handles(value) if are_handles(value) else value, self._what, stamp)
 
     def decode(self, encoded: EncodedResult) -> Any:
@@ -38,6 +40,6 @@ def are_handles(value: Any) -> bool:
     return all(isinstance(each, JobHandle) for each in items)
 
 
-def _is_for_handles(kind: object) -> bool:
+def _is_for_handles(kind: object, classes: tuple[type, ...]) -> bool:
     items = get_args(kind) if get_origin(kind) is list else (kind,)
-    return any(JobHandle in (each, get_origin(each)) for each in items)
+    return any((get_origin(each) or each) in classes for each in items)

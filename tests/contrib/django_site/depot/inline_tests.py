@@ -5,6 +5,7 @@ from contextlib import ExitStack, suppress
 from datetime import UTC, datetime, timedelta
 
 import pytest
+from asgiref.sync import async_to_sync
 from django.conf import settings
 from django.db import IntegrityError, close_old_connections, connection, transaction
 from django.test import SimpleTestCase, TestCase, TransactionTestCase, override_settings
@@ -12,7 +13,8 @@ from django.utils import timezone, translation
 from django.utils.timezone import now as now_of_a_field
 
 from acemq import RetryPolicy, SoftTimeoutError
-from acemq.contrib.django import cancel, enqueue, get_jobs, signal_job, task_options, with_options
+from acemq.contrib.django import asignal_job, cancel, enqueue, get_jobs, signal_job, task_options, with_options
+from acemq.contrib.django.tasks_api import TaskResult
 from acemq.contrib.django.testing import TaskHarness
 from acemq.errors import StoreError
 from acemq.jobs import Rate, current_job
@@ -363,3 +365,44 @@ class EagerWithCommits(AtCommit, TransactionTestCase):
         with with_option(), transaction.atomic():
             pack.enqueue("waits")
         assert labels() == []
+
+
+@task
+def double(number):
+    return 2 * number
+
+
+def start_doubling(numbers) -> list[TaskResult]:
+    return [double.enqueue(each) for each in numbers]
+
+
+@task
+def double_all():
+    job = current_job()
+    first = job.step_sync("one", double.enqueue, 1)
+    others = job.step_sync("many", start_doubling, [2, 3])
+    last = double.get_result(job.step_sync("id", lambda: double.enqueue(4).id))
+    return job.wait_for_jobs_sync("children", [first, *others, last])
+
+
+@task
+def fill_cart():
+    return [current_job().wait_for_sync(name, str, signal="item") for name in ("first", "second")]
+
+
+class WorkflowsWithChildrenAndSignals(TestCase):
+    def test_a_workflow_waits_for_tasks_of_django(self):
+        with TaskHarness() as harness:
+            result = double_all.enqueue()
+            harness.run()
+            assert [each.last_error for each in harness.dead()] == []
+            assert double_all.get_result(result.id).return_value == [2, 4, 6, 8]
+            assert len(harness.enqueued(double)) == 4
+
+    def test_an_async_view_sends_equal_signals(self):
+        with TaskHarness() as harness:
+            result = fill_cart.enqueue()
+            for id in "ab":
+                async_to_sync(asignal_job)(result.id, "item", "tea", id=id)
+            harness.run()
+            assert fill_cart.get_result(result.id).return_value == ["tea", "tea"]

@@ -1,0 +1,84 @@
+"""The timeline in `acemq jobs show`, `--repeat-step`, and `acemq dlq correct`."""
+
+import pytest
+
+from acemq import DbJobStore, JobContext, Jobs, RetryPolicy, Topology
+from acemq.cli.exit_codes import ExitCode
+from tests.cli import bank
+
+APP = ("--app", "tests.cli.bank:discreet")
+
+
+@pytest.fixture
+def acemq_url(name):
+    return f"memory://{name}"
+
+
+@pytest.fixture
+async def jobs(tmp_path, monkeypatch):
+    monkeypatch.setenv("ACEMQ_DATABASE_URL", url := f"sqlite:///{tmp_path}/jobs.db")
+    async with Jobs(DbJobStore(url)) as jobs:
+        yield jobs
+
+
+def words(ended):
+    return " ".join((ended.out + ended.err).split())
+
+
+async def test_a_failed_step_is_shown_and_repeated_after_a_confirmation(run, jobs):
+    carriers = []
+
+    @jobs.task("fulfil", retry=RetryPolicy.none(), redact=["card"])
+    async def fulfil(job: JobContext, card: str) -> None:
+        await job.step("validate", str.upper, card)
+        try:
+            await job.step("ship it", carriers.pop)
+        except IndexError:
+            await job.step("alert", int)
+            raise
+        await job.wait_for("delivered", None)
+
+    first, second = await jobs.enqueue_many([fulfil.call("visa"), fulfil.call("amex")])
+    await jobs.run("default", until_idle=True)
+    shown = words(await run("jobs", "show", first.id))
+    rows = ('step validate done 1 "•••"', "step ship it failed 1 IndexError: pop from empty list", "step alert done")
+    assert sorted(rows, key=shown.index) == list(rows)
+    assert f"acemq jobs requeue {first.id} '--repeat-step=ship it'" in shown
+    assert (await run("jobs", "show", first.id, "--reveal", "--json")).json["timeline"][0]["result"] == "VISA"
+
+    assert "name one of 'ship it'" in words(await run("jobs", "requeue", first.id, "--repeat-step", "ship"))
+    repeat = ("jobs", "requeue", "--task", "fulfil", "--repeat-step", "ship it")
+    for options, code in (((), ExitCode.REFUSED), (("--dry-run", "--yes"), ExitCode.DONE)):
+        asked = await run(*repeat, *options)
+        assert (asked.code, "step alert done 2" in words(asked), (await first.get()).state) == (code, True, "dead")
+    assert "2 jobs requeued" in words(await run(*repeat, "--yes"))
+    carriers += ["a", "b"]
+    await jobs.run("default", until_idle=True)
+    assert carriers == []
+    assert "after 3 steps. No further step runs, not even one in `finally`" in words(
+        await run("jobs", "cancel", second.id)
+    )
+
+
+@pytest.fixture
+async def salary(mq):
+    await mq.declare(Topology().queue("salaries", dead_letter=True))
+    await mq.send("salaries.dlq", bank.Entry("amy@example.org", -5), message_id="s-1", codec=bank.CIPHER)
+
+
+async def test_a_dead_letter_is_shown_and_corrected_with_the_codec_of_its_consumer(run, mq, salary):
+    assert '"cents": -5' in (await run("dlq", "show", "salaries.dlq", "s-1", *APP)).out
+    correct, body = ("dlq", "correct", "salaries.dlq", "s-1"), '{"account": "amy@example.org", "cents": 5}'
+    assert "cannot decode the body" in words(await run(*correct, body, "--yes"))
+    assert "missing required field" in words(await run(*correct, "{}", "--yes", *APP))
+    asked = await run(*correct, body, *APP)
+    assert (asked.code, '- "cents": -5 + "cents": 5' in words(asked)) == (ExitCode.REFUSED, True)
+    assert (await run(*correct, body, "--yes", "--json", *APP)).json["queue"] == "salaries"
+    assert bank.CIPHER.decode((await mq.pull("salaries", bytes)).body, bank.Entry).cents == 5
+    assert await mq.replay("salaries.dlq").pending() == 0
+
+
+@pytest.mark.full
+async def test_erase_reads_dead_letters_with_the_codec_of_their_consumer(run, mq, salary):
+    assert "could not be decoded" not in words(await run("erase", "amy@example.org", "--yes", "--timeout", "2s", *APP))
+    assert await mq.replay("salaries.dlq").pending() == 0
