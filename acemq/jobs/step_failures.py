@@ -10,18 +10,17 @@ from msgspec.structs import replace
 
 from acemq.jobs.limits import ERROR_LIMIT, TRACEBACK_LIMIT, cut
 from acemq.jobs.saga_log import IN_STEP
-from acemq.jobs.values import AttemptRecord, FailureText, JobRecord
+from acemq.jobs.values import AttemptRecord, FailureText, JobRecord, JobView
 
 _QUOTED = r"""('(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")"""
-_HEADING = re.compile(rf" *In step {_QUOTED}:")
+_HEADING = re.compile(rf"  In step {_QUOTED}:")
 _OF_SAGA = re.compile(rf"{IN_STEP}{_QUOTED} ")
 _RETRIED = re.compile(rf" \(step {_QUOTED} is retried\)$")
 
 
 def in_step(failure: FailureText, step: str) -> FailureText:
-    """Name the step above the traceback. That of an error group is indented."""
-    indent = "  " if failure.traceback.startswith(" ") else ""
-    return replace(failure, traceback=cut(f"{indent}In step {step!r}:\n{failure.traceback}", TRACEBACK_LIMIT))
+    """Name the step above the traceback. The line is indented like the others."""
+    return replace(failure, traceback=cut(f"  In step {step!r}:\n{failure.traceback}", TRACEBACK_LIMIT))
 
 
 def as_retried(failure: FailureText, step: str) -> FailureText:
@@ -35,7 +34,9 @@ def without_mark(text: str) -> str:
 
 def is_step_retrying(job: JobRecord) -> bool:
     """Whether the job was last suspended for the retry of a step, and not only for a wait."""
-    return not job.finished_at and _RETRIED.search(job.last_error or "") is not None
+    if job.finished_at or job.view is JobView.BUSY:
+        return False
+    return _RETRIED.search(job.last_error or "") is not None
 
 
 def failed_step_of(run: AttemptRecord, *, is_saga: bool) -> str | None:

@@ -122,4 +122,5 @@ class MessageBody:
 
 
 def _misfit(error: Exception) -> ConfigurationError:
-    return ConfigurationError(f"the new body does not fit its handler: {error}; nothing was changed")
+    reason = error.__cause__ or error  # The advice of the codec is meant for a sender.
+    return ConfigurationError(f"the new body does not fit its handler: {reason}; nothing was changed")

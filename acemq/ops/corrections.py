@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any
 
 from acemq.core.message import Message
 from acemq.errors import ConfigurationError, DecodeError, TopologyError
@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from acemq.app import App
     from acemq.app.program import Program
     from acemq.jobs import Jobs
+    from acemq.patterns.pipeline import Pipeline
 
 
 async def correct_dead_letter(app: App | AceMQ, source: str, id: str, payload: object, *, by: str | Actor) -> str:
@@ -97,10 +98,8 @@ class Correction:
     async def _check_key(self, body: bytes) -> None:
         """The message returns to its partition, where another key would run beside that key's own messages."""
         part = pattern_of(self._program, self.body.handler.source) if self.body.handler else None
-        if part is None or not isinstance(part.described, Ordered):
-            return
-        ordered = cast("Ordered[Any]", part.described)
-        if ordered.key is None:
+        ordered: Ordered[Any] | Pipeline[Any, Any] | None = None if part is None else part.described
+        if not isinstance(ordered, Ordered) or ordered.key is None:
             return
         key = ordered.key(await self.body.read(body))
         try:

@@ -239,6 +239,15 @@ async def test_a_step_elsewhere_is_left_to_the_other_service(load, clients):
     assert clients.calls == [("charge", 350, "o-1"), ("book", "o-1")]
 
 
+async def test_a_dead_letter_is_corrected(load):
+    app = App("memory://")
+    app.declare(Topology().queue("orders", dead_letter=True))
+    async with app.lifespan():
+        await app.mq.send("orders.dlq", "wrong", message_id="o-1")
+        await load("correction").correct_order(app, "o-1", "right", "amy")
+        assert (await app.mq.pull("orders", str)).payload == "right"
+
+
 async def test_replays_return_the_selected_messages_and_then_the_rest(load):
     module = load("replays")
     async with MessageHarness() as h:

@@ -1,14 +1,15 @@
 """A dead letter is replayed with another body."""
 
+import json
 from dataclasses import dataclass
 
-import msgspec
 import pytest
 from sqlalchemy import NullPool
 from sqlalchemy.ext.asyncio import create_async_engine
 
 from acemq import (
     App,
+    AvroCodec,
     ClaimCheckCodec,
     Codecs,
     ConfigurationError,
@@ -18,6 +19,7 @@ from acemq import (
     JsonCodec,
     Keyring,
     MemoryPayloadStore,
+    MemorySchemaRegistry,
     MsgpackCodec,
     PartitionFailure,
     ReplayError,
@@ -30,6 +32,12 @@ from acemq.jobs import Actor
 from acemq.ops.corrections import Correction, correct_dead_letter
 from tests.waiting import until, until_async
 
+FIELDS = [
+    {"name": name, "type": kind} for name, kind in (("customer", "string"), ("street", "string"), ("floor", "int"))
+]
+AVRO = AvroCodec.registered(
+    MemorySchemaRegistry(), "orders", json.dumps({"type": "record", "name": "Order", "fields": FIELDS})
+)
 AMY = Actor(by="amy")
 ENCRYPTED = EncryptedCodec(JsonCodec(), Keyring({"k": bytes(32)}, current="k"))
 
@@ -93,6 +101,7 @@ async def test_a_correction_passes_once_and_leaves_the_others(broker, request, n
     async def ship(message, unit: UnitOfWork = Depends()):
         shipped.append((message.id, message.headers["x-tenant"], check(message.payload).street))
 
+    await app.create_tables()
     async with app.lifespan():
         for id in ("o-10", "o-1"):
             await app.mq.send(name, Order("ben", ""), message_id=id, headers={"x-tenant": "acme"})
@@ -106,7 +115,7 @@ async def test_a_correction_passes_once_and_leaves_the_others(broker, request, n
 
 
 @pytest.mark.parametrize(
-    "codec", [MsgpackCodec(), ENCRYPTED, ClaimCheckCodec(ENCRYPTED, MemoryPayloadStore(), threshold=0)]
+    "codec", [MsgpackCodec(), AVRO, ENCRYPTED, ClaimCheckCodec(ENCRYPTED, MemoryPayloadStore(), threshold=0)]
 )
 async def test_a_body_keeps_its_format_and_the_fields_that_its_class_lacks(app, codec):
     app.declare(Topology().queue("orders", dead_letter=True))
@@ -123,11 +132,11 @@ async def test_a_body_keeps_its_format_and_the_fields_that_its_class_lacks(app, 
         with pytest.raises(ConfigurationError, match=r"\$.street"):
             await first.body.with_json(text.replace(b'""', b"7"))
         body = await first.body.with_json(text.replace(b'""', b'"Elm Street"'))
-        assert (b"Elm Street" in body) == isinstance(codec, MsgpackCodec)
+        assert (b"Elm Street" in body) == (codec.content_type != ENCRYPTED.content_type)
         await first.replay(body, by=AMY, jobs=None)
         await until_dead(app.mq, "orders.dlq")
         again = await Correction.find(app.mq, "orders.dlq", "o-1", program_of(app))
-        assert msgspec.json.decode(await again.body.as_json()) == {
+        assert json.loads(await again.body.as_json()) == {
             "customer": "ben",
             "street": "Elm Street",
             "floor": 3,

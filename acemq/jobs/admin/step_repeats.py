@@ -60,7 +60,7 @@ class StepRepeat:
         excused, withdrawn = plan_repetition(self._notes, self._failures)
         excused.update(map(_recorded_name, self.later))
         changes: list[tuple[NoteKind, str]] = [("excused", name) for name in sorted(excused)]
-        changes += [("withdrawn", str(note.number)) for note in withdrawn]
+        changes.extend(("withdrawn", str(note.number)) for note in withdrawn)
         first = self._notes[-1].number + 1
         entry = as_entry(
             [Note(number, kind, name, is_repair=True) for number, (kind, name) in enumerate(changes, first)]

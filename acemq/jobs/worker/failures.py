@@ -309,9 +309,9 @@ def with_failed_steps(death: Bury, steps: Sequence[str]) -> Bury:
     own = cut(death.failure.text, ERROR_LIMIT // 2)
     others = f" and {len(steps) - 1} more" if len(steps) > 1 else ""
     text = (
-        f"{own}; a requeue does not repeat the failed step {steps[0]!r}{others}, as the code has "
-        f"gone on since. If that work is still needed, requeue with --repeat-step {shlex.quote(steps[0])}, "
-        f"or in Python with repeat_step={steps[0]!r}"
+        f"{own}; a requeue does not repeat the failed step {steps[-1]!r}{others}, as the code has "
+        f"gone on since. If that work is still needed, requeue with --repeat-step {shlex.quote(steps[-1])}, "
+        f"or in Python with repeat_step={steps[-1]!r}"
     )
     return replace(death, failure=replace(death.failure, text=cut(text, ERROR_LIMIT)))
 

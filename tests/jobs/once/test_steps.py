@@ -261,3 +261,21 @@ async def test_a_call_that_brings_its_session_commits_nothing(shop):
 async def test_a_direct_call_of_a_workflow_gives_its_steps_their_dependencies(shop):
     assert await task_of(shop.jobs, shop.booking("async"))("a") == "A"
     assert shop.entries() == ["a"]
+
+
+async def test_the_timeline_has_the_time_attempts_and_children_of_a_step_under_once(shop):
+    fail = failing_once()
+
+    @shop.jobs.task("child", queue="later")
+    async def child() -> None: ...
+
+    @shop.app.once()
+    async def book(label: str, unit: UnitOfWork = Depends()) -> str:
+        await child.enqueue()
+        fail()
+        return label
+
+    job = await shop.run(task_of(shop.jobs, book), "a")
+    step, enqueued = await shop.jobs.read.timeline(job.id)
+    assert (step.attempts, step.error, step.at is not None) == (2, "ConnectionError: the bank is away", True)
+    assert (enqueued.name, enqueued.state) == ("child", "pending")

@@ -8,7 +8,7 @@ from datetime import timedelta
 from random import Random
 from tempfile import TemporaryDirectory
 
-from acemq import Depends, JobContext, MovableClock, NotWaitingError, RetryPolicy, Saga, current_job
+from acemq import Depends, FatalError, JobContext, MovableClock, NotWaitingError, RetryPolicy, Saga, current_job
 from acemq.core.clock import sleep
 from acemq.jobs.notes import notes_of
 from tests.jobs.workflows.kills import open_world
@@ -17,6 +17,7 @@ from tests.simulation.workflows.program import Drawing, Program
 from tests.simulation.workflows.transactions import Transactions
 
 WEEK = timedelta(days=7)
+REPAIRS = ("before a repair", "left by a repair")
 
 
 async def without_replays(drawing):
@@ -58,7 +59,29 @@ async def with_replays(drawing, world, kind, transactions):
     async def in_transaction(seen: int, _=Depends(program.transaction)) -> int:
         return await handler(seen)
 
-    if kind == "saga":
+    async def ship():
+        if not is_repaired:
+            raise FatalError("the carrier is away")
+
+    async def with_final_failure(seen: int) -> int:
+        """The drawn workflow comes before the failed step, or is the reaction that the repair leaves behind."""
+        job = current_job()
+        if kind == "before a repair":
+            results.append(await handler(seen))
+        try:
+            await job.step("ship", ship)
+        except FatalError:
+            await job.step("alert", asyncio.sleep, 0)
+            if kind == "left by a repair":
+                results.append(await handler(seen))
+            raise
+        await job.sleep("transit", 1)
+        return results[-1]
+
+    results, is_repaired = [], False
+    if kind in REPAIRS:
+        task = jobs.task("t", **options)(with_final_failure)
+    elif kind == "saga":
         task = jobs.saga(Saga("s", int).step("all", handler), **options)
     else:
         task = jobs.task("t", **options)(in_transaction if kind == "transaction" else handler)
@@ -68,19 +91,34 @@ async def with_replays(drawing, world, kind, transactions):
         with suppress(NotWaitingError):
             for _ in range(2):
                 await jobs.signal(handle.id, name, number)
+    if kind in REPAIRS:
+        assert (await world.run(handle, WEEK)).reason == "fatal"
+        is_repaired = True
+        await jobs.dead.requeue(handle.id, by="amy", repeat_step="ship")
     result = await world.result(handle)
+    await check_timeline(jobs, handle, len(children))
     assert (len(children), world.said("wait.stalled")) == (len(set(children)), [])
     notes = notes_of(await world.link.steps(handle.id))
     assert "passed" not in {note.kind for note in notes}, "unchanged code was taken for another build"
     return result, program.effects
 
 
-async def check(seed, url=None, *, with_once=False):
+async def check_timeline(jobs, handle, children):
+    timeline = await jobs.read.timeline(handle.id)
+    done = [each for each in timeline if each.state == "done"]
+    assert {each.name for each in done} == {
+        each.name for each in await jobs.read.steps(handle.id) if each.state == "done"
+    }
+    assert [each.at for each in done] == sorted(each.at for each in done)
+    assert sum(each.state == "succeeded" for each in timeline) == children
+
+
+async def check(seed, url=None, *, with_once=False, kind=None):
     drawing = Drawing(random := Random(seed))
     expected, share = await without_replays(drawing), random.choice((0, 0.3, 1))
     async with open_world(url, lambda name: random.random() < share, url if with_once else None) as world:
         transactions = Transactions(world, url, random) if with_once else None
-        kind = ("task", "transaction", "task", "saga")[seed % 4]
+        kind = kind or ("task", "transaction", "task", "saga")[seed % 4]
         result, effects = await with_replays(drawing, world, kind, transactions)
     if transactions:
         transactions.check()
@@ -96,6 +134,8 @@ class DrawnWorkflows:
         logging.disable()  # Each kill would be logged.
         try:
             asyncio.run(check(seed))
+            if seed % 5 == 1:
+                asyncio.run(check(seed, kind=REPAIRS[seed % 2]))
             if seed % 5 == 0:
                 with TemporaryDirectory() as folder:
                     asyncio.run(check(seed, f"sqlite:///{folder}/jobs.db", with_once=True))

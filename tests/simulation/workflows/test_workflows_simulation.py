@@ -5,7 +5,7 @@ import pytest
 from tests.jobs.databases import DATABASES, new_database
 from tests.simulation.quotes import missing_quotes
 from tests.simulation.workflows import transactions
-from tests.simulation.workflows.comparison import check
+from tests.simulation.workflows.comparison import REPAIRS, check
 
 
 @pytest.mark.parametrize("seed", [*range(4), *(pytest.param(each, marks=pytest.mark.full) for each in range(4, 100))])
@@ -33,3 +33,10 @@ async def test_its_steps_with_once_write_once(request, kind, seed):
 
 def test_the_manual_promises_that():
     assert missing_quotes(transactions) == []
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("kind", REPAIRS)
+@pytest.mark.parametrize("seed", range(25))
+async def test_a_repeated_step_changes_nothing_else_of_a_drawn_workflow(seed, kind):
+    await check(seed, kind=kind)

@@ -31,6 +31,9 @@ class TaskError:
     def __init__(self, *, exception_class_path: str, traceback: str) -> None: ...
 
 class TaskResult:
+    task: Task
+    id: str
+    backend: str
     errors: list[TaskError]
     def refresh(self) -> None: ...
     def __init__(self, *, task: Task, id: str, backend: str, **fields: Any) -> None: ...
