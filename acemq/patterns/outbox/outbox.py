@@ -241,6 +241,8 @@ class BoundSyncOutbox:
     def _encode(self, address: MessageAddress, payload: object) -> OutboxRecord:
         if self._check_queue is not None and not address.exchange:
             self._check_queue(address.routing_key)
+        if not _needs_draft(self._runtime, address):
+            return _build_plain_record(self._runtime, address, payload)
         draft, delay = _build_draft(self._runtime, self._store, address, payload)
         chain = self._runtime.producer.chain
         if chain is not None:
@@ -280,6 +282,8 @@ def _address_of(
 async def _encode_record(
     runtime: Runtime, store: OutboxWriter, address: MessageAddress, payload: object
 ) -> OutboxRecord:
+    if not _needs_draft(runtime, address):
+        return _build_plain_record(runtime, address, payload)
     draft, delay = _build_draft(runtime, store, address, payload)
     chain = runtime.producer.chain
     if chain is not None:
@@ -295,6 +299,25 @@ async def _encode_record(
         if chain is not None:
             await chain.run_after(draft, error)
         raise
+
+
+def _needs_draft(runtime: Runtime, address: MessageAddress) -> bool:
+    """A draft writes the envelope, reads it and writes it again, which takes a tenth of the transaction."""
+    return bool(address.options or address.exchange) or runtime.producer.chain is not None or runtime.codecs.is_async
+
+
+def _build_plain_record(runtime: Runtime, address: MessageAddress, payload: object) -> OutboxRecord:
+    """Return the record of a message for a queue, which has neither options nor hooks."""
+    encoder = runtime.producer.encoder
+    queue = address.routing_key
+    if address.key is not None:
+        check_key("key", address.key)
+    checked = encoder.check("", queue, {})
+    declared = address.declared or encoder.read_back.declared_for("", queue, payload)
+    message_type = declared.type_for(payload, queue) if declared is not None and declared.names else queue
+    body, content_type = checked.codecs.write(payload, None)
+    outgoing = encoder.build(checked, encoder.headers(message_type, {}), body, content_type)
+    return _record_of(runtime, replace(address, declared=declared), payload, outgoing, checked.codecs)
 
 
 def _build_draft(
@@ -330,20 +353,34 @@ def _build_record(
     outgoing: Outgoing = runtime.producer.encoder.encode(
         draft.exchange, draft.routing_key, draft.payload, draft.options(), encoded
     )
+    if (draft.exchange, draft.routing_key) != (address.exchange, address.routing_key):
+        # A hook has changed the destination.
+        draft.declared = None
+        address = replace(address, target=None)
+    address = replace(address, declared=declared_for(draft, runtime.producer.encoder))
+    return _record_of(runtime, address, draft.payload, outgoing, Codecs.of(draft.codec or runtime.codecs), delay)
+
+
+def _record_of(
+    runtime: Runtime,
+    address: MessageAddress,
+    payload: object,
+    outgoing: Outgoing,
+    codecs: Codecs,
+    delay: timedelta | None = None,
+) -> OutboxRecord:
+    """Add the headers of the outbox. Refuses a message that is too large, or that its destination cannot read."""
+    encoder = runtime.producer.encoder
     headers = {**outgoing.headers, **address.reserved_headers, **runtime.telemetry.trace_headers()}
-    if address.key is not None and (hash_key := runtime.producer.encoder.hash_key) is not None:
-        is_secret = Codecs.of(draft.codec or runtime.codecs).encrypts
-        headers.setdefault(PARTITION_KEY, hash_key(address.key.encode()) if is_secret else address.key)
+    if address.key is not None and (hash_key := encoder.hash_key) is not None:
+        headers.setdefault(PARTITION_KEY, hash_key(address.key.encode()) if codecs.encrypts else address.key)
     if delay:
         headers = aged_from_due_time(headers, delay)
-    runtime.producer.encoder.check_size(replace(outgoing, headers=headers))
-    # A hook may have changed the destination.
-    is_redirected = (draft.exchange, draft.routing_key) != (address.exchange, address.routing_key)
-    if is_redirected:
-        draft.declared = None
-    elif address.target is not None:
+    encoder.check_size(replace(outgoing, headers=headers))
+    if address.target is not None:
         headers[h.TARGET] = address.target
-    _read_back(runtime, draft, outgoing)
+    encoded = (outgoing.body, outgoing.content_type or codecs.content_type)
+    encoder.read_back.check(payload, encoded, codecs, address.declared, outgoing.headers[h.TYPE], always=True)
     record = OutboxRecord.written(
         outgoing.exchange,
         outgoing.routing_key,
@@ -352,15 +389,7 @@ def _build_record(
         headers=headers,
         key=address.key,
         now=runtime.clock.now(),
-        mandatory=draft.mandatory,
+        mandatory=outgoing.mandatory,
         id=address.record_id,
     )
     return replace(record, due_at=record.created_at + delay) if delay else record
-
-
-def _read_back(runtime: Runtime, draft: Draft, outgoing: Outgoing) -> None:
-    encoder = runtime.producer.encoder
-    codecs = Codecs.of(draft.codec or runtime.codecs)
-    encoded = (outgoing.body, outgoing.content_type or codecs.content_type)
-    declared = declared_for(draft, encoder)
-    encoder.read_back.check(draft.payload, encoded, codecs, declared, outgoing.headers[h.TYPE], always=True)

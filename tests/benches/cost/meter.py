@@ -14,7 +14,7 @@ from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
 WARM_LAPS, LAPS = 6, 24
-UNCOUNTED = ("/asyncio/", "/selectors.py", "/threading.py", "/concurrent/", "/tests/benches/")
+UNCOUNTED = (os.path.dirname(asyncio.__file__), "/selectors.py", "/threading.py", "/concurrent/", "/tests/benches/")
 """The number of the event loop's turns depends on the load of the machine."""
 
 
