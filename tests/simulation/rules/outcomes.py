@@ -48,8 +48,19 @@ def deliveries_are_settled_by_their_result(scenario, history):
                 yield f"{what} {problem}"
         elif _is_final(flow, verdict) and not _is_hindered(history, delivery, run):
             yield f"{what}, although its result was {verdict}"
+        if is_once(flow) and verdict in DEAD_LETTER_QUEUES:
+            since = _when_database_is_free(scenario, history, since)
         if _is_final(flow, verdict) and facts.is_calm(history, since, since + 1) and delivery.ended > since + 1:
             yield f"{what}, long after its result"
+
+
+def _when_database_is_free(scenario, history, since):
+    """Return the time from which no handler keeps a refusal from being stored."""
+    # messages.md: "On SQLite, writers wait for each other"
+    for run in history.runs:
+        if is_once(scenario.flow_of(run.label)) and run.began <= since + 1:
+            since = max(since, run.ended)
+    return since
 
 
 def _is_interrupted(flow, history, run):
@@ -88,6 +99,9 @@ def _wrong_acknowledgement(scenario, history, delivery, run, verdict, copies):
             return f"with a copy in {copies[0].queue}, although its work is done"
         return None
     if verdict in DEAD_LETTER_QUEUES:
+        # messages.md: "If it succeeds, the original is acknowledged and does not become a dead letter."
+        if any(each.is_committed and run.ended < each.ended < delivery.ended for each in history.runs_of(label)):
+            return None
         target = delivery.queue.removesuffix(".head") + DEAD_LETTER_QUEUES[verdict]
         return None if any(copy.queue == target for copy in copies) else f"without a copy in {target}"
     if copies:
@@ -285,7 +299,7 @@ def _is_refused_again(scenario, history, letter, runs):
         failures.append("delivery_limit")
     has_come_again = any(
         not history.runs_in(each) and history.copies_of(letter.label, each.began, each.ended, each.process)
-        for each in history.deliveries_of(letter.label, letter.seen)[1:]
+        for each in history.deliveries_of(letter.label, letter.seen)
         if each.queue == letter.failed_in
     )
     return has_come_again and DEAD_LETTER_QUEUES[letter.how] in map(DEAD_LETTER_QUEUES.get, failures)
