@@ -82,7 +82,9 @@ FAILED_TRACE = "x-acemq-failed-trace"
 
 A program that does not know this header keeps it through a replay. The time tells it from that of a later failure.
 """
-FORENSICS = (FAILED_QUEUE, FAILED_AT, FAILED_AS, FAILED_WITH, FAILED_BY, FAILED_TRACE)
+FAILED_ATTEMPT = "x-acemq-failed-attempt"
+"""Only on a dead letter that a consumer of its dead-letter queue retries. See `acemq.core.consuming.attempts`."""
+FORENSICS = (FAILED_QUEUE, FAILED_AT, FAILED_AS, FAILED_WITH, FAILED_BY, FAILED_TRACE, FAILED_ATTEMPT)
 
 DELIVERY_COUNT = "x-delivery-count"
 ACQUIRED_COUNT = "x-acquired-count"

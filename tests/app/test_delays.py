@@ -5,12 +5,14 @@ import logging
 from contextlib import AsyncExitStack
 
 import pytest
+from sqlalchemy.ext.asyncio import create_async_engine
 
 import acemq
-from acemq import App, Topology, TopologyMode
+from acemq import App, Topology, TopologyMode, UnitOfWork
 from acemq.core.topology import SCHEDULE_QUEUE
 from acemq.ops.attention.overview import read_overview
 from acemq.ops.sources import Sources
+from acemq.testing import MessageHarness
 from acemq.transports.memory import MemoryBroker, Profile
 from tests.waiting import LIMIT_SECONDS, until, until_async
 
@@ -186,3 +188,39 @@ async def test_apps_with_narrow_rights_are_unharmed_by_the_delays_of_others(rabb
             assert [each for each in await troubles_of(app.mq) if "event loop" not in each] == []
     warned = [each.getMessage() for each in caplog.records if each.levelno >= logging.WARNING]
     assert [each for each in warned if "event loop" not in each] == []
+
+
+@pytest.mark.slow
+async def test_an_app_still_delivers_after_its_control_queue_was_deleted(rabbit_host):
+    app, received = service(rabbit_host)
+    async with app.lifespan(wait=False), acemq.connect(rabbit_host) as other:
+        await until_read_by(other, 1)
+        await other.delete(SCHEDULE_QUEUE)
+        await other.send("shop", 1, delay=1)
+        await until(lambda: received == [1])
+
+
+async def test_a_handler_with_once_cancels_a_reminder(tmp_path):
+    engine = create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/shop.db")
+    app, reminded = service("memory://", database=engine)
+    app.declare(Topology().queue("invoices"))
+    app.outbox()
+    answers = []
+
+    @app.consume("invoices", tuple[str, int])
+    @app.once()
+    async def follow(event: tuple[str, int], unit: UnitOfWork) -> None:
+        what, invoice = event
+        if what == "issued":
+            await unit.send("shop", invoice, delay=60, message_id=f"reminder-{invoice}")
+        else:
+            answers.append(await unit.cancel(f"reminder-{invoice}"))
+
+    await app.create_tables()
+    async with MessageHarness(app) as h:
+        await h.mq.send_many("invoices", [("issued", 1), ("issued", 2), ("paid", 1)])
+        await h.advance(65)
+        await h.mq.send("invoices", ("paid", 2))
+        await h.run_until_idle()
+    await engine.dispose()
+    assert (reminded, answers) == ([2], [True, False])

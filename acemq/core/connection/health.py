@@ -17,6 +17,7 @@ from acemq.core.connection.blocked_loop import BlockedLoop
 from acemq.core.connection.stats import DepthCache
 from acemq.core.consuming.any_consumer import AnyConsumer
 from acemq.core.consuming.consumer import Consumer
+from acemq.core.consuming.internal import InternalConsumer
 from acemq.core.consuming.stalls import StallDetector
 from acemq.core.consuming.subscriber import ConsumerState
 from acemq.core.telemetry import text_of
@@ -159,7 +160,7 @@ class Checks:
     # Consumers
 
     def _of_consumers(self) -> list[tuple[str, Check]]:
-        open_now = [consumer for consumer in self._consumers if consumer.state is not ConsumerState.CLOSED]
+        open_now = [consumer for consumer in self._consumers if _is_listed(consumer)]
         names = Counter(consumer.name for consumer in open_now)
         return [
             (f"consumer {each.name}" + (f" of {each.queue}" if names[each.name] > 1 else ""), self._check_of(each))
@@ -251,6 +252,13 @@ class Checks:
             self._waiting_since.pop(consumer, None)
             return 0.0
         return now - self._waiting_since.setdefault(consumer, now)
+
+
+def _is_listed(consumer: AnyConsumer) -> bool:
+    """An `App` opens its scheduler while it runs, and that moment is no trouble."""
+    if consumer.state is ConsumerState.STARTING:
+        return not isinstance(consumer, InternalConsumer)
+    return consumer.state is not ConsumerState.CLOSED
 
 
 def _with_unique_names(checks: Iterable[tuple[str, Check]]) -> Iterator[tuple[str, Check]]:

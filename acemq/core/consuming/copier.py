@@ -7,6 +7,7 @@ from msgspec.structs import replace
 from acemq._util.dicts import drop_oldest
 from acemq.core import headers as h
 from acemq.core import transport as port
+from acemq.core.consuming.attempts import failure_to_keep
 from acemq.core.consuming.environment import Environment
 from acemq.core.consuming.failure_trace import trace_header
 from acemq.core.consuming.outcomes import Decision
@@ -113,6 +114,7 @@ def build_copy(
         ).to_headers()
     )
     if own:
+        wire.update(failure_to_keep(delivery))
         # A copy in a retry queue must not have an expiration of its own (fixtures/wire/CONTRACT.md section 2).
         expires_at = expiry_of(delivery, envelope)
         if expires_at is not None:

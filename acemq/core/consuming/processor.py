@@ -13,6 +13,7 @@ from opentelemetry.trace import Span
 from acemq._util.aio import waiting_for
 from acemq.core.ack import Ack, Verdict
 from acemq.core.consuming.admission import Admission
+from acemq.core.consuming.attempts import age_in_queue, attempt_in_queue
 from acemq.core.consuming.environment import Environment
 from acemq.core.consuming.groups import GroupOrder
 from acemq.core.consuming.handler_runner import HandlerRunner
@@ -195,8 +196,8 @@ class MessageProcessor(Processor):
     def decide(self, result: object, message: Message[Any]) -> Decision:
         """Return the decision for a handler's result."""
         policy = self._policy if self._retry_for is None else self._policy_for(result, message, self._retry_for)
-        age = message.age if policy.max_age is not None else None
-        return decide(result, message.envelope.attempt, policy, age, self.runner.handler)
+        age = age_in_queue(message, self.env.clock) if policy.max_age is not None else None
+        return decide(result, attempt_in_queue(message), policy, age, self.runner.handler)
 
     def record_try(
         self,

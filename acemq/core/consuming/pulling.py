@@ -11,6 +11,7 @@ from acemq._util.aio import shielded
 from acemq.core.ack import Ack
 from acemq.core.clock import Clock, Duration
 from acemq.core.codec import Reader
+from acemq.core.consuming.attempts import age_in_queue, attempt_in_queue
 from acemq.core.consuming.delivery_counts import pull_with_low_counts
 from acemq.core.consuming.due import EarlyDeliveries, ExpiredDeliveries
 from acemq.core.consuming.environment import Environment
@@ -86,7 +87,7 @@ class PulledMessage(Message[T_co]):
             raise ClosedError(f"message {self.id} of {self.queue} was settled already; each delivery is settled once")
         self._settled = True
         decision = self._settler.recorder.redact(
-            decide(ack, self.envelope.attempt, self._settler.policy, self.age, "pull")
+            decide(ack, attempt_in_queue(self), self._settler.policy, age_in_queue(self, self._clock), "pull")
         )
         try:
             with translate_errors():

@@ -62,8 +62,8 @@ CHANGES = one_of(Placed, Cancelled, names={"placed": Placed, "cancelled": Cancel
 
 
 class Shop:
-    def __init__(self):
-        self.app = App(name="shop")
+    def __init__(self, **options):
+        self.app = App(name="shop", **options)
         self.seen = []
 
         async def handle(message: Message) -> None:
@@ -136,8 +136,16 @@ async def test_a_given_type_must_select_the_class(mq):
     ]
 
 
-async def test_a_delay_that_would_lose_the_type_is_refused():
+async def test_the_type_selects_the_class_after_the_delay_queues():
     shop = Shop()
+    async with MessageHarness(shop.app, profile=Profile.RABBITMQ) as harness:
+        await shop.app.mq.send("plain", Cancelled(1), delay=72)
+        await harness.advance(72)
+    assert shop.seen == [("cancelled", Cancelled(1))]
+
+
+async def test_a_delay_that_would_lose_the_type_is_refused():
+    shop = Shop(interop=True)
     async with MessageHarness(shop.app, profile=Profile.RABBITMQ):
         with pytest.raises(EncodeError, match="delay it in an outbox"):
             await shop.app.mq.send("plain", Placed(1), delay=60)

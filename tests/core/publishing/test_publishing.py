@@ -296,8 +296,8 @@ async def test_cancelled_publishes_give_back_their_permits(mq: AceMQ, queue: str
 
 async def test_what_the_target_cannot_do_is_refused_by_name(mq: AceMQ, queue: str) -> None:
     if mq.capabilities.transport == "rabbitmq":
-        with pytest.raises(CapabilityError, match=r"headers=.*delay=.*rabbitmq") as refused:
-            await mq.send(queue, 1, delay=timedelta(seconds=1), headers={"a": 1})
+        with pytest.raises(CapabilityError, match=r"persistent=.*delay=.*rabbitmq") as refused:
+            await mq.send(queue, 1, delay=timedelta(seconds=1), persistent=False)
         assert refused.value.transport == "rabbitmq"
     with pytest.raises((CapabilityError, ConfigurationError)):
         await mq.send(queue, 1, priority=300)
