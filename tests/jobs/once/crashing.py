@@ -6,15 +6,17 @@ The arguments are a URL, the kind of the functions, a folder, the signal, and th
 import asyncio
 import os
 import signal
+import sqlite3
 import sys
 import time
-from contextlib import suppress
+from contextlib import closing, suppress
 from pathlib import Path
 
 from tests.jobs.databases import execute
 from tests.jobs.once.bank import Bank, current_label
 
 url, kind, folder, signal_name, *moments = sys.argv[1:]
+end_of_freeze = Path(folder, "thawed")
 is_freezing = signal_name == "SIGSTOP"
 waits_for_lock = is_freezing and "before commit" in moments
 """The frozen worker has locked its job, and the next one needs a minute to end that transaction."""
@@ -34,14 +36,13 @@ def reach(moment):
         if is_freezing and label == "side":
             time.sleep(1)
         return False
-    if moment in moments:
-        time.sleep(0.5 if is_freezing else 0)  # The store's own transactions end meanwhile.
+    while moment in moments and not end_of_freeze.exists():
+        time.sleep(0.2 if is_freezing else 0)  # The store's own transactions end meanwhile.
         os.kill(os.getpid(), signal.Signals[signal_name])
     return True
 
 
-async def work(is_first):
-    bank = Bank(url, kind, reach)
+async def work(bank, is_first):
     async with bank.jobs as jobs:
         if is_first:
             await jobs.enqueue_many(task.call("a-1") for task in bank.tasks.values())
@@ -56,20 +57,37 @@ async def work(is_first):
                 await asyncio.sleep(0.5)
 
 
+def is_file_locked():
+    """A worker that has frozen in a write of its store would stop all others."""
+    if not url.startswith("sqlite"):
+        return False
+    with closing(sqlite3.connect(url.removeprefix("sqlite:///"), timeout=0)) as file:
+        try:
+            file.execute("BEGIN IMMEDIATE")
+        except sqlite3.OperationalError:
+            return True
+    return False
+
+
 def main():
+    bank = Bank(url, kind, reach)  # It connects nowhere, and spares each worker the imports.
     living = []
     status = None
     try:
         while status != 0:
             if not (worker := os.fork()):
                 living.clear()
-                asyncio.run(work(is_first=status is None))
+                asyncio.run(work(bank, is_first=status is None))
                 os._exit(0)
             living.append(worker)
             _, status = os.waitpid(worker, os.WUNTRACED)
+            while os.WIFSTOPPED(status) and is_file_locked():
+                os.kill(worker, signal.SIGCONT)
+                _, status = os.waitpid(worker, os.WUNTRACED)
             if not os.WIFSTOPPED(status):
                 living.pop()
                 assert status in (0, signal.SIGKILL)
+        end_of_freeze.touch()
         while living:
             os.kill(living[-1], signal.SIGCONT)
             assert os.waitpid(living[-1], 0)[1] == 0
