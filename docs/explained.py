@@ -110,7 +110,8 @@ DIAGNOSTICS = {
     ),
     telemetry.JOB_FAILED_AFTER_COMMIT: (
         "error",
-        "A handler has failed after its `finish_in`. The job is not retried, so do the rest by hand.",
+        "A handler has failed after the commit of `once` or `finish_in`. "
+        "The job is not retried, so do the rest by hand.",
     ),
     telemetry.JOB_STOP_IGNORED: (
         "warning",

@@ -258,6 +258,8 @@ class JobContext:
         `name` is unique within the job. The result has at most 64 KiB, and is decoded by the return annotation of
         `call`. A plain function runs in a thread. Raises `LeaseLostError` if another worker has the job.
 
+        If `call` writes to your database, give it `once`, so that it commits together with its record.
+
         An error is recorded once the handler goes on to another step or wait. A later run then gets an error with the
         same class, text and plain attributes. Of an attribute such as a response, only the numbers are kept.
 
@@ -272,11 +274,12 @@ class JobContext:
         if you cancel a step. It cannot free other locks, such as those on a driver's own connection. So if locks are
         held, the cleanup may begin under a step that still runs in the last tenth of the time limit.
 
-        Commit inside the step. If acemq sees an unfinished run drop a recorded step's writes, the job is dead. That is
-        only a safety net. It misses crashes, SQL functions, and connections that no dependency has yielded. On a
-        driver's own connection it also misses procedures, tracers' proxies, psycopg2's `cursor(cursor_factory=…)`,
-        asyncpg's `prepare()`, some `RETURNING` clauses, and all writes with the `sqlite3` module. Some of these cause
-        a warning. From SQLite 3.52, a connection with `check_same_thread=False` causes none.
+        A step without `once` must commit by itself. If acemq sees an unfinished run drop a recorded step's writes, the
+        job is dead. That is only a safety net. It misses crashes, SQL functions, and connections that no dependency has
+        yielded. On a driver's own connection it also misses procedures, tracers' proxies, psycopg2's
+        `cursor(cursor_factory=…)`, asyncpg's `prepare()`, some `RETURNING` clauses, and all writes with the `sqlite3`
+        module. Some of these cause a warning. From SQLite 3.52, a connection with `check_same_thread=False` causes
+        none.
 
         Steps may run side by side. If one fails, `asyncio.gather` lets the others end, but a `TaskGroup` cancels them,
         and the next attempt repeats them. On SQLite, run no step inside your own write transaction. An edit of the

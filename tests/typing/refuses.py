@@ -125,7 +125,7 @@ async def sagas(mq: AceMQ) -> None:
     place.step("charge", charge).undo(refund_of_priced)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     place.step("charge", charge).undo(refund).undo(refund)  # type: ignore[attr-defined]  # pyright: ignore[reportAttributeAccessIssue, reportUnknownMemberType]
     place.undo(refund)  # type: ignore[attr-defined]  # pyright: ignore[reportAttributeAccessIssue, reportUnknownMemberType]
-    place.step("ship", ship)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    place.step("ship", ship)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType, reportCallIssue]
     place.step("charge", charge).undo(refund, attempts="3")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     await place.step("charge", charge).run(Priced(1))  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
 

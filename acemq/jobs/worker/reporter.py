@@ -84,7 +84,7 @@ class JobReporter:
                 why = _named(outcome.failure)
             else:
                 why = "stopped"
-            text = f"the job has succeeded by finish_in, but the rest of its handler has not: {why}"
+            text = f"the job has succeeded by its own commit, but the rest of its handler has not: {why}"
             self._event(names.JOB_FAILED_AFTER_COMMIT, "error", text, run)
 
     def _measure(self, run: JobRun, outcome: JobOutcome) -> None:

@@ -10,7 +10,7 @@ import sqlalchemy as sa
 from msgspec.structs import asdict
 
 from acemq.jobs.stores.signals import is_progress
-from acemq.jobs.stores.sql.rows import RUNNING, Row, sorted_ids
+from acemq.jobs.stores.sql.rows import RUNNING, Row, Values, sorted_ids
 from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.transaction import JobTransaction, chunks
 from acemq.jobs.values import EncodedResult, FencedId, TaskResult
@@ -90,7 +90,7 @@ def _has_job(run: FencedId, rows: Sequence[Row]) -> bool:
     return any(row["fence"] == run.fence and row["state"] == RUNNING for row in rows)
 
 
-def _row_of(step: NewStep) -> Row:
+def _row_of(step: NewStep) -> Values:
     return {"job_id": step.job.id, "name": step.name, **asdict(step.result)}
 
 
