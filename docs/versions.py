@@ -9,6 +9,7 @@ from tests.versions.sets import NEWEST, OLDEST, lower_bounds, minor_caps
 def versions_table() -> str:
     # `make test` has the programs of the oldest set, with the latest libraries.
     columns = [{each.name: each.version for each in (of.python, *of.servers)} for of in (OLDEST, OLDEST, NEWEST)]
+    columns[1]["Kafka"] = columns[2]["Kafka"]  # Debian has none, so `make test` installs the newest.
     servers = sorted({each.name for each in (*OLDEST.servers, *NEWEST.servers)})
     rows = [(name, *(column.get(name, "–") for column in columns)) for name in ("Python", *servers)]
     bounds = lower_bounds()

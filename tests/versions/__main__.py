@@ -16,7 +16,8 @@ from tests.versions.sets import NEWEST, OLDEST, ROOT, SETS, VersionSet
 def install(versions: VersionSet) -> tuple[Path, dict[str, str]]:
     """Return the Python of the set, and the variables that name its servers."""
     folders = {server.variable: str(install_program(server)) for server in versions.servers if server.packages}
-    return install_libraries(versions), folders
+    numbers = {each.variable: each.version for each in versions.servers if each.variable and not each.packages}
+    return install_libraries(versions), folders | numbers
 
 
 def run(versions: VersionSet, options: list[str]) -> bool:

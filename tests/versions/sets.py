@@ -23,7 +23,7 @@ class Program:
     packages: tuple[str, ...] = ()
     """Its packages in conda-forge. Without any, the tests use the program that is installed."""
     variable: str = ""
-    """Names its `bin` folder for `tests/services`."""
+    """Names its `bin` folder for `tests/services`. Without packages, it names the version, which those install."""
 
 
 @dataclass(frozen=True)
@@ -67,6 +67,7 @@ NEWEST = VersionSet(
         Program("PostgreSQL", "18", ("postgresql",), "ACEMQ_POSTGRES_BIN"),
         Program("MySQL", "8.4", ("mysql-server", "mysql-client"), "ACEMQ_MYSQL_BIN"),
         Program("Valkey", "9", ("valkey-server",), "ACEMQ_REDIS_BIN"),
+        Program("Kafka", "4.4", variable="ACEMQ_KAFKA_VERSION"),
     ),
     tests=(
         "tests/transports/rabbitmq/test_conformance.py",
@@ -76,6 +77,7 @@ NEWEST = VersionSet(
         "tests/jobs/stores/redis/test_conformance.py",
         "tests/jobs/stores/sql/test_conformance.py::TestMariadb",
         "tests/jobs/stores/sql/test_conformance.py::TestPostgresql",
+        "tests/transports/kafka/test_patterns.py",
         # RabbitMQ 4 counts deliveries in its own way.
         "tests/core/consuming/test_delivery_limit.py",
         # Django 6 needs Python 3.12.
@@ -89,7 +91,7 @@ NEWEST = VersionSet(
 OLDEST = VersionSet(
     "oldest",
     python=Program("Python", "3.11", ("python",)),
-    servers=INSTALLED_SERVERS,
+    servers=(*INSTALLED_SERVERS, Program("Kafka", "3.9", variable="ACEMQ_KAFKA_VERSION")),
     has_lowest_dependencies=True,
     tests=(
         "tests/transports/rabbitmq/test_conformance.py",
@@ -99,6 +101,7 @@ OLDEST = VersionSet(
         "tests/jobs/stores/redis/test_conformance.py",
         "tests/jobs/stores/sql/test_conformance.py::TestMariadb",
         "tests/jobs/stores/sql/test_conformance.py::TestSqlite",
+        "tests/transports/kafka/test_patterns.py",
         # These cover code that differs between the versions of a library.
         "tests/contrib/test_aio_pika.py",
         "tests/transports/aws/test_sending.py",

@@ -16,7 +16,7 @@ def pytest_generate_tests(metafunc):
     if (chosen := chosen_set(metafunc.config)) is None:
         return
     # Outside of CI, the installed servers may have any version.
-    servers = [each for each in chosen.servers if each.packages or os.environ.get("CI")]
+    servers = [each for each in chosen.servers if each.variable or os.environ.get("CI")]
     programs = {each.name.lower(): each.version for each in (chosen.python, *servers)}
     bounds = lower_bounds() if chosen.has_lowest_dependencies else {}
     libraries = {f"{LIBRARY}{name}": bound for name, bound in bounds.items()}
@@ -34,6 +34,8 @@ def running_version(name, fixture):
             return fixture("mariadb").execute("SELECT VERSION()")
         case "redis" | "valkey":
             return fixture("redis_server").info("server")[f"{name}_version"]
+        case "kafka":
+            return fixture("kafka").version
         case _:
             return platform.python_version()
 

@@ -109,7 +109,9 @@ class OrderedQueue(Generic[T]):
         self._hashes = KeyHashes(self.name, self._encoder.codecs)
         self._gate: HeldGate | None = None
         if described.holding is not None and described.holding.at_most is not None:
-            self._gate = HeldGate(self.name, described.holding, self._hashes, lambda each: hash_of(self._key_of(each)))
+            self._gate = HeldGate(
+                self.name, described.holding, self._hashes, lambda each: self._hash_of(self._key_of(each))
+            )
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r} of {len(self.queues)} partitions>"

@@ -38,8 +38,8 @@ _NO_TOPIC = ("UNKNOWN_TOPIC_OR_PART", "UNKNOWN_TOPIC_ID", "TOPIC_EXCEPTION")
 
 Partition = tuple[str, int]
 """A topic, and the number of one of its partitions."""
-Request = Callable[[Any], Mapping[Any, Future[Any]]]
-"""Calls a method of the admin client, which returns a future for each subject."""
+Request = Callable[[Any, float], Mapping[Any, Future[Any]]]
+"""Calls a method of the admin client with a time limit. It returns a future for each subject."""
 
 
 class Topic(msgspec.Struct, frozen=True):
@@ -78,7 +78,7 @@ class Admin:
         asked = TopicCollection(list(set(names)))
         ignored = (*_NO_TOPIC, "TOPIC_AUTHORIZATION_FAILED") if only_allowed else _NO_TOPIC
         found = await self._ask(
-            "describe topic", lambda admin: admin.describe_topics(asked, request_timeout=_REQUEST_SECONDS), ignored
+            "describe topic", lambda admin, limit: admin.describe_topics(asked, request_timeout=limit), ignored
         )
         return {
             name: Topic(name, str(each.topic_id), len(each.partitions), len(each.partitions[0].replicas))
@@ -92,8 +92,9 @@ class Admin:
         new = [NewTopic(each.name, each.count, config=dict(each.settings)) for each in topics]
         await self._ask(
             "create topic",
-            lambda admin: admin.create_topics(new, validate_only=only_check, request_timeout=_CHANGE_SECONDS),
+            lambda admin, limit: admin.create_topics(new, validate_only=only_check, request_timeout=limit),
             ("TOPIC_ALREADY_EXISTS",),
+            seconds=_CHANGE_SECONDS,
         )
         if not only_check:
             await self._wait_for(topics)
@@ -102,15 +103,19 @@ class Admin:
         more = [NewPartitions(topic.name, topic.count)]
         await self._ask(
             "alter topic",
-            lambda admin: admin.create_partitions(more, request_timeout=_CHANGE_SECONDS),
+            lambda admin, limit: admin.create_partitions(more, request_timeout=limit),
             ("INVALID_PARTITIONS",),  # Another process has added them.
+            seconds=_CHANGE_SECONDS,
         )
         await self._wait_for([topic])
 
     async def delete(self, names: list[str]) -> None:
         if names:
             await self._ask(
-                "delete topic", lambda admin: admin.delete_topics(names, request_timeout=_CHANGE_SECONDS), _NO_TOPIC
+                "delete topic",
+                lambda admin, limit: admin.delete_topics(names, request_timeout=limit),
+                _NO_TOPIC,
+                seconds=_CHANGE_SECONDS,
             )
             await self._wait_until(names, lambda found: not found)
 
@@ -121,7 +126,7 @@ class Admin:
         asked = [_requests.ConfigResource("topic", name) for name in names]
         found = await self._ask(
             "read the settings of",
-            lambda admin: admin.describe_configs(asked, request_timeout=_REQUEST_SECONDS),
+            lambda admin, limit: admin.describe_configs(asked, request_timeout=limit),
             (*_NO_TOPIC, "TOPIC_AUTHORIZATION_FAILED"),
         )
         return {topic.name: {name: each.value for name, each in found[topic].items()} for topic in found}
@@ -163,14 +168,14 @@ class Admin:
         level = IsolationLevel.READ_COMMITTED
         found = await self._ask(
             "describe topic",
-            lambda admin: admin.list_offsets(asked, isolation_level=level, request_timeout=_REQUEST_SECONDS),
+            lambda admin, limit: admin.list_offsets(asked, isolation_level=level, request_timeout=limit),
         )
         return {(each.topic, each.partition): answer.offset for each, answer in found.items()}
 
     async def delete_before(self, offsets: Mapping[Partition, int]) -> None:
         if asked := [TopicPartition(*partition, offset) for partition, offset in offsets.items()]:
             await self._ask(
-                "delete records of topic", lambda admin: admin.delete_records(asked, request_timeout=_REQUEST_SECONDS)
+                "delete records of topic", lambda admin, limit: admin.delete_records(asked, request_timeout=limit)
             )
 
     # Groups
@@ -178,7 +183,7 @@ class Admin:
     async def commits(self, group: str) -> dict[Partition, Commit]:
         asked = [ConsumerGroupTopicPartitions(group)]
         found = await self._ask(
-            "describe group", lambda admin: admin.list_consumer_group_offsets(asked, request_timeout=_REQUEST_SECONDS)
+            "describe group", lambda admin, limit: admin.list_consumer_group_offsets(asked, request_timeout=limit)
         )
         return {
             (each.topic, each.partition): Commit(each.offset, each.metadata or "")
@@ -189,7 +194,7 @@ class Admin:
     async def count_members(self, group: str) -> int:
         found = await self._ask(
             "describe group",
-            lambda admin: admin.describe_consumer_groups([group], request_timeout=_REQUEST_SECONDS),
+            lambda admin, limit: admin.describe_consumer_groups([group], request_timeout=limit),
             ("GROUP_ID_NOT_FOUND",),
         )
         return len(found[group].members) if found else 0
@@ -197,20 +202,22 @@ class Admin:
     async def delete_group(self, group: str) -> None:
         await self._ask(
             "delete group",
-            lambda admin: admin.delete_consumer_groups([group], request_timeout=_REQUEST_SECONDS),
+            lambda admin, limit: admin.delete_consumer_groups([group], request_timeout=limit),
             ("GROUP_ID_NOT_FOUND", "NON_EMPTY_GROUP"),
         )
 
     # Calls
 
-    async def _ask(self, action: str, request: Request, ignored: Collection[str] = ()) -> dict[Any, Any]:
+    async def _ask(
+        self, action: str, request: Request, ignored: Collection[str] = (), *, seconds: float = _REQUEST_SECONDS
+    ) -> dict[Any, Any]:
         """Return the answer for each subject, except for those with one of the `ignored` errors."""
         loop = asyncio.get_running_loop()
         deadline = loop.time() + CALL_SECONDS
         pause = 0.02
         while True:
             await self._cluster.wait_connected(deadline)
-            answers, errors = await _outcomes(request(self._cluster.admin))
+            answers, errors = await _outcomes(request(self._cluster.admin, seconds), seconds)
             errors = {subject: error for subject, error in errors.items() if error.name() not in ignored}
             if not errors:
                 return answers
@@ -226,7 +233,7 @@ class Admin:
             pause = min(2 * pause, 1)
 
 
-async def _outcomes(futures: Mapping[Any, Future[Any]]) -> tuple[dict[Any, Any], dict[Any, KafkaError]]:
+async def _outcomes(futures: Mapping[Any, Future[Any]], seconds: float) -> tuple[dict[Any, Any], dict[Any, KafkaError]]:
     answers: dict[Any, Any] = {}
     errors: dict[Any, KafkaError] = {}
     for subject, future in futures.items():
@@ -234,7 +241,8 @@ async def _outcomes(futures: Mapping[Any, Future[Any]]) -> tuple[dict[Any, Any],
             if not future.done():
                 waiting = asyncio.wrap_future(future)
                 waiting.add_done_callback(mark_as_read)
-                await asyncio.wait({waiting}, timeout=CALL_SECONDS)  # A client that has closed answers nothing.
+                # The client may never answer a request whose connection it has given up.
+                await asyncio.wait({waiting}, timeout=seconds + 1)
             answers[subject] = future.result(0)
         except KafkaException as error:
             errors[subject] = error_in(error)

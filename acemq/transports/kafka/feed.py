@@ -19,7 +19,7 @@ from typing import Protocol
 from confluent_kafka import Message
 
 from acemq.core.transport import Delivery
-from acemq.transports.base.leases import DeliveryLease, LeaseHolder
+from acemq.transports.base.leases import DeliveryLease, LeaseHolder, PulledDeliveries
 
 from .admin import Commit, Topic
 from .entries import QueueEntry
@@ -163,8 +163,10 @@ class Feed(FetchCursor):
         return min((at / 1000 for each in messages if (at := each.timestamp()[1]) > 0), default=None)
 
     def take(self, most: int, holder: LeaseHolder) -> list[RecordReceipt]:
+        # A subscription waits until the note has room again. A replay would take that for the end of the queue.
+        only_open = self._is_note_full and not isinstance(holder, PulledDeliveries)
         taken: list[RecordReceipt] = []
-        while len(taken) < most and (message := self._next()) is not None:
+        while len(taken) < most and (message := self._next(only_open=only_open)) is not None:
             offset = offset_of(message)
             is_known = offset in self._open
             count = self._open[offset] = self._open.get(offset, 0) + 1
@@ -174,12 +176,12 @@ class Feed(FetchCursor):
         self.unsettled.update(taken)
         return taken
 
-    def _next(self) -> Message | None:
+    def _next(self, *, only_open: bool) -> Message | None:
         if self._returned:
             return heappop(self._returned)[1]
         if not self._ready or (self.source.wait_ms and self.seconds_until_due > 0):
             return None
-        if self._is_note_full and offset_of(self._ready[0]) not in self._open:
+        if only_open and offset_of(self._ready[0]) not in self._open:
             return None
         message = self._ready.popleft()
         self.freed_bytes += len(message) + RECORD_OVERHEAD_BYTES
@@ -210,6 +212,8 @@ class Feed(FetchCursor):
         return FeedProgress(max(undelivered, self._known_end), self._open, not self.is_leaving or bool(self.unsettled))
 
     def to_commit(self) -> Commit:
+        if self.origin.has_letters:
+            return Commit(self.progress.first, "")  # Their tombstones tell what is finished.
         commit = self.progress.to_commit(self.topic.id)
         self._is_note_full = len(commit.note) > MAX_NOTE_BYTES * 3 // 4
         return commit

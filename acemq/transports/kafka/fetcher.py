@@ -15,9 +15,12 @@ from .clients import POLL_SECONDS, Clients, ClientThread, is_denied, log
 
 MAX_BUFFERED_BYTES = 4 * 2**20
 """Memory for the records of one partition that wait in this process. Its fetching goes on when half of it is free."""
+MAX_TOTAL_BYTES = 64 * 2**20
+"""Many partitions share this memory, so that each gets less."""
 RECORD_OVERHEAD_BYTES = 1_000
 """Memory that a record takes besides its value."""
 _BATCH_SIZE = 500
+_FETCH_BYTES = 256 * 1024
 _SETTINGS = {
     "enable.auto.commit": False,
     "enable.auto.offset.store": False,
@@ -27,7 +30,7 @@ _SETTINGS = {
     "fetch.wait.max.ms": 100,  # A partition that is added waits for the end of the current fetch.
     "fetch.error.backoff.ms": 100,
     "fetch.queue.backoff.ms": 5,
-    "max.partition.fetch.bytes": 256 * 1024,
+    "max.partition.fetch.bytes": _FETCH_BYTES,
     "queued.max.messages.kbytes": 4 * 1024,
     "queued.min.messages": 5_000,
 }
@@ -96,13 +99,14 @@ class Fetcher(ClientThread[Consumer]):
 
     def _update_assignment(self) -> None:
         wanted = self._wanted.copy()
+        most = min(max(MAX_TOTAL_BYTES // (len(wanted) or 1), _FETCH_BYTES), MAX_BUFFERED_BYTES)
         for partition, cursor in list(self._assigned.items()):
-            if wanted.get(partition) is not cursor or cursor.fetched_bytes - cursor.freed_bytes > MAX_BUFFERED_BYTES:
+            if wanted.get(partition) is not cursor or cursor.fetched_bytes - cursor.freed_bytes > most:
                 self._unassign(partition)
         added = {
             partition: cursor
             for partition, cursor in wanted.items()
-            if partition not in self._assigned and cursor.fetched_bytes - cursor.freed_bytes <= MAX_BUFFERED_BYTES // 2
+            if partition not in self._assigned and cursor.fetched_bytes - cursor.freed_bytes <= most // 2
         }
         if added:
             self.client.incremental_assign([TopicPartition(*each.partition, each.fetch_at) for each in added.values()])

@@ -76,7 +76,9 @@ class Readers:
         Joining and fetching can take longer than `wait`. An empty answer for a full queue would be worse.
         """
         deadline = self._loop.time() + wait
-        place = await self._parts.registry.require(queue)
+        place = self._parts.registry.place_of(queue)
+        if place is None or place.entry.name not in self._open:
+            place = await self._parts.registry.require(queue)
         if not wait and place.entry.name not in self._open and not any(await self._parts.positions.backlog(place, {})):
             return []
         reader = await self._reader_of(place.entry)

@@ -3,6 +3,7 @@ from __future__ import annotations
 import secrets
 
 import pytest
+from sqlalchemy.ext.asyncio import create_async_engine
 
 import acemq
 from tests.transports.kafka.client import OtherProgram
@@ -26,6 +27,13 @@ def url(kafka, other):
 async def mq(url):
     async with acemq.connect(url) as connection:
         yield connection
+
+
+@pytest.fixture
+async def engine(tmp_path):
+    made = create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/shop.db")
+    yield made
+    await made.dispose()
 
 
 @pytest.fixture

@@ -5,7 +5,6 @@ import time
 
 import pytest
 from confluent_kafka import Producer
-from sqlalchemy.ext.asyncio import create_async_engine
 
 from acemq import Ack, App, ConfigurationError, EncryptedCodec, From, JsonCodec, Keyring, Message, Topology
 from tests.transports.kafka.client import SECONDS, Inbox, OtherProgram
@@ -15,13 +14,6 @@ pytestmark = pytest.mark.full
 
 KEYS = ["", "ä", *(f"account-{7**number}" for number in range(40))]
 SECRET = EncryptedCodec(JsonCodec(), Keyring({"k": bytes(32)}, current="k"))
-
-
-@pytest.fixture
-async def engine(tmp_path):
-    made = create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/shop.db")
-    yield made
-    await made.dispose()
 
 
 async def until_published(outbox):

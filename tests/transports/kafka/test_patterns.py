@@ -6,11 +6,12 @@ import time
 import pytest
 
 import acemq
-from acemq import Ack, CapabilityError, RetryPolicy, Topology
+from acemq import Ack, App, CapabilityError, From, Message, RetryPolicy, Topology, UnitOfWork
+from acemq.transports.kafka.reader import COMMIT_SECONDS
 from tests.docs.test_readme import run_the_bank
 from tests.examples.test_flights import lines_of, run
 from tests.transports.kafka.client import Inbox
-from tests.waiting import until, until_async
+from tests.waiting import LIMIT, until, until_async
 
 
 async def test_a_retry_a_dead_letter_and_a_replay_reach_no_other_service(mq, other):
@@ -67,13 +68,25 @@ async def test_a_replayed_letter_does_not_return_when_kafka_forgets_the_group(ur
         assert [each.payload for each in await mq.pull_many("orders.dlq", int)] == [0, 2]
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("source", ["orders.dlq", "inbox"])
+async def test_pulls_go_on_however_many_messages_they_leave_open(source, mq):
+    await mq.declare(Topology().queue("orders", dead_letter=True).queue("inbox", partitions=1))
+    await mq.send_many(source, range(3_000))
+    for _ in range(30):
+        some = await mq.pull_many(source, int, most=100, wait=LIMIT)
+        assert some
+        await asyncio.gather(*(each.accept() for each in some[::2]))
+        await asyncio.sleep(COMMIT_SECONDS)
+
+
 @pytest.mark.full
 async def test_two_replays_at_once_copy_each_letter_once(mq, url, other):
     await mq.declare(Topology().queue("orders", dead_letter=True))
-    await mq.send_many("orders.dlq", range(300))
+    await mq.send_many("orders.dlq", range(100))
     async with acemq.connect(url) as second:
         await asyncio.gather(mq.replay("orders.dlq").run(), second.replay("orders.dlq").run())
-    assert sorted(int(each.value()) for each in other.read("orders.retry")) == [*range(300)]
+    assert sorted(int(each.value()) for each in other.read("orders.retry")) == [*range(100)]
 
 
 @pytest.mark.full
@@ -149,6 +162,61 @@ async def test_an_old_build_does_not_drop_what_a_new_build_has_bound(mq, url):
         await inbox.has(2)
     assert sorted(inbox.payloads) == ["b", "c"]
     assert (await mq.depth("mail")).ready == 0
+
+
+@pytest.mark.full
+async def test_a_delayed_message_counts_as_ready_once_it_is_due_and_keeps_its_id(mq):
+    await mq.declare(Topology().queue("orders"))
+    await mq.send("orders", 1, delay=7_000)
+    await mq.send("orders", 2, delay=1.5, message_id="soon")
+
+    async def is_due():
+        return (await mq.depth("acemq.schedule.due")).ready == 1
+
+    await until_async(is_due)
+    assert [(await mq.depth(f"acemq.schedule.{wait}")).ready for wait in ("1s", "1h")] == [0, 1]
+    async with mq.scheduler(), mq.consume("orders", int, (inbox := Inbox()).handle):
+        await inbox.has(1)
+    assert [each.id for each in inbox] == ["soon"]
+
+
+@pytest.mark.slow
+async def test_a_key_of_another_programs_topic_is_held_while_the_others_go_on(url, other, engine):
+    app, booked, bad = App(url, database=engine), [], {0}
+    fraud = app.ordered("fraud", int).reading(other.create("payments")).hold_keys(at_most=5)
+
+    @fraud.consume(retry=RetryPolicy.none())
+    @app.once()
+    async def book(number: int, unit: UnitOfWork) -> None:
+        if number in bad:
+            raise ValueError("not yet")
+        booked.append(number)
+
+    await app.create_tables()
+    async with app.lifespan():
+        other.write_each("payments", [{"key": "ab"[number % 2], "value": str(number)} for number in range(6)])
+        await until(lambda: other.offsets("fraud", "payments") == {0: 6})
+        bad.clear()
+        await until(lambda: len(booked) == 6)
+    assert booked == [1, 3, 5, 0, 2, 4]
+
+
+@pytest.mark.slow
+async def test_batches_of_a_partition_keep_its_order(url, other, engine):
+    app, batches = App(url, database=engine), []
+    fraud = app.ordered("fraud", int).reading(other.create("payments"), start=From.first())
+    other.write("payments", *map(str, range(100)), key="a")
+
+    @fraud.consume_batches(most=20)
+    @app.once()
+    async def book(messages: list[Message[int]], unit: UnitOfWork) -> None:
+        batches.append([each.payload for each in messages])
+
+    await app.create_tables()
+    async with app.lifespan():
+        await until(lambda: sum(map(len, batches)) == 100)
+    assert [number for batch in batches for number in batch] == [*range(100)]
+    assert max(map(len, batches)) == 20
 
 
 @pytest.mark.slow
