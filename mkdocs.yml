@@ -75,6 +75,7 @@ nav:
       - transports/rabbitmq.md
       - transports/redis.md
       - transports/aws.md
+      - transports/kafka.md
       - transports/databases.md
   - Operating:
       - Set up:

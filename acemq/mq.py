@@ -277,7 +277,7 @@ def connect(url: str, **options: Unpack[ConnectOptions]) -> Opening[AceMQ]:
     """Connect to a broker: `async with acemq.connect("memory://") as mq:`.
 
     `url` begins with `memory://`, `sqlite:///`, `postgresql://`, `mariadb://`, `mysql://`, `amqp://`, `amqps://`,
-    `redis://` or `sqs://`.
+    `redis://`, `kafka://` or `sqs://`.
 
     An invalid URL or option raises at once, before any I/O. The connection opens with `async with` or `await`. It tries
     every host for `connect_timeout`, then raises `ConnectionFailedError`. Refused credentials raise

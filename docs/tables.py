@@ -29,6 +29,7 @@ from acemq.ops.filters import FIELDS, HEADER
 from acemq.testing.conformance import guarantees as proved
 from acemq.testing.conformance.report import counts
 from acemq.transports.aws import options as aws
+from acemq.transports.kafka import options as kafka
 from acemq.transports.redis.options import QUERY_PARSERS, RedisOptions
 from acemq.transports.sql.options import DatabaseOptions
 from benches import page
@@ -313,6 +314,7 @@ TABLES: dict[str, Callable[[], str]] = {
     "queue-options": queue_options,
     "database-options": lambda: query_options(DatabaseOptions, ACEMQ_OPTIONS),
     "aws-options": lambda: query_options(aws.AwsOptions, aws.QUERY_PARSERS),
+    "kafka-options": lambda: query_options(kafka.KafkaOptions, kafka.QUERY_PARSERS),
     "redis-options": lambda: query_options(RedisOptions, QUERY_PARSERS),
     "error-remedies": error_remedies,
     "diagnostics": diagnostics,

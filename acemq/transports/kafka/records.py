@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache
+from itertools import islice, takewhile
 from typing import Any, cast
 
 import msgspec
@@ -35,7 +36,8 @@ _ODDITIES = "x-acemq-record"
 """Only a delivery has this header. With it, a copy keeps a null value, a binary key and repeated headers."""
 
 _NUMBERS = (h.VERSION, h.ATTEMPT, h.FIRST_SEEN)
-_USUAL_TEXTS = frozenset({h.ID, h.TYPE, h.CORRELATION, h.CAUSATION, h.ORIGIN, h.KEY_HASH})
+_TEXTS = (h.ID, h.TYPE, h.CORRELATION, h.CAUSATION, h.ORIGIN, h.KEY_HASH)
+_PLAIN_HEADERS = {(name, int) for name in _NUMBERS} | {(name, str) for name in _TEXTS}
 _BYTES_OF_LENGTHS = 4
 _MAX_SHOWN_KEY = 200
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
@@ -75,12 +77,6 @@ class Origin(msgspec.Struct, frozen=True):
 def to_record(out: Outgoing, *, with_routing_key: bool) -> NewRecord:
     """Return a record without a destination. Raises `MessageRefused` if it cannot be stored unchanged."""
     record = NewRecord("", -1, None, out.body, [], len(out.body))
-    properties = {
-        _OWN_CONTENT_TYPE if _CONTENT_TYPE in out.headers else _CONTENT_TYPE: out.content_type,
-        _MESSAGE_ID: None if out.message_id == out.headers.get(h.ID) else out.message_id,
-        _REPLY_TO: out.reply_to,
-        _ROUTING_KEY: out.routing_key if with_routing_key else None,
-    }
     key = out.headers.get(PARTITION_KEY, out.ordering_key)
     try:
         if isinstance(key, str):
@@ -89,9 +85,16 @@ def to_record(out: Outgoing, *, with_routing_key: bool) -> NewRecord:
         if out.is_copy and _ODDITIES in out.headers:
             _restore_oddities(record, out.headers[_ODDITIES])
         _write_headers(record, out)
-        for name, text in properties.items():
-            if text is not None:
-                _add(record, name, text.encode())
+        if out.content_type is not None:
+            _add(
+                record, _OWN_CONTENT_TYPE if _CONTENT_TYPE in out.headers else _CONTENT_TYPE, out.content_type.encode()
+            )
+        if out.message_id != out.headers.get(h.ID):
+            _add(record, _MESSAGE_ID, out.message_id.encode())
+        if out.reply_to is not None:
+            _add(record, _REPLY_TO, out.reply_to.encode())
+        if with_routing_key:
+            _add(record, _ROUTING_KEY, out.routing_key.encode())
     except UnicodeEncodeError as error:
         raise MessageRefused(f"{error.object[:40]!r} holds half of a surrogate pair, which UTF-8 lacks") from None
     return record
@@ -109,21 +112,27 @@ def as_letter(record: NewRecord, own_key: str) -> NewRecord:
 
 
 def _write_headers(record: NewRecord, out: Outgoing) -> None:
-    written = record.headers
+    headers = out.headers
+    # Most headers are those of the envelope. Written one by one, they would take a third of the time of a send.
+    count, size = _plain_beginning(tuple(headers), tuple(map(type, headers.values())))
+    texts = list(map(str, islice(headers.values(), count)))
+    record.headers += zip(headers, texts, strict=False)
+    record.size += size + len("".join(texts).encode())
     in_json: list[str] = []
-    for name, value in out.headers.items():
-        if type(value) is int and name in _NUMBERS:
-            text = str(value)
-        elif type(value) is str and name in _USUAL_TEXTS and value.isascii():
-            text = value
-        else:
-            if name not in (PARTITION_KEY, _ODDITIES):
-                _write_header(record, name, value, in_json, is_checked=out.is_copy)
-            continue
-        written.append((name, text))
-        record.size += len(name) + len(text) + _BYTES_OF_LENGTHS
+    for name, value in islice(headers.items(), count, None):
+        if name == h.KEY_IS_OWN and value is True:
+            _add(record, name, b"true")
+        elif name not in (PARTITION_KEY, _ODDITIES):
+            _write_header(record, name, value, in_json, is_checked=out.is_copy)
     if in_json:
         _add(record, _IN_JSON, h.as_json(in_json))
+
+
+@lru_cache(maxsize=256)
+def _plain_beginning(names: tuple[str, ...], kinds: tuple[type, ...]) -> tuple[int, int]:
+    """Return how many of the first headers need no check, and their size without the values."""
+    plain = list(takewhile(_PLAIN_HEADERS.__contains__, zip(names, kinds, strict=True)))
+    return len(plain), sum(len(name) + _BYTES_OF_LENGTHS for name, _ in plain)
 
 
 def _write_header(record: NewRecord, name: str, value: h.HeaderValue, in_json: list[str], *, is_checked: bool) -> None:
@@ -226,6 +235,8 @@ def _read_headers(pairs: Sequence[tuple[str, bytes | None]] | None) -> tuple[dic
         text = headers.get(name)
         if type(text) is str and len(text) < 19 and text.isascii() and text.isdigit():
             headers[name] = int(text)
+    if headers.get(h.KEY_IS_OWN) == "true":
+        headers[h.KEY_IS_OWN] = True
     headers.pop(_ODDITIES, None)
     if has_repeats:
         last = {name: at for at, (name, _) in enumerate(pairs)}

@@ -209,7 +209,8 @@ import os, sys, acemq
 with acemq.blocking.connect(sys.argv[1]) as mq:
     mq.send("payments", 1)
     if not os.fork():
-        mq.send("payments", 2)
+        with acemq.blocking.connect(sys.argv[1]) as own:
+            own.send("payments", 2)
         sys.exit()
     assert os.wait()[1] == 0
     mq.send("payments", 3)

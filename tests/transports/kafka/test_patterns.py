@@ -2,11 +2,13 @@
 
 import asyncio
 import time
+from dataclasses import dataclass
 
 import pytest
 
 import acemq
-from acemq import Ack, App, CapabilityError, From, Message, RetryPolicy, Topology, UnitOfWork
+from acemq import Ack, App, CapabilityError, From, Message, RetryPolicy, Routes, RoutingSlip, Topology, UnitOfWork
+from acemq.app.app import program_of
 from acemq.transports.kafka.reader import COMMIT_SECONDS
 from tests.docs.test_readme import run_the_bank
 from tests.examples.test_flights import lines_of, run
@@ -209,14 +211,62 @@ async def test_batches_of_a_partition_keep_its_order(url, other, engine):
 
     @fraud.consume_batches(most=20)
     @app.once()
-    async def book(messages: list[Message[int]], unit: UnitOfWork) -> None:
-        batches.append([each.payload for each in messages])
+    async def book(numbers: list[int], unit: UnitOfWork) -> None:
+        batches.append(numbers)
 
     await app.create_tables()
     async with app.lifespan():
         await until(lambda: sum(map(len, batches)) == 100)
     assert [number for batch in batches for number in batch] == [*range(100)]
     assert max(map(len, batches)) == 20
+
+
+@dataclass
+class Placed:
+    order: int
+
+
+@dataclass
+class Ship:
+    order: int
+
+
+@pytest.mark.slow
+async def test_an_event_becomes_a_command_and_then_follows_a_slip(url):
+    app, visited = App(url, name="shipping"), []
+    app.declare(Topology().queue("pack").queue("post"))
+    bus = app.bus(Routes().event(Placed).command(Ship))
+
+    @bus.handle(Placed)
+    async def plan(event: Placed) -> None:
+        await bus.send(Ship(event.order))
+
+    @bus.handle(Ship)
+    async def ship(command: Message[Ship]) -> None:
+        await app.mq.forward(RoutingSlip.start_of("pack", "post"), command.payload.order, command.envelope)
+
+    @app.consume("pack", int)
+    async def pack(message: Message[int]) -> None:
+        await app.mq.forward(RoutingSlip.of(message).advance(), message.payload, message.envelope)
+
+    @app.consume("post", int)
+    async def post(order: int) -> None:
+        visited.append(order)
+
+    async with app.lifespan():
+        await bus.publish(Placed(7))
+        await until(lambda: visited == [7])
+
+
+@pytest.mark.slow
+async def test_the_applied_topology_of_an_app_is_what_the_app_uses(mq, url, other):
+    app = App(url)
+    app.ordered("ledger", int).partitions(3)
+    app.ordered("fraud", int).reading(other.create("payments", 2))
+    await mq.declare(program_of(app).topology)
+    assert other.topics() == {"acemq.topology": 1, "payments": 2, "fraud.retry": 2, "ledger": 3, "ledger.retry": 3}
+    async with app.lifespan():
+        assert not (await mq.plan(program_of(app).topology)).missing
 
 
 @pytest.mark.slow
