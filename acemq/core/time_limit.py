@@ -49,28 +49,28 @@ class HandlerTimeLimit:
     @contextmanager
     def paused() -> Generator[None]:
         """Stop the time while the library works in a handler's task. That work does not count towards the limit."""
-        limit = _CURRENT.get()
-        if limit is None or limit._task is not asyncio.current_task():
-            yield
-            return
-        limit._pause()
+        resume = HandlerTimeLimit.pause()
         try:
             yield
         finally:
-            limit._resume()
+            resume()
 
     @staticmethod
-    @contextmanager
-    def paused_from_thread(call_on_loop: Callable[[Callable[[], None]], None]) -> Generator[None]:
-        """`paused` for the thread of a plain function."""
+    def pause() -> Callable[[], None]:
+        """Stop the time as `paused` does, until the result is called."""
+        limit = _CURRENT.get()
+        if limit is None or limit._task is not asyncio.current_task():
+            return lambda: None
+        limit._pause()
+        return limit._resume
+
+    @staticmethod
+    def pause_from_thread(call_on_loop: Callable[[Callable[[], None]], None]) -> Callable[[], None]:
+        """`pause` for the thread of a plain function."""
         if (limit := _CURRENT.get()) is None:
-            yield
-            return
+            return lambda: None
         call_on_loop(limit._pause)
-        try:
-            yield
-        finally:
-            call_on_loop(limit._resume)
+        return lambda: call_on_loop(limit._resume)
 
     def _pause(self) -> None:
         if self._timers and not self._is_late:

@@ -119,7 +119,8 @@ class Ledger:
         await messaging.create()
         await asyncio.gather(*(self._connect() for _ in range(POOL_SIZE)))
         async with messaging.running():
-            yield partial(self._serve if self.task.job == "serve" else self._work_off, messaging)
+            jobs = {"serve": self._serve, "read": self._read}
+            yield partial(jobs.get(self.task.job, self._work_off), messaging)
         await self.engine.dispose()
 
     async def _serve(self, messaging: Messaging, task: Task) -> Burst:
@@ -130,6 +131,16 @@ class Ledger:
         if not task.rate:
             return burst
         return replace(burst, latencies=tuple(at - self._placed[order.id] for order, at in self._handled))
+
+    async def _read(self, messaging: Messaging, task: Task) -> Burst:
+        """Run transactions that have nothing to do with messages, in a process that has handled some."""
+        if not self._total:
+            await self._serve(messaging, replace(task, count=WRITERS))
+        stopwatch = Stopwatch(task)
+        for number in range(task.count):
+            async with self.sessions.begin() as session:
+                await session.scalar(select(Account.balance).where(Account.id == number % CUSTOMERS))
+        return stopwatch.stop(task.count)
 
     async def _work_off(self, messaging: Messaging, task: Task) -> Burst:
         """Block the event loop while the queues are filled, so that the worker finds a backlog without a new start."""
@@ -192,7 +203,7 @@ def serve_with(messaging: Callable[[Ledger], Messaging]) -> None:
         ledger = Ledger(task)
         return ledger.open(messaging(ledger))
 
-    serve_bursts(dict.fromkeys(("serve", "backlog", "held", "batches", "bulk"), open_ledger))
+    serve_bursts(dict.fromkeys(("serve", "read", "backlog", "held", "batches", "bulk"), open_ledger))
 
 
 class NoMessaging:

@@ -7,6 +7,7 @@ each engine. The listeners of the program have run by then, so the watch never t
 
 from __future__ import annotations
 
+import operator
 import threading
 from collections.abc import Callable, Mapping
 from functools import cache, partial
@@ -27,8 +28,10 @@ Moment: TypeAlias = Literal[
 Hook: TypeAlias = Callable[..., object]
 """It gets the connection. The hooks of a statement also get the cursor and the text."""
 
-WATCHED = "acemq.watched"
-"""Key of a `WatchedConnection`, in the `info` and in the attributes of a pool's connection."""
+CALL = "acemq.call"
+"""Key in the attributes of a pool's connection: the function through which its watch calls the driver.
+
+The first connection of an engine has no attributes while its dialect examines it."""
 _HOOKS = "acemq.hooks"
 _OWNER = "acemq.owner"
 _NOTHING: Mapping[Any, Any] = {}
@@ -94,24 +97,28 @@ def _execute(method: Hook, cursor: object, statement: str, *rest: Any, **named: 
     hooks = vars(connection).get(_HOOKS, _NOTHING)
     for hook in hooks.get("before_statement", ()):
         hook(connection, cursor, statement)
-    _call_driver(partial(method, cursor, statement, *rest, **named), connection.connection)
+    call = getattr(connection.connection, "__dict__", _NOTHING).get(CALL, operator.call)
+    call(partial(method, cursor, statement, *rest, **named))
     for hook in hooks.get("after_statement", ()):
         hook(connection, cursor, statement)
 
 
 def _commit(method: Hook, pooled: object) -> None:
-    owner = getattr(pooled, "__dict__", _NOTHING).get(_OWNER)
+    attributes = getattr(pooled, "__dict__", _NOTHING)
+    call = attributes.get(CALL, operator.call)
+    owner = attributes.get(_OWNER)
     connection = None if owner is None else owner()
     if connection is None:
-        _call_driver(partial(method, pooled), pooled)
+        call(method, pooled)
         return
     _call_hooks(connection, "before_commit")
-    _call_driver(partial(method, pooled), pooled)
+    call(method, pooled)
     _call_hooks(connection, "after_commit")
 
 
 def _roll_back(method: Hook, pooled: object) -> None:
-    _call_driver(partial(method, pooled), pooled)
+    call = getattr(pooled, "__dict__", _NOTHING).get(CALL, operator.call)
+    call(method, pooled)
 
 
 def _between(
@@ -125,14 +132,6 @@ def _between(
 def _call_hooks(connection: Connection, moment: Moment | None) -> None:
     for hook in vars(connection).get(_HOOKS, _NOTHING).get(moment, ()):
         hook(connection)
-
-
-def _call_driver(call: Callable[[], object], pooled: object) -> None:
-    """The first connection of an engine has no attributes while its dialect examines it."""
-    if (watched := getattr(pooled, "__dict__", _NOTHING).get(WATCHED)) is None:
-        call()
-    else:
-        watched.call(call)
 
 
 _WRAPPERS: dict[str, Hook] = {

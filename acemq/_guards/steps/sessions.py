@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Container, Iterable
-from weakref import WeakKeyDictionary, WeakSet, ref
+from weakref import ref
 
+import msgspec
 from sqlalchemy import Connection, RootTransaction
 from sqlalchemy.engine.interfaces import DBAPICursor
 from sqlalchemy.orm import Session
@@ -22,13 +23,20 @@ from acemq._guards.steps.step_statements import note_statement_end, note_stateme
 from acemq._guards.write_statements import is_write, takes_locks
 from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
 
-_GUARDED: WeakSet[Session] = WeakSet()
-_OWNERS: WeakKeyDictionary[Connection, ref[Session]] = WeakKeyDictionary()
-_DROPPABLE: WeakSet[Connection] = WeakSet()
-"""Each serves one transaction, in which only steps have taken locks. A lock of the handler may guard a running step."""
-_LOCKING: WeakSet[RootTransaction] = WeakSet()
-_PREPARED: WeakSet[Connection] = WeakSet()
-"""A dependency has run statements on these connections of its session, such as `SET LOCAL`."""
+_GUARDED = "acemq.guarded"
+"""Key in the attributes of a session or connection. Weak sets would cost each job a dozen calls."""
+
+
+class _Guarded(msgspec.Struct):
+    """What is known of one connection. Its references are weak, so that a forgotten session frees its locks."""
+
+    owner: ref[Session] | None = None
+    locking: ref[RootTransaction] | None = None
+    """The latest transaction that has taken locks."""
+    is_droppable: bool = False
+    """It serves one transaction, in which only steps have taken locks. A lock of the handler may guard a step."""
+    is_prepared: bool = False
+    """A dependency has run statements on it, such as `SET LOCAL`."""
 
 
 class FinishInSession:
@@ -56,42 +64,47 @@ def guard_writes(dependencies: Iterable[object]) -> None:
     for each in dependencies:
         if isinstance(connection := _sync_part(each, "sync_connection"), Connection):
             _guard(connection)
-        elif (session := _session_of(each)) and session not in _GUARDED:
-            _GUARDED.add(session)
+        elif (session := _session_of(each)) and _GUARDED not in vars(session):
+            vars(session)[_GUARDED] = True
             add_session_hook(session, "after_begin", _after_begin)
             for connection in open_connections(session):
-                _PREPARED.add(connection)
+                _state_of(connection).is_prepared = True
                 _guard(connection, session)
 
 
 def _after_begin(session: Session, transaction: object, connection: Connection) -> None:
     _guard(connection, session)
     if not (is_only_connection(connection) or isinstance(session.bind, Connection)):
-        _DROPPABLE.add(connection)
+        _state_of(connection).is_droppable = True
 
 
 def _guard(connection: Connection, owner: Session | None = None) -> None:
     if owner is not None:
-        _OWNERS[connection] = ref(owner)
+        _state_of(connection).owner = ref(owner)
     add_hook(connection, "before_statement", _before_statement)
     add_hook(connection, "after_statement", _after_statement)
 
 
+def _state_of(connection: Connection) -> _Guarded:
+    state: _Guarded = vars(connection).setdefault(_GUARDED, _Guarded())
+    return state
+
+
 def _owner_of(connection: Connection) -> Session | None:
-    return None if (owner := _OWNERS.get(connection)) is None else owner()
+    return None if (owner := _state_of(connection).owner) is None else owner()
 
 
 def _before_statement(connection: Connection, cursor: DBAPICursor, statement: str) -> None:
     is_locking = takes_locks(statement)
     if is_locking and (transaction := connection.get_transaction()) is not None:
-        _LOCKING.add(transaction)
+        _state_of(connection).locking = ref(transaction)
     if (step := RUNNING_STEP.get()) is not None:
         mark_as_session_user(step, _owner_of(connection) or connection)
         note_statement_start(connection, cursor, statement)
         if step.has_siblings and is_locking:
             step.outermost.locking_connections.add(connection)
     elif is_locking:
-        _DROPPABLE.discard(connection)
+        _state_of(connection).is_droppable = False
 
 
 def _after_statement(connection: Connection, cursor: DBAPICursor, statement: str) -> None:
@@ -106,11 +119,14 @@ def _after_statement(connection: Connection, cursor: DBAPICursor, statement: str
 
 
 def has_locks(connection: Connection) -> bool:
-    return connection.in_transaction() and not connection.invalidated and connection.get_transaction() in _LOCKING
+    if connection.invalidated or not connection.in_transaction():
+        return False
+    locking = _state_of(connection).locking
+    return locking is not None and locking() is connection.get_transaction()
 
 
 def is_prepared(session: Session) -> bool:
-    return any(each in _PREPARED for each in open_connections(session))
+    return any(_state_of(each).is_prepared for each in open_connections(session))
 
 
 def is_only_connection(connection: Connection) -> bool:
@@ -118,7 +134,11 @@ def is_only_connection(connection: Connection) -> bool:
 
 
 def droppable_among(connections: Iterable[Connection], owners: Container[Session | None]) -> list[Connection]:
-    return [each for each in connections if _owner_of(each) in owners and each.in_transaction() and each in _DROPPABLE]
+    return [
+        each
+        for each in connections
+        if _owner_of(each) in owners and each.in_transaction() and _state_of(each).is_droppable
+    ]
 
 
 async def drop(connections: Iterable[Connection]) -> None:
@@ -151,8 +171,9 @@ def has_used(step: Step, dependency: object) -> bool:
 
 def _may_roll_back(connection: Connection) -> bool:
     """In autocommit mode, a write is final. PostgreSQL is asked before the commit, so its driver need not tell."""
-    driver = connection.connection.driver_connection
-    return connection.dialect.name == "postgresql" or not is_outside_transaction(driver)
+    return connection.dialect.name == "postgresql" or not is_outside_transaction(
+        connection.connection.driver_connection
+    )
 
 
 def _session_of(value: object) -> Session | None:

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Generator
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import contextmanager
 from contextvars import ContextVar
+from functools import partial
 from typing import TypeVar
 
 T = TypeVar("T")
@@ -39,15 +40,11 @@ class WaitReasons:
         finally:
             del self._waits[task]
 
-    @contextmanager
-    def during(self, reason: str) -> Generator[None]:
-        """Keep a reason for the current work, and not for one task. It needs no event loop."""
-        block = object()
-        self._waits[block] = reason, self._current_work()
-        try:
-            yield
-        finally:
-            del self._waits[block]
+    def begin(self, reason: str) -> Callable[[], object]:
+        """Keep a reason for the current work, and not for one task, until the result is called."""
+        wait = object()
+        self._waits[wait] = reason, self._current_work()
+        return partial(self._waits.pop, wait)
 
 
 CURRENT_WAITS: ContextVar[WaitReasons | None] = ContextVar("acemq_waits", default=None)
@@ -62,7 +59,16 @@ def waiting_for(reason: str, awaited: Awaitable[T], source: str = "") -> Awaitab
     return waits.note(f"{reason} from {source!r}" if source else reason, awaited)
 
 
-def waiting_in_block(reason: str) -> AbstractContextManager[None]:
-    """Give a reason to a wait that spans several calls, or that happens in a thread."""
+def begin_wait(reason: str) -> Callable[[], object]:
+    """Give a reason to a wait that spans several calls, or that happens in a thread. Call the result at its end."""
     waits = CURRENT_WAITS.get()
-    return nullcontext() if waits is None else waits.during(reason)
+    return (lambda: None) if waits is None else waits.begin(reason)
+
+
+@contextmanager
+def waiting_in_block(reason: str) -> Generator[None]:
+    end = begin_wait(reason)
+    try:
+        yield
+    finally:
+        end()

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import pickle
 from abc import abstractmethod
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from contextlib import closing, suppress
 from copy import deepcopy
 from functools import partial
@@ -110,10 +110,10 @@ class Once(AtomicHandler, Generic[T]):
             raise FatalError(f"no idempotency key: {text_of(error)}") from error
         return with_claimant(key, message) if self._keeps_refusals else key
 
-    async def _handle(self, given: Message[T] | Batch[T], place: Place) -> Any:
+    def _handle(self, given: Message[T] | Batch[T], place: Place) -> Coroutine[Any, Any, Any]:
         if isinstance(given, Message):
-            return await self._handle_message(given, place)
-        return await self._handle_batch(given, place)
+            return self._handle_message(given, place)
+        return self._handle_batch(given, place)
 
     async def _handle_batch(self, batch: Batch[T], place: Place) -> Ack | None:
         """A batch is never repeated: after any failure, its consumer tries the messages one at a time."""

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping
-from contextlib import ExitStack, suppress
+from contextlib import suppress
 from datetime import timedelta
 from functools import partial
 from typing import Any
 
-from acemq._util.aio.waits import waiting_in_block
+from acemq._util.aio.waits import begin_wait
 from acemq.core.ack import DUPLICATE, UNCLAIMED, Ack
 from acemq.core.consuming import (
     CURRENT_CALL,
@@ -68,13 +68,13 @@ class MessageClaim:
         self._row: InboxRow | None = None
         """The place of the first claim, once that is granted."""
         self._running = CURRENT_CALL.get()
-        self._wait = ExitStack()
-        """Ends the current wait for the database, which is that for the claim or that for the commit."""
+        self._wait_ends: list[Callable[[], object]] = []
+        """These end the current wait for the database, which is that for the claim or that for the commit."""
 
     async def handle(self) -> Any:
         """Run the function under this claim, and return the outcome of the message, or the result of a step."""
-        with self._wait:
-            self._wait_for_claim()
+        self._wait_for_claim()
+        try:
             try:
                 await self._purge_before_session()
             except Exception as error:
@@ -87,26 +87,29 @@ class MessageClaim:
                 if self.claimed:
                     self._note_undone()
                 raise
-            finally:
-                if self._failures is not None:
-                    self._failures.in_transaction.pop(self, None)
+        finally:
+            self._end_wait()
+            if self._failures is not None:
+                self._failures.in_transaction.pop(self, None)
         if answer is None or isinstance(answer, Ack) or self.is_success(answer):
             return answer
         # A responder would send it as the reply, for work that is undone.
         raise FatalError(f"{self._function.name!r} returned {type(answer).__name__}, expected Ack or None")
 
     async def take(self, values: list[Any]) -> int | Ack:
-        with self._wait:
-            try:
-                inbox = await self._work.choose(values)
-                await self._purge_of_tenant(inbox)
-                claims = await self._claim_all()
-                turned_away = None
-                if self._gate is not None and claims[self._key].answer == "claimed":
-                    turned_away = await self._work.on_connection(partial(self._gate, self._message))
-            except Exception as error:
-                return await self._put_off(error)
+        try:
+            inbox = await self._work.choose(values)
+            await self._purge_of_tenant(inbox)
+            claims = await self._claim_all()
+            turned_away = None
+            if self._gate is not None and claims[self._key].answer == "claimed":
+                turned_away = await self._work.on_connection(partial(self._gate, self._message))
+        except Exception as error:
+            return await self._put_off(error)
+        else:
             self._note(partial(self._count_answers, claims))
+        finally:
+            self._end_wait()
         if turned_away is not None:
             await self._work.roll_back()
             return turned_away
@@ -154,13 +157,16 @@ class MessageClaim:
         if self._encode_result is not None:
             # Codecs and interceptors may be asynchronous, also for a plain function.
             encoding = self._encode_result(self._message, result, self._work.outbox())
-            with self._place.outside_time_limit():
+            resume = self._place.pause_time_limit()
+            try:
                 hop = await self._place.await_on_loop(encoding)
+            finally:
+                resume()
             if hop is not None:
                 self._hops.add(hop)
         is_in_order = self._running is not None and self._running.is_in_order
         await self._hops.write(self._message.queue if is_in_order else None)
-        self._wait.enter_context(waiting_in_block("the database to commit"))
+        self._wait_ends.append(begin_wait("the database to commit"))
 
     def _note_undone(self) -> None:
         """Tell the consumer where a refusal belongs. Only it knows whether a failure is the last."""
@@ -175,9 +181,16 @@ class MessageClaim:
     def _wait_for_claim(self) -> None:
         """The dependency of the session may already wait for the pool, which must cost the message no attempt."""
         self._note(self._add_unanswered)
-        self._wait.callback(self._note, self._remove_unanswered)
-        self._wait.enter_context(self._place.outside_time_limit())
-        self._wait.enter_context(waiting_in_block("a connection to the database, or its claim there"))
+        self._wait_ends = [
+            partial(self._note, self._remove_unanswered),
+            self._place.pause_time_limit(),
+            begin_wait("a connection to the database, or its claim there"),
+        ]
+
+    def _end_wait(self) -> None:
+        while self._wait_ends:
+            end = self._wait_ends.pop()
+            end()
 
     def _note(self, change: Callable[[ClaimFailures], None]) -> None:
         if self._failures is not None:

@@ -97,7 +97,7 @@ class OtherSessions:
         self._has_handler_ended = True
         if self._refused is not None:
             raise self._refused
-        if any(each.is_active for each in self._written):
+        if self._written and any(each.is_active for each in self._written):
             raise self._refusal()
 
     def end(self) -> None:

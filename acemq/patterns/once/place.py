@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine
-from contextlib import AbstractContextManager, suppress
+from contextlib import suppress
 from typing import Any, TypeAlias, TypeVar, cast
 
 from acemq._util.aio.no_loop import run_at_once
@@ -33,8 +33,8 @@ class OnLoop:
     def call_on_loop(self, call: Callable[[], None]) -> None:
         call()
 
-    def outside_time_limit(self) -> AbstractContextManager[None]:
-        return HandlerTimeLimit.paused()
+    def pause_time_limit(self) -> Callable[[], None]:
+        return HandlerTimeLimit.pause()
 
 
 class InThread:
@@ -58,8 +58,8 @@ class InThread:
             with suppress(RuntimeError):  # the loop has ended before this thread
                 self._loop.call_soon_threadsafe(call)
 
-    def outside_time_limit(self) -> AbstractContextManager[None]:
-        return HandlerTimeLimit.paused_from_thread(self.call_on_loop)
+    def pause_time_limit(self) -> Callable[[], None]:
+        return HandlerTimeLimit.pause_from_thread(self.call_on_loop)
 
 
 Place: TypeAlias = OnLoop | InThread

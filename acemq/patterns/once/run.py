@@ -99,6 +99,8 @@ class OnceRun:
         return result
 
     def _inject(self, step: Step, plan: DependencyPlan, succeeded: Succeeded) -> Awaitable[object]:
+        if self._place.task is None and not (plan.calls or plan.arguments):
+            return step()
         return self._function.injection.run(self._place.step(step), (), self._values, succeeded, self._place.task, plan)
 
     def _is_prepared(self, *_: object) -> bool:

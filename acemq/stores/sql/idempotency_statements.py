@@ -5,7 +5,7 @@ from __future__ import annotations
 import codecs
 import re
 from collections.abc import Generator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any
 
 import msgspec
@@ -162,12 +162,13 @@ class MySqlSession(msgspec.Struct, frozen=True):
     database: str | None = None
 
 
-@contextmanager
-def short_lock_waits(connection: Connection, kind: str) -> Generator[MySqlSession]:
+def short_lock_waits(connection: Connection, kind: str) -> AbstractContextManager[MySqlSession]:
     """Let MySQL wait one second at most for a lock."""
-    if kind != "mysql":
-        yield MySqlSession()
-        return
+    return _short_lock_waits(connection) if kind == "mysql" else nullcontext(MySqlSession())
+
+
+@contextmanager
+def _short_lock_waits(connection: Connection) -> Generator[MySqlSession]:
     asked = "SELECT @@innodb_lock_wait_timeout, @@innodb_rollback_on_timeout, DATABASE()"
     limit, undoes_all, database = connection.exec_driver_sql(asked).one()
     connection.exec_driver_sql("SET SESSION innodb_lock_wait_timeout = 1")

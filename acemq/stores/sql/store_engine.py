@@ -4,11 +4,12 @@ ends."""
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Generator
-from contextlib import contextmanager
+from collections.abc import Callable
+from contextlib import AbstractContextManager
 from functools import partial
 from typing import Any, TypeVar
 
+import msgspec
 from sqlalchemy import Connection, Engine, MetaData, Table, inspect
 from sqlalchemy.engine.interfaces import IsolationLevel
 from sqlalchemy.exc import DBAPIError, NoSuchTableError
@@ -200,19 +201,27 @@ class StoreEngine:
             raise TopologyError(f"there is no table {table.fullname!r}", advice=advice)
         _check_columns(table, missing)
 
-    @contextmanager
-    def translate_errors(self, table: Table) -> Generator[None]:
+    def translate_errors(self, table: Table) -> AbstractContextManager[None, None]:
         """Raise `TopologyError` for a driver's error about a missing table or column."""
-        try:
-            yield
-        except DBAPIError as error:
-            self.check_fit(table, error)
-            raise
+        return _Translating(self, table)
 
     def check_fit(self, table: Table, error: DBAPIError) -> None:
         if self._database.error_kind(error) is ErrorKind.SCHEMA:
             text = f"table {table.fullname!r} does not fit: {error.orig}"
             raise TopologyError(text, advice=self._create_advice) from error
+
+
+class _Translating(msgspec.Struct):
+    """It surrounds each claim and fetch, and `contextmanager` would take three times as long."""
+
+    engine: StoreEngine
+    table: Table
+
+    def __enter__(self) -> None: ...
+
+    def __exit__(self, kind: object, error: BaseException | None, trace: object, /) -> None:
+        if isinstance(error, DBAPIError):
+            self.engine.check_fit(self.table, error)
 
 
 _OWN_ISOLATION_LEVEL: dict[DatabaseKind, IsolationLevel | None] = {

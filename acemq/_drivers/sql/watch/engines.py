@@ -20,13 +20,14 @@ from sqlalchemy.util import await_only
 from acemq._drivers.sql.address import endpoint_of
 from acemq._drivers.sql.borrowed_connection import is_borrowed
 from acemq._drivers.sql.engines import Login
-from acemq._drivers.sql.hooks import WATCHED, wrap_dialect
+from acemq._drivers.sql.hooks import CALL, wrap_dialect
 
 from .connections import WatchedConnection
 from .logins import log_in_from_thread, log_in_on_loop
 from .probe import LoginNeedsLoopError, Probe
 from .thread import Watch, is_switched_on
 
+_INFO_KEY = "acemq.watched"
 _watches: WeakValueDictionary[int, EngineWatch] = WeakValueDictionary()
 """The key is the id of the dialect, which an engine shares with its copies."""
 _making = threading.Lock()
@@ -91,11 +92,11 @@ class EngineWatch(Watch):
 
     def _state_of(self, pooled: PoolProxiedConnection) -> WatchedConnection:
         info = pooled.info
-        if WATCHED not in info:
-            info[WATCHED] = self.add(pooled.driver_connection)
-        connection: WatchedConnection = info[WATCHED]
+        if _INFO_KEY not in info:
+            info[_INFO_KEY] = self.add(pooled.driver_connection)
+        connection: WatchedConnection = info[_INFO_KEY]
         if self.is_worker:
-            vars(pooled)[WATCHED] = connection
+            vars(pooled)[CALL] = connection.call
         return connection
 
     def _log_in(self, dialect: Any, entry: ConnectionPoolEntry | None, arguments: Any, options: Any) -> Any:
@@ -118,7 +119,7 @@ class EngineWatch(Watch):
         else:
             made = log_in_from_thread(connect, pending, self.inspector.now)
         if probe is None and entry is not None:
-            entry.info[WATCHED] = self.add(dialect.get_driver_connection(made))
+            entry.info[_INFO_KEY] = self.add(dialect.get_driver_connection(made))
         return made
 
     def _on_checkout(self, of_pep_249: Any, entry: object, pooled: PoolProxiedConnection) -> None:
@@ -144,7 +145,7 @@ class EngineWatch(Watch):
 
     def _on_checkin(self, of_pep_249: object, entry: ConnectionPoolEntry) -> None:
         # Without a connection, the entry has lost it, or has given it away for LISTEN.
-        if of_pep_249 is not None and (connection := entry.info.get(WATCHED)) is not None:
+        if of_pep_249 is not None and (connection := entry.info.get(_INFO_KEY)) is not None:
             connection.used_since = None
             connection.is_doubted = False
 

@@ -30,7 +30,20 @@ from functools import lru_cache
 from string import digits
 from typing import Any
 
-from sqlalchemy import ARRAY, BigInteger, LargeBinary, SmallInteger, String, Table, Text, TextClause, bindparam, text
+from sqlalchemy import (
+    ARRAY,
+    BigInteger,
+    LargeBinary,
+    SmallInteger,
+    String,
+    Table,
+    Text,
+    TextClause,
+    TextualSelect,
+    bindparam,
+    literal_column,
+    text,
+)
 from sqlalchemy.engine import Dialect
 from sqlalchemy.types import TypeEngine
 
@@ -160,7 +173,7 @@ class OutboxStatements:
                 f"SELECT * FROM facts LEFT JOIN leased ON true"
             )
 
-        def advance(*, deletes: bool, has_floor: bool, expects_few: bool, **numbers: int) -> TextClause:
+        def advance(*, deletes: bool, has_floor: bool, expects_few: bool, **numbers: int) -> TextualSelect:
             found = DueRecords(t, kind, by_key, marks=True, has_floor=has_floor)
             mark = f"DELETE FROM {t}" if deletes else set_published
             parts = (
@@ -172,14 +185,18 @@ class OutboxStatements:
                 ", (SELECT count(*) FROM marked) AS marked, "
                 "CASE WHEN NOT EXISTS (SELECT 1 FROM marked) THEN set_config('synchronous_commit', 'off', true) END"
             )
+            names = ["table_bytes", "server", "marked", "commit_mode"]
             condition = " AND server = :server" if has_floor else ""
             if expects_few:
                 parts += found.with_few(_LOCK)
                 facts += f", {found.facts_of_few()}"
+                names += ["fits", "is_contended"]
                 condition += " AND fits"
             else:
                 parts += f"{found.with_clauses(_LOCK)}, {found.with_following(_LOCK)}"
-            return sql(_with_numbers(fetch_on_postgresql(parts, "batch", facts, condition), numbers))
+            statement = sql(_with_numbers(fetch_on_postgresql(parts, "batch", facts, condition), numbers))
+            # Without the columns, SQLAlchemy would examine them anew in each result.
+            return statement.columns(*map(literal_column, (*names, *COLUMNS.split(", "), "lease_token")))
 
         self.advance = lru_cache(maxsize=16)(advance)
         """Marks the last batch and leases the next one, with its following records, on PostgreSQL."""

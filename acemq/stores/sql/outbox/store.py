@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 from msgspec.structs import replace
 from sqlalchemy import Connection, Engine, MetaData, Table, TextClause
 from sqlalchemy.dialects import registry
-from sqlalchemy.exc import DBAPIError, IntegrityError
+from sqlalchemy.exc import IntegrityError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers import django
@@ -226,13 +226,13 @@ class DbOutboxStore(OutboxOperatorCalls):
 
     def _on_connection(self, connection: Connection) -> tuple[RowWriter, Execute]:
         def execute(statement: TextClause, given: dict[str, Any]) -> int | None:
-            try:
-                result = execute_compiled(connection, statement, given)
-            except DBAPIError as error:
-                if isinstance(error, IntegrityError) and is_duplicate_key(error):
+            with self._engine.translate_errors(self._table):
+                try:
+                    result = execute_compiled(connection, statement, given)
+                except IntegrityError as error:
+                    if not is_duplicate_key(error):
+                        raise
                     return None
-                self._engine.check_fit(self._table, error)
-                raise
             return len(result.all()) if result.returns_rows else result.rowcount
 
         return self._writer_for(self._home.find(connection)), execute
