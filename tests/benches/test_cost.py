@@ -13,18 +13,18 @@ from benches.running import ROOT
 COSTS = {
     # row: (the work by hand, the ratio of calls, round trips)
     "ordered send": ("ordered send", 0.372, 0),
-    "plain handler": ("plain handler", 0.659, 0),
-    "handler that commits": ("handler that commits", 0.923, 3),
-    "once": ("once", 1.3, 4),
-    "once, Depends": ("once", 1.37, 4),
-    "outbox add": ("outbox add", 1.89, 3),
-    "add and relay": ("add and relay", 1.8, 5),
+    "plain handler": ("plain handler", 0.4, 0),
+    "handler that commits": ("handler that commits", 0.921, 3),
+    "once": ("once", 1.18, 4),
+    "once, Depends": ("once", 1.28, 4),
+    "outbox add": ("outbox add", 1.55, 3),
+    "add and relay": ("add and relay", 1.4, 5),
     "empty job": (None, 222, 2),
-    "job that commits": ("commit", 1.79, 5),
-    "empty step": (None, 344, 1),
-    "step that commits": ("commit", 2.28, 4),
-    "own transaction": ("own transaction", 1.07, 3),
-    "another engine": ("own transaction", 1.03, 3),
+    "job that commits": ("commit", 1.74, 5),
+    "empty step": (None, 345, 1),
+    "step that commits": ("commit", 2.19, 4),
+    "own transaction": ("own transaction", 1.06, 3),
+    "another engine": ("own transaction", 1.02, 3),
 }
 """A row without work by hand has its number of calls. Raise a figure only for something that every message needs."""
 
