@@ -115,6 +115,12 @@ async def test_600_entries_are_booked_once_and_in_order_despite_five_kills(bank,
 
 
 @pytest.mark.parametrize("database", SERVERS)
+def test_an_outage_uses_no_attempt_without_once(bank):
+    bank.manage("migrate", "--run-syncdb")
+    bank.manage("shell", "-c", "from branch.outages import *; asyncio.run(without_once())", BROKER_URL="memory://")
+
+
+@pytest.mark.parametrize("database", SERVERS)
 def test_a_lost_connection_uses_no_attempt(bank):
     bank.manage("migrate", "--run-syncdb")
     assert "rows: 1" in bank.manage("shell", "-c", "from branch.outages import main; main()", BROKER_URL="memory://")
@@ -176,10 +182,10 @@ def test_a_worker_warns_of_an_app_that_the_settings_do_not_name(bank):
 
 @pytest.mark.parametrize("database", SERVERS)
 async def test_a_held_key_outlasts_its_worker(bank):
-    bank.environment |= {"BANK_APP": "branch.messages.app", "BANK_LOCKED": "1"}
+    bank.environment |= {"BANK_APP": "branch.held.app", "BANK_LOCKED": "1"}
     bank.manage("migrate", "--run-syncdb")
     send = "with transaction.atomic(): outbox.bind_sync(connection).send_many(transfers, range(1, 8))"
-    bank.manage("shell", "-c", f"from branch.messages import *\n{send}")
+    bank.manage("shell", "-c", f"from branch.messages import *\nfrom branch.held import transfers\n{send}")
     with bank.worker():
         await until(lambda: bank.count("acemq_held") == 4 and bank.count("bank_booking") == 3)
     assert "HELD" in bank.manage("acemq", "ordered", "ls", code=1)

@@ -1,10 +1,8 @@
 """`hold_keys`: a failed key waits in the database, and the others go on."""
 
 import asyncio
-import gc
 import time
 import tracemalloc
-from collections import deque
 from typing import Annotated
 
 import pytest
@@ -330,8 +328,10 @@ async def test_a_declaration_that_cannot_work_is_refused(engine, mistake, said, 
 
 @pytest.mark.full
 async def test_a_long_key_is_read_in_small_pages(engine):
-    async def collect():
-        gc.collect()
+    in_use = []
+
+    async def measure():
+        in_use.append(tracemalloc.get_traced_memory()[0])
 
     bank = await HeldBank(engine).create(a1=FatalError("closed"))
     async with bank.app.lifespan():
@@ -339,12 +339,12 @@ async def test_a_long_key_is_read_in_small_pages(engine):
         await bank.ledger.send_many(["a" * 400_000] * 60)
         queue = await bank.ledger.declared()
         await until(lambda: [each.messages for each in queue.held_keys] == [61])
-        bank.answers, bank.runs = {"a" * 400_000: collect}, deque(maxlen=1)
+        bank.answers = {"a" * 400_000: measure}
         tracemalloc.start()
         try:
             queue.resume()
             await until(lambda: not queue.held_keys)
-            assert tracemalloc.get_traced_memory()[1] < 15_000_000
+            assert in_use[0] < 5_000_000  # The key has 24 MB.
         finally:
             tracemalloc.stop()
 

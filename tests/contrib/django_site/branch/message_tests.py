@@ -17,7 +17,8 @@ from acemq import Ack, App, ClosedError, ConfigurationError, DbOutboxStore, Hand
 from acemq.contrib import django as contrib
 from acemq.contrib.django.testing import TaskHarness
 from acemq.testing import MessageHarness
-from branch.messages import app, archive_outbox, batches, commits, endings, locked, outbox, shares, transfers
+from branch.held import locked, transfers
+from branch.messages import app, archive_outbox, batches, commits, endings, outbox, shares
 
 logging.getLogger("acemq").addHandler(logging.NullHandler())
 NOTHING, ALL = (0, 0, 0, 0), (1, 1, 1, 1)
@@ -59,7 +60,7 @@ class OnceCases:
         locked.add("1")
         with transaction.atomic():
             outbox.bind_sync(connection).send_many(transfers, range(1, 8))
-        self.harness.run()
+        self.harness.advance(timedelta(seconds=3))
         assert list(booked.all()) == [2, 4, 6]
         locked.clear()
         self.harness.advance(timedelta(minutes=1))

@@ -1,13 +1,11 @@
 """A handler that writes, sends, enqueues and registers a callback, and then does what a test has put into `endings`."""
 
-import os
-
 from bank.messages import app, outbox
 from bank.models import Booking, Deposit
 from bank.tasks import confirm
 from django.db import connection, connections, transaction
 
-from acemq import Ack, App, RetryPolicy, Topology
+from acemq import App, RetryPolicy, Topology
 from acemq.contrib.django import enqueue
 
 endings, commits = [], []
@@ -47,18 +45,6 @@ def halve(cents: int) -> int:
 
 
 shares = app.pipeline("shares", int).step("first", halve).step("second", halve)
-
-
-transfers = app.ordered("transfers", int).partitions(1).keyed_by(lambda cents: str(cents % 2)).hold_keys()
-locked = set(os.environ.get("BANK_LOCKED", ""))
-
-
-@transfers.consume()
-@app.once()
-def transfer(cents: int):
-    Booking.objects.create(account="transfers", cents=cents)
-    assert str(cents % 2) not in locked
-    return Ack.reject("no credit") if cents == 5 else None
 
 
 archive = App(database=connections["archive"])

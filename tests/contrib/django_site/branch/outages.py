@@ -1,11 +1,14 @@
-"""A handler whose connection is ended before its commit. Its one retry would come only after a minute."""
+"""Handlers that lose their database, and have no attempt to spare."""
 
 import asyncio
 
 from bank.models import Booking
 from django.db import connection
 
+from acemq import RetryPolicy, Topology
 from branch.messages import app, commits, endings
+from tests.proxy import Proxy
+from tests.waiting import until
 
 
 def end_connection():
@@ -25,3 +28,24 @@ def main():
     endings.append(end_connection)
     asyncio.run(charge())
     print("rows:", Booking.objects.count())
+
+
+async def without_once():
+    calls, counts = [], []
+    app.declare(Topology().queue("audits"))
+
+    @app.consume("audits", int, retry=RetryPolicy.none())
+    def audit(number: int):
+        calls.append(number)
+        counts.append(Booking.objects.count())
+
+    settings = connection.settings_dict
+    async with Proxy(settings["HOST"], int(settings["PORT"])) as proxy:
+        settings["PORT"] = proxy.port
+        async with app.lifespan():
+            proxy.refuse()
+            proxy.cut()
+            await app.mq.send("audits", 1)
+            await until(lambda: len(calls) == 3)
+            proxy.refuse(False)
+            await until(lambda: counts)
