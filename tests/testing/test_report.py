@@ -271,6 +271,7 @@ URLS = {
     "rabbitmq": "amqp://localhost",
     "redis": "redis://localhost",
     "aws": "sqs://eu-west-1",
+    "kafka": "kafka://localhost",
     "sqlite": "sqlite:///messages.db",
     "postgresql": "postgresql://localhost/shop",
     "mariadb": "mariadb://localhost/shop",
@@ -284,9 +285,11 @@ def test_a_published_report_is_of_this_kit_and_of_this_transport(path: Path) -> 
     assert report["kit"] == KIT
     assert [each["id"] for each in report["scenarios"]] == list(ALL)
     from_server = ["notes"] if report["transport"] == "redis" else []  # known only once it is connected
+    # An older report lacks a new field, which must then have its default.
+    reported = capabilities_as_json(Capabilities(transport="", durable=False)) | report["capabilities"]
     for field in Capabilities.__struct_fields__:
         if field not in ("lease", "max_message", *from_server):  # of memory, settings of its broker
-            assert report["capabilities"].get(field) == now[field], field  # an older report lacks a new field
+            assert reported[field] == now[field], field
     assert not [each for each in report["scenarios"] if each["outcome"] in ("failed", "gap")]
     cells = guarantees(report["capabilities"], {each["id"]: each for each in report["scenarios"]})
     assert [each["value"] for each in report["guarantees"]] == [each.value for each in cells]

@@ -67,7 +67,7 @@ def _holding(facts: Facts) -> str:
 ROWS: tuple[GuaranteeRow, ...] = (
     GuaranteeRow("confirmed messages survive a server restart", ("C-104",), needs="durable"),
     GuaranteeRow("delivered at least once", ("C-076", "C-078", "C-100"), about=("delivery",)),
-    GuaranteeRow("duplicates without a failure", ("C-059", "C-060"), lambda _: "no"),
+    GuaranteeRow("duplicates without a failure", ("C-059", "C-060"), lambda _: "no", about=("shares_messages",)),
     GuaranteeRow(
         "unroutable messages are reported",
         ("C-014", "C-015", "C-019"),
@@ -128,7 +128,7 @@ ROWS: tuple[GuaranteeRow, ...] = (
         lambda facts: "except NaN and infinity" if "numbers that are not finite" in facts else "yes",
     ),
     GuaranteeRow("send inside your transaction", ("C-115", "C-116", "C-117", "C-118"), needs="transactions"),
-    GuaranteeRow("fan-out to several queues", ("C-046", "C-048", "C-049")),
+    GuaranteeRow("fan-out to several queues", ("C-046", "C-048", "C-049"), about=("free_names",)),
     GuaranteeRow("topic patterns", ("C-047",), lambda facts: str(facts["topic_patterns"]), needs="topic_patterns"),
     GuaranteeRow(
         "the broker counts deliveries",
