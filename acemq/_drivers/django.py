@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from importlib import import_module
 from typing import Any, Protocol, TypeVar
+from weakref import WeakSet
 
 from acemq._util.aio.run_scope import run_scope
 from acemq.errors import ConfigurationError
@@ -27,6 +28,9 @@ _MYSQL_DUPLICATE = 1062
 
 watches: dict[str, Any] = {}
 """In a worker, this has the `DjangoWatch` of each alias that acemq uses."""
+
+_renewed: dict[str, WeakSet[Any]] = {}
+"""For each alias, the connections that were closed since its last `renew_connections`."""
 
 
 class DjangoConnection(Protocol):
@@ -130,6 +134,11 @@ class DjangoTransaction:
             return list(cursor.fetchall())
 
 
+def renew_connections(alias: str) -> None:
+    """Have each thread close its connection before its next run. Django lets no other thread do that."""
+    _renewed[alias] = WeakSet()
+
+
 def close_old_connections(*, only_broken: bool = False) -> list[Any]:
     """Close this thread's connections that are broken or too old. Returns Django's objects for all of them."""
     databases: list[Any] = sys.modules["django.db"].connections.all(initialized_only=True)
@@ -139,6 +148,9 @@ def close_old_connections(*, only_broken: bool = False) -> list[Any]:
             continue
         database.health_check_done = False  # with CONN_HEALTH_CHECKS, the next query finds out if it is broken
         try:
+            if database.alias in _renewed and database not in _renewed[database.alias]:
+                _renewed[database.alias].add(database)
+                database.close()
             if database.alias in watches and database.connection is not None:
                 watches[database.alias].between_runs(database)
             if only_broken and database.errors_occurred and database.connection is not None:

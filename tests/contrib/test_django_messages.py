@@ -127,6 +127,12 @@ def test_a_lost_connection_uses_no_attempt(bank):
 
 
 @pytest.mark.parametrize("database", SERVERS)
+def test_an_outage_uses_no_attempt_of_a_handler_without_once(bank):
+    bank.manage("migrate", "--run-syncdb")
+    assert "rows: 6" in bank.manage("shell", "-c", "from branch.absence import main; main()", BROKER_URL="memory://")
+
+
+@pytest.mark.parametrize("database", SERVERS)
 def test_a_claim_and_a_handler_give_up_a_silent_connection(bank):
     bank.manage("migrate", "--run-syncdb")
     assert "rows: 3" in bank.manage("shell", "-c", "from branch.silence import main; main()", BROKER_URL="memory://")

@@ -7,6 +7,7 @@ from typing import Any, NoReturn, cast
 
 from django.db import connections, transaction
 
+from acemq._drivers.django import renew_connections
 from acemq.app.program import Program
 from acemq.contrib.django.messages import settings_options, settings_url
 from acemq.contrib.django.project import main_project
@@ -93,7 +94,9 @@ class DjangoDatabase:
         return not is_testing() and await self.inbox.is_read_only()
 
     async def drop_connections(self) -> None:
-        """Each thread has its own connection, which Django replaces after `CONN_MAX_AGE`."""
+        """With `CONN_MAX_AGE`, Django would keep a connection to a server that has become a replica."""
+        if not is_testing():
+            renew_connections(self.django_alias)
 
     async def close(self) -> None:
         for store in {*self.stores, self._held}:
