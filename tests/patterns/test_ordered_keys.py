@@ -1,6 +1,7 @@
 """`concurrency=`: many keys of an ordered queue at once, each in its order."""
 
 import asyncio
+import itertools
 
 import pytest
 from sqlalchemy.ext.asyncio import create_async_engine
@@ -18,6 +19,7 @@ from acemq import (
 )
 from acemq.core.clock import sleep
 from acemq.patterns.ordered.keys import fnv1a, key_hash_in
+from acemq.patterns.ordered.redelivery import Redelivery
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile
 from tests.waiting import until
@@ -303,3 +305,41 @@ async def test_tuning_during_a_backlog_keeps_the_order(rabbit_url, name, tmp_pat
     await deploy(4)
     await deploy(4, books=True)
     assert booked == list(range(100))
+
+
+@pytest.mark.parametrize(
+    ("keys", "partitions", "seconds"),
+    [("ab", 1, 23), *(pytest.param(*each, marks=pytest.mark.full) for each in [("a", 1, 97), ("abcd", 2, 53)])],
+)
+async def test_a_slow_backlog_does_not_outlast_the_consumer_timeout(h, book, caplog, keys, partitions, seconds):
+    ledger = await described(h.mq, partitions).declare()
+    sent, begun = entries(keys, 200 // len(keys)), []
+    book.seconds = dict.fromkeys(sent, seconds)
+
+    async def apply(entry: str):
+        begun.append(entry)
+        await book.apply(entry)
+
+    await ledger.send_many(sent)
+    await ledger.consume(apply, concurrency=2)
+    await h.advance(1.1 * len(sent) * seconds / min(len(keys), 2))
+    book.check(sent)
+    assert (len(begun), caplog.text) == (len(sent), "")
+
+
+@pytest.mark.full
+async def test_fetching_anew_keeps_the_order_on_rabbitmq(rabbit_url, name, monkeypatch):
+    looks, booked = itertools.count(1), []
+    monkeypatch.setattr(Redelivery, "has_old_messages", lambda _: next(looks) % 30 == 0)
+    sent = entries("abc", 130)
+
+    async def apply(entry: str):
+        await asyncio.sleep(0.005)
+        booked.append(entry)
+
+    async with acemq.connect(rabbit_url) as mq:
+        ledger = await described(mq, name=name).declare()
+        await ledger.send_many(sent)
+        await ledger.consume(apply, concurrency=2)
+        await until(lambda: set(booked) == set(sent))
+    assert sorted(booked, key=key_of) == sorted(sent, key=key_of)

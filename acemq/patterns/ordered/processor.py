@@ -221,6 +221,10 @@ class PartitionProcessor(Processor):
             if self._has_gap:
                 await self._redeliver(delivery)
                 return
+            if self._subscriber.prefetch > 1 and self._redelivery.has_old_messages():
+                self.excuse(delivery)
+                await self._give_back(None, delivery)
+                return
             if self._batches is not None and await self._try_in_batch(self._batches, delivery, worker):
                 return
             failed = self._failures.recognise(delivery) if self._failures.by_key else None
@@ -564,8 +568,8 @@ class PartitionProcessor(Processor):
             if self._settlements.is_taken_back(delivery):
                 self.excuse(delivery)  # it was lost during this wait, not in its handler
 
-    async def _give_back(self, failed: FailedMessage, delivery: Delivery) -> None:
-        """Let all messages wait in the broker until a failed one is due."""
+    async def _give_back(self, failed: FailedMessage | None, delivery: Delivery) -> None:
+        """Let all messages wait in the broker until a failed one is due. Without `failed`, fetch them anew at once."""
         if self._others_ended is not None:
             self._leave(delivery, failed)
             return
@@ -580,7 +584,7 @@ class PartitionProcessor(Processor):
             subscription = self._subscriber.subscription
             if isinstance(subscription, PartitionSubscription) and not any(each.may_crash for each in self._failures):
                 await subscription.mark_return(self.partition.hold)
-        if any(each.is_due for each in self._failures):
+        if failed is None or any(each.is_due for each in self._failures):
             self._redelivery.resume_fetching()
 
     @asynccontextmanager

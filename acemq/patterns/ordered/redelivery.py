@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import timedelta
+from weakref import WeakKeyDictionary
 
 from acemq._util.inspection import implements
 from acemq.core.clock import sleep
@@ -14,6 +15,9 @@ from acemq.core.transport import (
     Settlement,
     Verb,
 )
+
+_LOOK_SECONDS = 60.0
+"""Pause between two looks at the ages of the prefetched messages."""
 
 
 class Redelivery:
@@ -29,11 +33,29 @@ class Redelivery:
         self._poison = messages.poison
         self._settler = messages.settler
         self._pause_seconds = pause.total_seconds()
+        self._next_look = self._env.clock.monotonic()
+        self._seen_at: WeakKeyDictionary[Delivery, float] = WeakKeyDictionary()
 
     @property
     def can_give_back(self) -> bool:
         # Without exclusive consumers, another process would get the message and try it again.
         return self._env.transport.capabilities.exclusive and implements(self._subscriber.subscription, GivesBack)
+
+    def has_old_messages(self) -> bool:
+        """Whether a prefetched message has used half the time for which it may stay unacknowledged.
+
+        At the end of that time, RabbitMQ takes back all messages, also those whose handlers run.
+        """
+        now = self._env.clock.monotonic()
+        if now < self._next_look:
+            return False
+        self._next_look = now + _LOOK_SECONDS
+        limit = self._env.transport.capabilities.hold_limit
+        if limit is None or not self.can_give_back:
+            return False
+        fetched_at = self._subscriber.fetched_at
+        times = [self._seen_at.setdefault(each, fetched_at) for each in self._subscriber.buffer.ready]
+        return now - min(times, default=now) > limit.total_seconds() / 2
 
     async def give_back(self) -> None:
         """Return the messages, and fetch nothing until `resume_fetching`. This process keeps the partition."""
