@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
+from hashlib import sha256
 from typing import Any, Protocol, runtime_checkable
 
 import msgspec
@@ -116,6 +118,13 @@ def check_id(id: str) -> str:
     if not check_key("id", id) or len(id.encode()) > ID_LIMIT:
         raise ConfigurationError(f"id {id!r} of an outbox record must have 1 to {ID_LIMIT} bytes")
     return id
+
+
+def storable_key(key: str) -> str:
+    """Return the key, or its digest if the column of an outbox cannot hold it."""
+    with suppress(ConfigurationError):
+        return check_key("key", key) or "#"  # on MySQL, a relay does not find an empty key in a long backlog
+    return sha256(key.encode()).hexdigest()
 
 
 def check_target(exchange: str, routing_key: str) -> None:

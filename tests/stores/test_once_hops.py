@@ -185,6 +185,24 @@ async def test_forward_is_committed_or_undone_with_its_handler(shop, slip):
     assert shop.notes() == ["pack2", "pay2"]
 
 
+async def test_a_forward_to_a_missing_queue_holds_back_none_to_other_queues(shop):
+    app = shop.app()
+    app.declare(Topology().queue("pay").queue("ship"))
+    outbox = app.outbox(relay=False)
+
+    @app.consume("pay", int, concurrency=1)
+    @app.once()
+    async def pay(message: Message[int], session: shop.Session):
+        await app.mq.forward(RoutingSlip.of(message).advance(), message.payload, message.envelope)
+
+    async with running(app) as h:
+        for number, queue in enumerate(["shpi", "ship"]):
+            await h.mq.send_along(RoutingSlip.start_of("pay", queue), number)
+        await h.advance(1)
+        await h.mq.outbox(outbox.store).sweep()
+        assert (await h.mq.depth("ship")).ready == 1
+
+
 async def test_without_an_outbox_forward_sends_at_once_and_warns_once(shop, caplog):
     app = shop.app()
     app.declare(Topology().queue("pay").queue("ship"))

@@ -15,6 +15,7 @@ from acemq.core.publishing import MessageAddress
 from acemq.patterns.once.work import Work
 from acemq.patterns.outbox import Outbox
 from acemq.stores import OutboxRecord
+from acemq.stores.outbox import storable_key
 
 log = logging.getLogger("acemq")
 
@@ -50,10 +51,16 @@ class RunHops:
     def add(self, record: OutboxRecord) -> None:
         self._records.append(record)
 
-    async def write(self, key: str | None) -> None:
-        """Write the hops. Those of all runs with the same `key` keep the order of their commits."""
+    async def write(self, in_order_of: str | None) -> None:
+        """Write the hops. Given a queue, its hops to each destination keep the order of their commits."""
         for record in self._records:
+            key = None if in_order_of is None else _key_of(in_order_of, record)
             await self._work.add_to_outbox(replace(record, key=key))
+
+
+def _key_of(queue: str, record: OutboxRecord) -> str:
+    """A failing record holds back all others of its key, so each destination has its own."""
+    return storable_key(f"{queue} > {record.exchange}/{record.routing_key}")
 
 
 @cache

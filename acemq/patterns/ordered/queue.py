@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import hashlib
 import logging
 from collections import defaultdict, deque
 from collections.abc import Awaitable, Callable, Iterable, Mapping
-from contextlib import suppress
 from datetime import timedelta
 from functools import partial
 from itertools import islice
@@ -43,7 +41,6 @@ from acemq.core.publishing import (
 )
 from acemq.core.retry import RetryPolicy, check_retry
 from acemq.core.telemetry import text_of
-from acemq.core.topology import check_key
 from acemq.core.transport import PARTITION_KEY, Claims, DividesTopics
 from acemq.errors import (
     AcemqError,
@@ -65,6 +62,7 @@ from acemq.patterns.ordered.partition import Halt, HeldKey, OrderedCounters, Par
 from acemq.patterns.ordered.scheduler import HandlerPermits
 from acemq.patterns.outbox.targets import ordered_target
 from acemq.stores import Idempotency, IdempotencyStore
+from acemq.stores.outbox import storable_key
 
 if TYPE_CHECKING:
     from acemq.patterns.ordered.builder import Ordered
@@ -151,7 +149,7 @@ class OrderedQueue(Generic[T]):
         queue, headers = self._route(key, given_key, options, encoder)
         key_hash = hash_of(key, encoder.hash_key)
         target = None if self._described.moves_keys else ordered_target(len(self.queues), key_hash)
-        return MessageAddress("", queue, check_order(options), _storable(key), target, headers, self._declared)
+        return MessageAddress("", queue, check_order(options), storable_key(key), target, headers, self._declared)
 
     def _route(self, key: str, given_key: str | None, options: PublishOptions, encoder: Encoder) -> tuple[str, Headers]:
         """Return the queue of a key's partition, and the headers with which the key travels."""
@@ -568,13 +566,6 @@ def check_order(options: PublishOptions) -> PublishOptions:
         if option in options:
             raise ConfigurationError(f"{option}= lets messages pass each other, and an ordered queue keeps their order")
     return options
-
-
-def _storable(key: str) -> str:
-    """Return the key, or its digest if the column of an outbox cannot hold it."""
-    with suppress(ConfigurationError):
-        return check_key("key", key) or "#"  # on MySQL, a relay does not find an empty key in a long backlog
-    return hashlib.sha256(key.encode()).hexdigest()
 
 
 async def _results_of(sending: Awaitable[list[Receipt]], count: int) -> list[Receipt | Exception]:
