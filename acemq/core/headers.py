@@ -128,6 +128,8 @@ SCHEDULE_CONTENT_TYPE = "x-schedule-content-type"
 REPLAYED_FROM = "acemq-replayed-from"
 REPLAYED_AT = "acemq-replayed-at"
 REPLAY_COUNT = "acemq-replay-count"
+REFUSALS = "acemq-refusals"
+"""How often `once` has refused this message. It is not reserved, so a program that passes on the headers keeps it."""
 LEGACY_REPLAY = ("x-acemq-replayed-from", "x-acemq-replayed-at", "x-acemq-replay-count")
 LEGACY_REPLAY_COUNT = LEGACY_REPLAY[2]
 
@@ -158,6 +160,11 @@ def replay_count(headers: Headers) -> int:
     # The current header counts even if it cannot be read, as a legacy one would be older still.
     count = headers.get(REPLAY_COUNT) if REPLAY_COUNT in headers else headers.get(LEGACY_REPLAY_COUNT)
     return integer(count) or 0
+
+
+def return_count(headers: Headers) -> int:
+    """Return how often the message has come back from a dead-letter queue, by a replay or by any other way."""
+    return max(replay_count(headers), count(headers, REFUSALS))
 
 
 def application(headers: Headers) -> ReadOnly:

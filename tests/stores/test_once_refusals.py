@@ -102,17 +102,34 @@ async def test_a_handler_of_dead_letters_may_use_the_same_key(shop):
     assert shop.notes() == ["sorry"]
 
 
-async def test_a_dead_letter_that_another_tool_moves_back_needs_a_higher_count(shop):
+@pytest.mark.parametrize("kept", ["envelope", "headers"])
+async def test_a_dead_letter_that_a_program_sends_back_runs_once_each_time(shop, kept):
+    app, calls = paying(shop, Ack.reject(), Ack.reject())
+    async with running(app) as h:
+        await send(h, 5)
+        await send(h, 5)
+        for runs in (2, 3):
+            for letter in await h.mq.pull_many("pay.dlq", int):
+                if kept == "envelope":
+                    await h.mq.send("pay", 5, envelope=letter.envelope.replace(attempt=1, error=None))
+                else:
+                    await h.mq.send("pay", 5, message_id=letter.id, headers=letter.headers)
+                await letter.accept()
+            await h.run_until_idle(60)
+            assert len(calls) == runs
+    assert shop.notes() == ["5"]
+
+
+async def test_a_crash_between_the_refusal_and_its_dead_letter_leaves_one_that_can_run_again(shop):
     app, calls = paying(shop, Ack.reject())
     async with running(app) as h:
         await send(h, 5)
+        await (await h.mq.pull("pay.dlq", int)).accept()
+        await send(h, 5)  # After the crash, the broker has the original and no dead letter.
         (letter,) = await h.dead_letters("pay", int)
         await h.mq.send("pay", 5, envelope=letter.envelope)
         await h.run_until_idle()
-        assert calls == [5]
-        await h.mq.send("pay", 5, envelope=letter.envelope.replace(headers={"acemq-replay-count": 1}))
-        await h.run_until_idle()
-    assert shop.notes() == ["5"]
+    assert (calls, shop.notes()) == ([5, 5], ["5"])
 
 
 @pytest.mark.parametrize("is_readable", [True, False])

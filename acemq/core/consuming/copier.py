@@ -137,6 +137,8 @@ def _failure_headers(delivery: Delivery, decision: Decision, origin: str, now_ms
         h.FAILED_AS: decision.outcome.failed_as,
         h.FAILED_BY: origin,
     }
+    if decision.is_refusal:
+        found[h.REFUSALS] = h.cap_integer(h.return_count(delivery.headers) + 1)
     if decision.error is not None:
         kinds = {type(each) for each in flatten_errors(decision.error)}
         kind = kinds.pop() if len(kinds) == 1 else type(decision.error)

@@ -225,6 +225,8 @@ class Decision(msgspec.Struct, frozen=True, kw_only=True):
     """The attempt of a message that was tried in its place, and whose header has therefore not counted."""
     unreadable_since: int | None = None
     """`x-acemq-unreadable-since` of a message that is left for another build."""
+    is_refusal: bool = False
+    """Whether `once` remembers this failure, so that the copy must differ from a duplicate of the message."""
 
     def without_error_text(self) -> Decision:
         """Return a copy with the class of the exception in place of its text."""

@@ -2,12 +2,16 @@
 
 The refusal is stored before the copy is published. After a crash in between, the next delivery finds the refusal and
 makes the copy. In the other order, that delivery could succeed while its dead letter says that it has failed.
+
+The copy has a higher count than the refusal. So it runs again, whichever program or tool moves it back.
 """
 
 from __future__ import annotations
 
 import logging
 from typing import Any
+
+from msgspec.structs import replace
 
 from acemq._util.aio import waiting_for
 from acemq.core.consuming.admission import Admission
@@ -41,7 +45,8 @@ class Refusals:
             return decision
         row = self._row_of(message)
         if row is None:
-            return decision
+            # An earlier call or delivery may have stored the refusal.
+            return replace(decision, is_refusal=message.delivery in self._call.undone)
         pause = _FIRST_PAUSE_SECONDS
         while (answer := await self._try(row, decision, message)) == "later":
             await self._settler.pause(pause, message.delivery)
@@ -50,7 +55,7 @@ class Refusals:
         if answer == "handled":
             # A duplicate has been committed since this run failed, so a dead letter would be wrong.
             return Decision(outcome=OUTCOMES[Case.DUPLICATE])
-        return decision
+        return replace(decision, is_refusal=True)
 
     async def _try(self, row: ClaimRow, decision: Decision, message: Message[Any]) -> RefusalAnswer | None:
         try:

@@ -31,7 +31,7 @@ class Refusal(msgspec.Struct, frozen=True, array_like=True):
     """What the column `fingerprint` holds of a refused message, as JSON. Queue, id and body are hashed."""
 
     how: str
-    replays: int
+    returns: int
     queue: str
     id: str
     body: str
@@ -40,7 +40,7 @@ class Refusal(msgspec.Struct, frozen=True, array_like=True):
     def of(claimant: Claimant, how: str) -> Refusal:
         return Refusal(
             how=how,
-            replays=h.replay_count(claimant.headers),
+            returns=h.return_count(claimant.headers),
             queue=_short_hash(claimant.queue.encode(errors="surrogatepass")),
             id=_short_hash(claimant.id.encode(errors="surrogatepass")),
             body=_short_hash(without_marks(claimant.body)),
@@ -60,7 +60,7 @@ class Refusal(msgspec.Struct, frozen=True, array_like=True):
         """
         other = Refusal.of(claimant, self.how)
         is_same_message = other.id == self.id or other.body == self.body
-        return is_same_message and other.queue == self.queue and other.replays <= self.replays
+        return is_same_message and other.queue == self.queue and other.returns <= self.returns
 
 
 def with_claimant(key: str, message: Message[Any]) -> ClaimKey:
