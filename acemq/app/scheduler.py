@@ -6,11 +6,12 @@ import asyncio
 import logging
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from datetime import timedelta
 
 from acemq.core.connection import runtime_of
 from acemq.core.publishing import delay_queues
 from acemq.core.topology import DUE_QUEUE_TOPOLOGY, SCHEDULE_QUEUE
-from acemq.core.transport import Delivery, LostBy, SubscriptionState
+from acemq.core.transport import Delivery, LostBy, Settlement, SubscriptionState, Verb
 from acemq.errors import AcemqError, AuthenticationError, ClosedError, TopologyError
 from acemq.mq import AceMQ
 from acemq.patterns.scheduler import has_control_queue
@@ -48,6 +49,7 @@ class AppScheduler:
         while True:
             try:
                 await self._wait_for_need()
+                await self._check_right_to_read()
                 await self._mq.scheduler()
                 return
             except ClosedError:
@@ -80,6 +82,14 @@ class AppScheduler:
             elif not self._is_needed:
                 await self._pause(RARE_LOOK_SECONDS if uses_delay_queues else LOOK_SECONDS)
         self._woken.clear()
+
+    async def _check_right_to_read(self) -> None:
+        """SQS refuses only the polls of a subscription, which would take down the health of the `App`."""
+        if self._mq.capabilities.publish_delay is None:
+            return  # RabbitMQ refuses the subscription itself.
+        runtime = self._runtime
+        pulled = await runtime.ask(runtime.transport.pull(SCHEDULE_QUEUE, most=1, wait=timedelta()))
+        await runtime.transport.settle([Settlement(each, Verb.REQUEUE) for each in pulled])
 
     async def _wait_at_control_queue(self) -> None:
         """Wait for the first message there. A program without delays then needs one queue, and does not poll."""
