@@ -61,10 +61,10 @@ def verdict_of(scenario, history, run):
     # messages.md: "does the same at once, with `StreamRetryError`"
     if isinstance(flow, Stream) and run.result in ("retry_later", "release", "in_progress"):
         return "fatal"
-    if is_once(flow) and _has_lost_transaction(run):
+    if is_once(flow) and _has_lost_transaction(history, run):
         # messages.md: "only a second lost connection counts as a failed attempt."
         runs = [each for each in history.runs_in(history.delivery_of(run)) if each.began <= run.began]
-        verdict = "retry" if sum(map(_has_lost_transaction, runs)) > 1 else None
+        verdict = "retry" if sum(_has_lost_transaction(history, each) for each in runs) > 1 else None
     if verdict != "retry" or (isinstance(flow, Ordered) and flow.on_failure == "RETRY_IN_PLACE"):
         return verdict
     if run.attempt >= flow.attempts:
@@ -74,7 +74,9 @@ def verdict_of(scenario, history, run):
     return "too_old" if flow.has_max_age and age >= MAX_AGE_SECONDS else "retry"
 
 
-def _has_lost_transaction(run):
+def _has_lost_transaction(history, run):
+    if run.result == "refused_commit":  # A database that is away cannot refuse the commit.
+        return bool(history.happened({"store_away"}, run.ended, run.ended))
     return run.result == "database_lost" or (run.result == "ok" and not run.is_committed)
 
 
