@@ -53,5 +53,6 @@ def test_a_replay_runs_once_whichever_version_makes_or_handles_it(commit, releas
         with program(THIS_VERSION, str(tmp_path), PROGRAM) as new:
             for id, replayer, handler in (("a", old, new), ("b", new, old)):
                 assert (new("send", id), new("reject")) == (id, id)
+                assert (replayer("replay"), handler("reject")) == ("1", id)
                 assert (replayer("replay"), handler("accept")) == ("1", id)
                 assert (new("send", id), new("accept")) == (id, "nothing")
