@@ -17,7 +17,6 @@ from sqlalchemy.ext.asyncio import create_async_engine
 import acemq
 from tests.bad_day import BadDay, ledger_of, seconds_until
 from tests.stores.places import url_for
-from tests.waiting import until
 
 SECONDS = float(os.environ.get("ACEMQ_HELD_SECONDS", "30"))
 
@@ -36,7 +35,7 @@ class Stage:
                 sys.executable, "-m", "tests.crash.held_ledger", cwd=self._folder, env=self._variables, stderr=log
             )
         self.processes.append(process)
-        await until((self._folder / f"owned-{process.pid}").exists)
+        await seconds_until((self._folder / f"owned-{process.pid}").exists)
         return process
 
     async def stop(self, process):
