@@ -298,7 +298,7 @@ class Scheduler(Closable):
     def _report_failed_move(self, message: Message[bytes], copy: Outgoing, result: PublishResult) -> None:
         self.counters.kept += 1
         self._runtime.telemetry.scheduled("kept")
-        problem = f"a scheduled message did not get to {_title_of(copy)} ({result.outcome}: {result.error})"
+        problem = _problem_of(copy, result)
         if not self._runtime.delays.note_failure(copy, problem):
             return  # A destination is reported once, until a message reaches it again.
         self._runtime.report(
@@ -313,6 +313,14 @@ class Scheduler(Closable):
                 result.error,
             )
         )
+
+
+def _problem_of(copy: Outgoing, result: PublishResult) -> str:
+    problem = f"a scheduled message did not get to {_title_of(copy)}"
+    if result.outcome is Published.UNROUTABLE:
+        remedy = "bind a queue to it" if copy.exchange else "declare that queue"
+        problem += f", and waits until you {remedy}"
+    return f"{problem} ({result.outcome}: {result.error})"
 
 
 def _title_of(copy: Outgoing) -> str:

@@ -126,7 +126,7 @@ async def test_a_missing_destination_is_reported_until_it_exists(host):
         await app.mq.send("remindrs", 1, delay=1, message_id="m-1")
         await until_health_says(app.mq, "remindrs")
         (entry,) = await overview_of(operator)
-        assert "did not get to remindrs" in entry.detail
+        assert "did not get to remindrs, and waits until you declare that queue" in entry.detail
         await operator.declare(Topology().queue("remindrs"))
         assert (await operator.pull("remindrs", int, wait=LIMIT_SECONDS)).id == "m-1"
 
