@@ -8,6 +8,7 @@ import os
 import signal
 import sqlite3
 import sys
+import threading
 import time
 from contextlib import closing, suppress
 from pathlib import Path
@@ -22,7 +23,15 @@ waits_for_lock = is_freezing and "before commit" in moments
 """The frozen worker has locked its job, and the next one needs a minute to end that transaction."""
 
 
+one_at_a_time = threading.Lock()
+
+
 def reach(moment):
+    with one_at_a_time:  # A parallel step must not go on to lock the job while this one freezes.
+        return stop_if_first(moment)
+
+
+def stop_if_first(moment):
     """Return whether no worker has been here before."""
     if moment not in (*moments, "failure"):
         return False
@@ -33,12 +42,10 @@ def reach(moment):
     try:
         Path(folder, f"{label.replace('/', ' ')}, {moment}").touch(exist_ok=False)
     except FileExistsError:
-        if is_freezing and label == "side":
-            time.sleep(1)
         return False
     while moment in moments and not end_of_freeze.exists():
         time.sleep(0.2 if is_freezing else 0)  # The store's own transactions end meanwhile.
-        os.kill(os.getpid(), signal.Signals[signal_name])
+        signal.raise_signal(signal.Signals[signal_name])  # After `os.kill`, this thread could go on for a moment.
     return True
 
 
@@ -48,7 +55,8 @@ async def work(bank, is_first):
             await jobs.enqueue_many(task.call("a-1") for task in bank.tasks.values())
         elif not waits_for_lock:
             await asyncio.to_thread(execute, url, "UPDATE acemq_jobs SET lease_until = 0 WHERE state > 0")
-            await jobs.store.recover(100)
+            while await asyncio.to_thread(execute, url, "SELECT id FROM acemq_jobs WHERE state > 0"):
+                await jobs.store.recover(100)  # It skips a job that is locked.
             await asyncio.to_thread(execute, url, "UPDATE acemq_jobs SET due_at = 0")
         # With a long lease, a worker that comes back believes in its job, and only the fence stops it.
         lease = 10 if waits_for_lock else 600
@@ -100,5 +108,5 @@ def main():
 
 if __name__ == "__main__":
     signal.signal(signal.SIGALRM, signal.default_int_handler)
-    signal.alarm(280)
+    signal.alarm(250)
     main()
