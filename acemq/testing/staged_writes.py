@@ -22,7 +22,7 @@ class StagedWrites:
         self.writes: list[tuple[Callable[[Any], None], object]] = []
         self._savepoints: list[int] = []
         """Number of writes before each open savepoint. One that is older than this object has none before it."""
-        add_hook(connection, "after_savepoint", lambda _: self._savepoints.append(len(self.writes)))
+        add_hook(connection, "after_savepoint", self._begin_savepoint)
         add_hook(connection, "after_release", self._end_savepoint)
         add_hook(connection, "before_rollback_to_savepoint", self._roll_back_savepoint)
         add_hook(connection, "after_commit", self._carry_out)
@@ -44,6 +44,9 @@ class StagedWrites:
     @property
     def _is_current(self) -> bool:
         return self._connection.get_transaction() is self._transaction
+
+    def _begin_savepoint(self, *_: object) -> None:
+        self._savepoints.append(len(self.writes))
 
     def _end_savepoint(self, *_: object) -> int:
         return self._savepoints.pop() if self._savepoints else 0

@@ -194,6 +194,15 @@ async def test_an_asyncpg_engine_that_is_set_up_for_a_pooler_works(url, name, ca
     assert "prepared statement" not in caplog.text
 
 
+@on("pgbouncer")
+@pytest.mark.full
+async def test_a_psycopg_engine_works_behind_a_pooler(url, name):
+    async with Shop(create_async_engine(url, connect_args={"prepare_threshold": None}), name) as shop:
+        for number in range(8):
+            await shop.order(number)
+    assert shop.shipped == list(range(8))
+
+
 @on("pgbouncer", "asyncpg")
 @pytest.mark.full
 def test_the_doctor_names_the_setting_of_a_pooler(url, monkeypatch):

@@ -2,6 +2,7 @@
 
 import asyncio
 import random
+import re
 from contextlib import AsyncExitStack, asynccontextmanager
 from datetime import UTC, datetime, timedelta
 
@@ -14,6 +15,7 @@ from acemq.patterns.outbox import relay as relays
 from acemq.stores.sql import kept_connection
 from tests.proxy import Proxy
 from tests.stores.places import Place, engine_for
+from tests.stores.test_outbox_backlog import fill
 from tests.stores.test_relay import POSTGRES, drained, log, record
 from tests.stores.test_relay_batches import fetched, pytestmark
 from tests.waiting import NEVER, until
@@ -145,3 +147,26 @@ async def test_a_lone_relay_does_not_stand_by_for_records_that_are_not_due(place
             await until(lambda before=sweeps: relay.counters.sweeps > before and not relay.is_busy)
         await place.add(store, record("good"))
         await until(lambda: "good" in log.ids)
+
+
+@POSTGRES
+@pytest.mark.full
+@pytest.mark.parametrize("analysed", ["never", "when empty", "when published", "when pending"])
+async def test_the_short_statement_reads_no_history_whatever_the_statistics_say(place, analysed):
+    async def analyse(moment):
+        if moment == analysed:
+            await place.execute("ANALYZE acemq_outbox")
+
+    store = await place.outbox()
+    await place.execute("ALTER TABLE acemq_outbox SET (autovacuum_enabled = false)")
+    await analyse("when empty")
+    await fill(place.engine, "old", 20_000, "NULL", key="'k'")
+    await analyse("when pending")
+    await place.execute("UPDATE acemq_outbox SET published_at = 1")
+    await analyse("when published")
+    await fetched(store)
+    await place.add(store, *(record(f"k{number}", key="k") for number in range(3)))
+    short = store._statements.advance(deletes=False, has_floor=False, expects_few=True, most=100, lease=1, ceiling=10)
+    plan = await place.execute(f"EXPLAIN ANALYZE {short.element.text}", tag=0, ids=[], token=0)
+    lines = "\n".join(line for (line,) in plan)
+    assert not re.search(r"Removed by Filter: \d{3}", lines), lines

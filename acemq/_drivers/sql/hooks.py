@@ -91,7 +91,8 @@ def wrap_dialect(dialect: Dialect) -> None:
 def _execute(method: Hook, cursor: object, statement: str, *rest: Any, **named: Any) -> None:
     # A listener of the program may call the dialect without a context.
     context = named.get("context", rest[-1] if rest else None)
-    if (connection := getattr(context, "root_connection", None)) is None:
+    connection: Connection | None = getattr(context, "root_connection", None)
+    if connection is None:
         method(cursor, statement, *rest, **named)
         return
     hooks = vars(connection).get(_HOOKS, _NOTHING)

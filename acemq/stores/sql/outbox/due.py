@@ -181,7 +181,7 @@ class DueRecords:
 
     def facts_of_few(self) -> str:
         """Return two columns for `with_few`. `is_contended`: a record is locked, or was leased in the last second."""
-        fresh_lease = f"{NOW_MILLISECONDS[self._kind]} + :lease"
+        fresh_lease = f"{NOW_MILLISECONDS['postgresql']} + :lease"
         return f"""
             (SELECT count(*) FROM pending) < :most
                 AND (SELECT COALESCE(sum(bytes), 0) FROM locked) < {MAX_BATCH_BYTES} AS fits,
