@@ -18,7 +18,7 @@ def test_a_set_names_only_tests_that_exist(beginning):
     path, _, name = beginning.partition("::")
 
     assert (ROOT / path).exists()
-    assert not name or f"class {name}(" in (ROOT / path).read_text()
+    assert not name or f" {name}(" in (ROOT / path).read_text()
 
 
 @pytest.mark.parametrize(
