@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import partial
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, cast
@@ -99,15 +99,15 @@ class _Call:
 class TaskCall(_Call):
     def __call__(self, job: JobContext, args: list[Any], kwargs: dict[str, Any]) -> Any:
         self._started(result := running_result(self._alias, self._task, job, args, kwargs))
-        call = partial(call_interruptibly, self._task.func, *self._arguments(result, args), **kwargs)
+        call = partial(self._call, result, args, kwargs)
         committed: list[object] = []
         try:
             if self.once is not None:
-                value = run_as_task(self.once, partial(self._call_checked, call))
+                value = run_as_task(self.once, partial(self._bind, result))
             elif self._atomic_in is not None:
                 value = self._call_atomic(job, call, committed)
             else:
-                value = self._checked(call())
+                value = call()
         except BaseException as error:
             # This call is in the `except` block, because receivers read `sys.exc_info()`.
             self._finished(job, result, committed[0] if committed else error)
@@ -115,8 +115,12 @@ class TaskCall(_Call):
         self._finished(job, result, value)
         return value
 
-    def _call_checked(self, call: Callable[..., object], /, **dependencies: object) -> object:
-        return self._checked(call(**dependencies))
+    def _bind(self, result: TaskResult, arguments: Mapping[str, Any]) -> Callable[..., object]:
+        return partial(self._call, result, arguments["args"], arguments["kwargs"])
+
+    def _call(self, result: TaskResult, args: list[Any], kwargs: dict[str, Any], /, **dependencies: object) -> object:
+        value = call_interruptibly(self._task.func, *self._arguments(result, args), **kwargs, **dependencies)
+        return self._checked(value)
 
     def _call_atomic(self, job: JobContext, call: Callable[[], object], committed: list[object]) -> object:
         """`committed` gets the value at the commit. After that, a failing `on_commit` function changes nothing."""
@@ -125,7 +129,7 @@ class TaskCall(_Call):
         try:
             with transaction.atomic(self._atomic_in):
                 transaction.on_commit(lambda: committed.append(value), self._atomic_in)
-                value = self._checked(call())
+                value = call()
                 # The last statement: it raises if an error that the function has caught has ended the transaction.
                 if not isinstance(value, Ack) or value.verdict is Verdict.ACCEPT:
                     kept = None if isinstance(value, Ack) else value

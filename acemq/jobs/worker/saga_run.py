@@ -288,8 +288,9 @@ class SagaJobRun:
             return replace(wait, delay=min(wait.delay, left))
         if not await self._workflow.waits.give_up():
             return replace(wait, delay=timedelta())
-        # Only a step with an undo function is taken to have done more than wait.
-        await self._stop(step, f"{why} during the wait of", is_unknown=is_in_doubt or step.undo is not None)
+        # Only a step with an undo function is taken to have done more than wait. Under `once`, that is rolled back.
+        may_have_acted = step.undo is not None and once_of(step.do) is None
+        await self._stop(step, f"{why} during the wait of", is_unknown=is_in_doubt or may_have_acted)
         return None
 
     async def _after_failure(
@@ -476,7 +477,11 @@ class SagaJobRun:
                 return self._plan.note_codec.encode(None, stamp)
             return self._plan.codecs[entry.step].encode(None if isinstance(result, Ack) else result, stamp)
 
-        call = function.in_transaction(partial(written, *arguments), StepRecord(self._run, entry.name, encode))
+        def call_with_copies(**dependencies: object) -> object:
+            """A deadlock repeats this call, which may have changed its arguments by then."""
+            return written(*map(_copy_of, arguments), **dependencies)
+
+        call = function.in_transaction(call_with_copies, StepRecord(self._run, entry.name, encode))
         result = await (call() if function.is_async else self._workflow.steps.commit_in_thread(call))
         if isinstance(result, BaseException):  # Its work is rolled back, so it must not count as done.
             raise result
@@ -520,14 +525,17 @@ class _Copies(Mapping[str, object]):
     def __getitem__(self, step: str) -> object:
         if step not in self._results:
             raise KeyError(f"step {step!r} has no result; the completed steps are {list(self._results)}")
-        result = self._results[step]
-        return copy.copy(result) if are_handles(result) else copy.deepcopy(result)
+        return _copy_of(self._results[step])
 
     def __iter__(self) -> Iterator[str]:
         return iter(self._results)
 
     def __len__(self) -> int:
         return len(self._results)
+
+
+def _copy_of(value: object) -> object:
+    return copy.copy(value) if are_handles(value) else copy.deepcopy(value)
 
 
 def _about(step: str, text: str = "") -> str:

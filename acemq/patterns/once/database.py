@@ -77,7 +77,7 @@ class OnceDatabase:
     def choose_session(self, handler: str, stages: Stages, values: Sequence[object]) -> AsyncSession | Session:
         """Return the session for the claim: one of the values of `stages.before`, or else a new one."""
         kind = stages.session_class
-        offered = {at: each for _, at in stages.before.arguments if isinstance(each := _unscoped(values[at]), kind)}
+        offered = {at: each for _, at in stages.before.arguments if isinstance(each := unscoped(values[at]), kind)}
         if self.is_session_given:
             # Another engine of the same database may lack the isolation level that `session=` asks for.
             own = self._new_session(handler, stages)
@@ -125,7 +125,7 @@ class OnceDatabase:
         return self._outbox_on(self.inbox.engine)
 
 
-def _unscoped(value: object) -> object:
+def unscoped(value: object) -> object:
     """Return the current session of a registry of scoped sessions, and any other value as it is."""
     if isinstance(value, async_scoped_session | scoped_session):
         return cast("Callable[[], object]", value)()

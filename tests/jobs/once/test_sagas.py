@@ -7,6 +7,7 @@ import pytest
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from acemq import RetryPolicy, Saga
+from acemq.jobs import JobSnooze
 from tests.jobs.once.conftest import entry, of_each_kind, on_each_database
 
 
@@ -44,3 +45,11 @@ async def test_a_step_that_reaches_its_time_limit_has_not_happened(shop):
 async def test_a_plain_step_that_commits_after_its_time_limit_is_done(shop):
     await shop.run(saga_with(shop, shop.booking("plain", lambda _: time.sleep(0.1)), timeout=0.01), "a")
     assert (await shop.handle.result(), shop.calls, shop.entries()) == ("A", ["a", "a"], ["a", "a"])
+
+
+async def test_a_step_that_puts_the_job_off_past_its_timeout_has_not_happened(shop):
+    async def undo(label: str, booked: str) -> None: ...
+
+    book = shop.booking("plain", lambda _: time.sleep(0.3) or JobSnooze(60))
+    job = await shop.run(shop.jobs.saga(Saga("pay", str).step("book", book).undo(undo), timeout=0.3), "a")
+    assert (job.reason, shop.entries()) == ("compensated", [])

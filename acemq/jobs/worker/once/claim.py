@@ -6,7 +6,7 @@ import asyncio
 import logging
 import random
 from collections.abc import Callable
-from contextlib import closing
+from contextlib import ExitStack, closing
 from functools import partial
 from typing import Any, NoReturn
 
@@ -76,11 +76,14 @@ class FenceClaim:
         self._stages = function.stages()
         self._work = function.database.new_work(function, self._stages)
         self._is_recording = False
+        self._joining = ExitStack()
+        """While this is open, the enqueues and signals of the function and its dependencies join the transaction."""
 
     async def run(self) -> object:
         """Return the function's result. A step's caller reads that from its record instead."""
         try:
-            result = await OnceRun(self._function, self._stages, self._place, self._work, self).run()
+            with self._joining:
+                result = await OnceRun(self._function, self._stages, self._place, self._work, self).run()
         except (Exception, asyncio.CancelledError) as error:
             if not await self._record.is_committed_after_error(self._place) or not isinstance(error, Exception):
                 raise
@@ -106,14 +109,26 @@ class FenceClaim:
         await self._work.begin(may_nest=self._record.is_in_block)
         await self._work.run_sync(self._record.prepare)
         self.is_taken = True
+        store = self._record.worker.runtime.store_loop
+        transaction = OnceTransaction(self._function.name, store, self._join, is_async=self._function.is_async)
+        self._joining.enter_context(transaction)
+        self._record.children = transaction.children
         return self._record.run.job.job.fence
 
+    async def _join(self, write: Callable[[Any], object]) -> object:
+        self._work.check_open()
+        return await self._work.run_sync(write)
+
     async def call(self, unit: UnitOfWork, dependencies: dict[str, object]) -> object:
-        function = self._function
-        store = self._record.worker.runtime.store_loop
-        with OnceTransaction(function.name, store, self._work.run_sync, is_async=function.is_async) as transaction:
-            self._record.children = transaction.children
-            return await function.result_of(self._call(**dependencies))
+        """After a failure, a dependency may report it with a job, which must outlast the rollback."""
+        try:
+            result = await self._function.result_of(self._call(**dependencies))
+        except BaseException:
+            self._joining.close()
+            raise
+        if not is_success(result):
+            self._joining.close()
+        return result
 
     def is_success(self, result: object) -> bool:
         return is_success(result)
@@ -126,6 +141,7 @@ class FenceClaim:
 
     async def record(self, result: object) -> None:
         await self._work.flush()  # An error of the function's last writes is still its own.
+        self._joining.close()
         self._is_recording = True
         await self._work.run_sync(partial(self._record.write, result))
         self._is_recording = False

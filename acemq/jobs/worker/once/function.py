@@ -14,13 +14,13 @@ from acemq._util.inspection import as_one_partial, implements, signature_of
 from acemq.core.dependencies import Injection, dependencies_among
 from acemq.core.message import callable_name
 from acemq.errors import ConfigurationError, HandlerTypeError
-from acemq.jobs.arguments import has_succeeded
 from acemq.jobs.context import JobContext
 from acemq.jobs.once import ONCE_ATTRIBUTE
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.port import FrameworkJobStore, TransactionalSteps
 from acemq.jobs.task import Task
 from acemq.jobs.worker.once.claim import JobFunction
+from acemq.jobs.worker.once.direct import call_and_commit
 from acemq.patterns.once import UnitOfWork, marked_as_once
 from acemq.patterns.once.database import OnceDatabase
 from acemq.patterns.once.function import OnceFunction
@@ -100,14 +100,9 @@ class OnceInJobs:
         return frozenset(self.supplied.keys() & arguments.keys())
 
     def call_directly(self, call: Callable[..., Any], context: JobContext) -> Any:
-        """Make a call outside of a worker, with the dependencies that it lacks. acemq begins no transaction."""
+        """Make a call outside of a worker, with the dependencies that it lacks."""
         remaining = self._injection_without(self._given_by(call))
-        function = OnceFunction(self._written, remaining)
-        if function.stages().takes_unit:
-            raise TypeError(f"{function.name}() needs a UnitOfWork in a direct call; pass one, or run it in a harness")
-        if function.is_async:
-            return remaining.run(call, (), [context, None], has_succeeded)
-        return remaining.run_in_thread(call, (), [context, None], has_succeeded, None)
+        return call_and_commit(OnceFunction(self._written, remaining), call, context)
 
     def _check_store(self, store: JobStore) -> None:
         if store is self._checked_store:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import partial, wraps
 from typing import TYPE_CHECKING, Any, cast
 
@@ -30,8 +30,8 @@ class OnceTask(Task[..., Any]):
         self._written, self._once = written, once
         function = once.for_task(written, enqueuer.runtime.own_store)
 
-        def call_plain(*args: object, **kwargs: object) -> Any:
-            return run_as_task(function, partial(written, *args, **kwargs))
+        def call_plain(*context: object, **_: object) -> Any:
+            return run_as_task(function, lambda arguments: partial(written, *context, **arguments))
 
         async def call_async(*args: object, **kwargs: object) -> object:
             return await call_plain(*args, **kwargs)
@@ -43,9 +43,12 @@ class OnceTask(Task[..., Any]):
         for_worker = wraps(bound.func, updated=())(call_async if function.is_async else call_plain)
         vars(for_worker)["__signature__"] = signature.replace(parameters=arguments)
         super().__init__(name, for_worker, defaults, enqueuer)
+        # A step that is given this task finds its `once`, its result type and its parameters here.
+        self.__wrapped__ = written
+        self.__signature__ = signature_of(partial(written, None)) if self.arguments.takes_context else signature
 
     def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
-        """A direct call has no transaction of acemq's. The dependencies that the caller leaves out are called."""
+        """A direct call has no record. A caller that brings its own session must also commit it."""
         arguments: dict[str, object] = {}
         context = DirectCall(self, arguments).context(self._enqueuer.runtime.clock.now())
         first = (context,) if self.arguments.takes_context else ()
@@ -54,6 +57,19 @@ class OnceTask(Task[..., Any]):
         return self._once.call_directly(partial(self._written, *first, *args, **kwargs), context)
 
 
-def run_as_task(function: JobFunction, call: Callable[..., object]) -> Any:
-    """Make the call, and end the current job in its transaction. For an `async` function, await the result."""
-    return function.in_transaction(call, TaskRecord(cast("JobRun", run_of(current_job()))))()
+def run_as_task(function: JobFunction, bind: Callable[[Mapping[str, Any]], Callable[..., object]]) -> Any:
+    """Call the function, and end the current job in its transaction. For an `async` function, await the result.
+
+    `bind` takes the arguments of the job, and returns a call that lacks only the dependencies.
+    """
+    run = cast("JobRun", run_of(current_job()))
+    is_repeat = False
+
+    def call(**dependencies: object) -> object:
+        nonlocal is_repeat
+        if is_repeat:  # The call that was rolled back may have changed its arguments.
+            run.arguments = run.task.arguments.decode(run.job.payload, run.job.content_type)
+        is_repeat = True
+        return bind(run.arguments)(**dependencies)
+
+    return function.in_transaction(call, TaskRecord(run))()
