@@ -194,7 +194,7 @@ class Enqueuer:
 
     async def enqueue_all(self, calls: Sequence[Call]) -> list[JobHandle]:
         joined = None
-        watcher = DIRECT_CALL_WATCHER.get()
+        watcher = DIRECT_CALL_WATCHER.get()  # Each run under `once` has one, so other calls need no second look-up.
         if watcher is not None and (joined := transaction_on(self.runtime.store_loop)) is None:
             for call in calls:
                 if call.options.dedupe is None:
