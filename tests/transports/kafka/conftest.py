@@ -10,6 +10,11 @@ from tests.transports.kafka.client import OtherProgram
 from tests.transports.kafka.worker import Workers
 
 
+def pytest_itemcollected(item):
+    if item.name.startswith("test_c111"):
+        item.add_marker(pytest.mark.timeout(1_500))
+
+
 @pytest.fixture
 def other(kafka):
     """Another program on the cluster. The test's topics have its prefix, and are deleted afterwards."""

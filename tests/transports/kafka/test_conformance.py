@@ -48,12 +48,14 @@ class TestKafka(TransportConformance):
     }
 
     @pytest.fixture(autouse=True)
-    def between(self, kafka, other, request):
+    def between(self, kafka, other, request, monkeypatch):
         def readdress(piece, port):
             return piece.replace(advertised(kafka.ports["PLAIN"]), advertised(port))
 
         self.kafka, self.other = kafka, other
         self.queues = {"partitions": 1} if request.function.scenario.id in EXCLUSIVE else {}
+        if request.function.scenario.id == "C-111":  # Each of its 250 readers joins a group, which takes minutes.
+            monkeypatch.setenv("ACEMQ_TIME_FACTOR", "20")
         with KafkaFaults(kafka.url, restart=kafka.restart, readdress=readdress) as self.tcp:
             yield
 

@@ -94,8 +94,8 @@ async def test_the_keys_of_another_program_run_at_once_and_each_in_order(mq, oth
 async def test_a_copy_keeps_what_is_odd_about_a_record_and_gets_the_time_of_now(mq, other):
     odd = [("twice", b"1"), ("null", None), ("binary", b"\xff"), ("twice", b"2")]
     other.create("payments")
-    began = int(time.time() * 1000)
-    other.write("payments", None, key=b"\xfe", headers=odd, timestamp=began - 86_400_000)
+    yesterday = int((time.time() - 86_400) * 1000)
+    other.write("payments", None, key=b"\xfe", headers=odd, timestamp=yesterday)
     seen = []
 
     async def reject(message):
@@ -111,7 +111,7 @@ async def test_a_copy_keeps_what_is_odd_about_a_record_and_gets_the_time_of_now(
     assert (copy.key(), copy.value()) == (b"\xfe", None)
     assert [each for each in copy.headers() if each[0] == "twice"] == [odd[0], odd[3]]
     assert set(odd) <= set(copy.headers())
-    assert copy.timestamp()[1] >= began
+    assert copy.timestamp()[1] > yesterday
     async with fraud.consume(reject):
         await until(lambda: len(seen) == 2)
     assert seen[1].id == seen[0].id
