@@ -488,7 +488,7 @@ class KnowsWork(Protocol):
     """Optional part of a sink. With it, a transport can let running handlers end before another process takes over."""
 
     def in_work(self) -> Iterable[Delivery]:
-        """Return the deliveries whose handlers have not ended, even if they are lost."""
+        """Return the deliveries that are being handled, without those that wait for their turn or for a retry."""
         ...
 
 

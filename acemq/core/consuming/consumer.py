@@ -109,7 +109,7 @@ class Consumer(AnyConsumer):
             subscribe=hooks.get("subscribe"),
             on_lost=self._lose,
             on_changed=lambda state: self._processor.subscription_changed(state),
-            in_work=lambda: self._workers.deliveries(),
+            in_work=self._in_work,
         )
         subscriber.set_lanes(lanes)
         super().__init__(subscriber, settler, stop, drain_timeout)
@@ -326,6 +326,9 @@ class Consumer(AnyConsumer):
     def resume(self) -> None:
         """Continue after `pause`."""
         self._subscriber.resume()
+
+    def _in_work(self) -> list[Delivery]:
+        return [each for each in self._workers.deliveries() if not self._processor.is_waiting(each)]
 
     def _lose(self, gone: Collection[Delivery], by: LostBy) -> None:
         self._settlements.cancel(gone)

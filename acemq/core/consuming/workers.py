@@ -60,6 +60,10 @@ class Processor(ABC):
     def lose(self, gone: Collection[Delivery]) -> None:  # noqa: B027
         """Forget deliveries that the broker has taken back."""
 
+    def is_waiting(self, delivery: Delivery) -> bool:
+        """Whether the worker of this delivery waits for its next try, and so runs no handler."""
+        return False
+
     def subscription_changed(self, state: SubscriptionState) -> None:  # noqa: B027
         """Called when the subscription has started, and whenever its state changes."""
 

@@ -166,6 +166,9 @@ class PartitionProcessor(Processor):
         waits = self._scheduler is not None and self._scheduler.waits_for_keys
         return self.samples.summary(waits_for_keys=waits and permits is not None and permits.has_free)
 
+    def is_waiting(self, delivery: Delivery) -> bool:
+        return delivery in self._waits
+
     def next_work(self) -> Delivery | None:
         if self._fence is not None and not self._fence.is_open:
             return None

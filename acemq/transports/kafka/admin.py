@@ -34,6 +34,8 @@ CALL_SECONDS = 20.0
 _REQUEST_SECONDS = 4.0
 _CHANGE_SECONDS = 15.0
 _FINAL_ERRORS = ("INVALID_", "TOPIC_EXCEPTION", "POLICY_VIOLATION", "TOPIC_DELETION_DISABLED", "_INVALID_ARG")
+_WRONG_NODE = ("NOT_COORDINATOR", "_TIMED_OUT", "REQUEST_TIMED_OUT")
+"""After these errors, the client may go on asking a node that is dead, or no longer in charge."""
 _NO_TOPIC = ("UNKNOWN_TOPIC_OR_PART", "UNKNOWN_TOPIC_ID", "TOPIC_EXCEPTION")
 
 Partition = tuple[str, int]
@@ -229,6 +231,8 @@ class Admin:
                     raise TopologyError(f"Kafka refuses to {what}: {error.str()}")
                 if loop.time() + pause > deadline:
                     raise TimedOut(f"Kafka could not {what} within {CALL_SECONDS:g} s: {error.str()}")
+            if any(error.name() in _WRONG_NODE for error in errors.values()):
+                self._cluster.renew_admin()
             await asyncio.sleep(pause)
             pause = min(2 * pause, 1)
 

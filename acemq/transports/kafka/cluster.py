@@ -29,6 +29,8 @@ from .options import node_name
 PROBE_EVERY_SECONDS = 5.0
 PROBE_SECONDS = 3.0
 """Time limit of one question to the cluster."""
+_LAST_ANSWERS_SECONDS = 20.0
+"""Time for which a client that was replaced still answers its open calls."""
 
 Nodes = Collection[tuple[str, int]]
 
@@ -39,6 +41,7 @@ class _WrongAddress(NotConnected):
 
 class _AdminThread(ClientThread[AdminClient]):
     def __init__(self, clients: Clients, on_error: Callable[[KafkaError], None]) -> None:
+        self.made_at = time.monotonic()
         self._report = on_error
         super().__init__(clients, AdminClient, "watches Kafka", {})
 
@@ -81,6 +84,13 @@ class Cluster(BaseReconnector):
         if self._thread is None or self._thread.is_stopping:
             raise ClosedError("the transport is closed")
         return self._thread.client
+
+    def renew_admin(self) -> None:
+        """Replace the client, unless it is new. It remembers the coordinators of groups, and has no call to forget."""
+        old = self._thread
+        if old is not None and self.is_connected and time.monotonic() - old.made_at > PROBE_SECONDS:
+            self._thread = _AdminThread(self._clients, self._note_error)
+            self._loop.call_later(_LAST_ANSWERS_SECONDS, old.stop)
 
     async def close(self) -> None:
         self._enter_phase(Phase.CLOSING)

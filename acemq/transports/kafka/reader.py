@@ -340,21 +340,27 @@ class QueueReader:
     async def _hand_over(self, assignments: list[Assignment], feeds: list[Feed]) -> None:
         """Let the running handlers end, start no other, and commit."""
         try:
-            subscriptions = self.all_subscriptions()
-            for subscription in subscriptions:
-                subscription.recall(feeds, LostBy.CHANNEL)
             deadline = time.monotonic() + HANDOVER_SECONDS
-            while time.monotonic() < deadline and any(each.has_work_in(feeds) for each in subscriptions):
+            while self._take_back_waiting(feeds):
+                if time.monotonic() > deadline:
+                    log.warning("handlers of %r are cancelled, because their partition must move", self.entry.name)
+                    break
                 await asyncio.sleep(0.01)
-            for subscription in subscriptions:
-                if subscription.has_work_in(feeds):
-                    log.warning("handlers of %r are cancelled, because their partition must move", subscription.queue)
-                    subscription.recall(feeds, LostBy.LEASE)
+            for subscription in self.all_subscriptions():
+                subscription.take_back(feeds, LostBy.LEASE)
             await self._commit_release(feeds, is_counted=False)
         finally:
             self._drop(feeds, LostBy.LEASE)
             for assignment in assignments:
                 assignment.is_over = True
+
+    def _take_back_waiting(self, feeds: list[Feed]) -> bool:
+        """Take back the deliveries that no handler has at the moment. Return whether any handler still runs."""
+        subscriptions = self.all_subscriptions()
+        running = {each for subscription in subscriptions for each in subscription.work_in(feeds)}
+        for subscription in subscriptions:
+            subscription.take_back(feeds, LostBy.CHANNEL, but=running)
+        return bool(running)
 
     async def _commit_release(self, feeds: Collection[Feed], *, is_counted: bool) -> None:
         self.put_back((each for feed in feeds for each in feed.unsettled), is_counted=is_counted)
@@ -373,7 +379,7 @@ class QueueReader:
     def _drop(self, feeds: Collection[Feed], by: LostBy) -> None:
         self._stop(feeds)
         for subscription in self.all_subscriptions() if feeds else ():
-            subscription.recall(feeds, by)
+            subscription.take_back(feeds, by)
         self.put_back((each for feed in feeds for each in feed.unsettled), is_counted=True)
         for feed in feeds:
             if self.feeds.get(feed.partition) is feed:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Container
 from typing import TYPE_CHECKING
 
 from acemq._util.aio import end_task, supervise
@@ -72,17 +72,17 @@ class KafkaSubscription(PolledSubscription):
             self._enter_phase(SubscriptionPhase.ACTIVE)
         self.wake_up.set()
 
-    def recall(self, feeds: Collection[Feed], by: LostBy) -> None:
-        """Report the deliveries of these feeds as lost. Until a feed is dropped, they can still be acknowledged."""
-        if recalled := [delivery for receipt, delivery in self.held.items() if receipt.feed in feeds]:
-            self._notify_sink(self._sink.lost, recalled, by)
+    def take_back(self, feeds: Collection[Feed], by: LostBy, *, but: Container[Delivery] = ()) -> None:
+        """Report the deliveries of these feeds as lost. They do not count, because no crash has ended them."""
+        lost = {receipt: each for receipt, each in self.held.items() if receipt.feed in feeds and each not in but}
+        if lost:
+            self._reader.put_back(lost, is_counted=False)
+            self._notify_sink(self._sink.lost, list(lost.values()), by)
 
-    def has_work_in(self, feeds: Collection[Feed]) -> bool:
-        """Whether a handler still runs for a delivery of these feeds."""
-        if not implements(self._sink, KnowsWork):
-            return False
-        receipts = (each.receipt for each in self._sink.in_work())
-        return any(isinstance(each, RecordReceipt) and each.feed in feeds for each in receipts)
+    def work_in(self, feeds: Collection[Feed]) -> list[Delivery]:
+        """Return the deliveries of these feeds whose handlers run."""
+        running = self._sink.in_work() if implements(self._sink, KnowsWork) else ()
+        return [each for each in running if isinstance(each.receipt, RecordReceipt) and each.receipt.feed in feeds]
 
     # Delivering
 

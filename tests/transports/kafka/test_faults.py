@@ -11,7 +11,7 @@ import pytest
 from confluent_kafka import KafkaError
 
 import acemq
-from acemq import FatalError, PublishFailedError, Topology
+from acemq import Ack, FatalError, PublishFailedError, Topology
 from acemq.core.connection import runtime_of
 from acemq.transports.kafka import fetcher, reader
 from tests.transports.kafka.client import Inbox
@@ -104,6 +104,7 @@ async def test_partitions_move_between_messages_and_repeat_none(mq, url):
         await asyncio.sleep(pause)
         handled.append(message.payload)
         running.discard(key)
+        return Ack.reject("this needs a copy") if pause and len(handled) % 2 else None
 
     async with ledger.consume(handle, concurrency=12), acemq.connect(url) as second:
         guest = await ledger_of(second, 4)
@@ -179,6 +180,18 @@ async def test_no_message_passes_one_whose_send_has_timed_out(mq, kafka, other):
         kafka.freeze(False)
     await later
     assert [each.value() for each in other.read("payments")] == [b"1", b"2", b"3"]
+
+
+async def test_a_question_outlasts_a_request_without_an_answer(mq, kafka):
+    await mq.declare(Topology().queue("orders"))
+    await mq.send("orders", 1)
+    kafka.freeze()
+    try:
+        asking = asyncio.create_task(mq.depth("orders"))
+        await asyncio.sleep(6)  # The first request times out, and a new client repeats it.
+    finally:
+        kafka.freeze(False)
+    assert (await asking).ready == 1
 
 
 async def test_a_stop_ends_while_the_broker_is_silent(url, kafka):

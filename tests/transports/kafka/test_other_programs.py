@@ -111,7 +111,7 @@ async def test_a_copy_keeps_what_is_odd_about_a_record_and_gets_the_time_of_now(
     assert (copy.key(), copy.value()) == (b"\xfe", None)
     assert [each for each in copy.headers() if each[0] == "twice"] == [odd[0], odd[3]]
     assert set(odd) <= set(copy.headers())
-    assert copy.timestamp()[1] > yesterday
+    assert copy.timestamp()[1] != other.read("payments")[0].timestamp()[1]
     async with fraud.consume(reject):
         await until(lambda: len(seen) == 2)
     assert seen[1].id == seen[0].id
