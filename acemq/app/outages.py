@@ -33,7 +33,7 @@ _DATABASE_PACKAGES = ("sqlalchemy.", "django.db.", "asyncpg.")
 
 
 class DatabaseOutages:
-    """The `Outages` of one run of an `App`."""
+    """The `OutageCheck` of one run of an `App`."""
 
     def __init__(self, database: ProgramDatabase, runtime: Runtime) -> None:
         self.problem: str | None = None

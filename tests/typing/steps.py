@@ -38,4 +38,4 @@ async def refused(job: JobContext) -> None:
     await job.step("debit", debit, 1)  # type: ignore[call-overload]  # pyright: ignore[reportArgumentType, reportCallIssue]
     await jobs.task("debit")(debit).enqueue(1)  # type: ignore[call-overload]  # pyright: ignore[reportArgumentType, reportCallIssue]
     Saga("transfer", str).step("credit", credit).undo(refund)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    app.consume("accounts", str)(debit)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType, reportCallIssue]
+    app.consume("accounts", str)(debit)  # type: ignore[call-overload]  # pyright: ignore[reportArgumentType, reportCallIssue]

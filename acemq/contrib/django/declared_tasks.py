@@ -106,7 +106,7 @@ class DeclaredTasks:
                 check_function("on_death", on_death, "result")
             kind = AsyncTaskCall if is_async(task.func) else TaskCall
             call = kind(project.alias, task, project.store.alias if is_atomic else None)
-            call.once = once and once.for_task(task.func, runtime_of(project.jobs).own_store)
+            call.once = once.for_task(task.func, runtime_of(project.jobs).own_store) if once else None
             job_task = project.jobs.task(name, queue=task.queue_name, priority=int(task.priority), **options)(call)
         except (ConfigurationError, JobRefusedError) as error:
             raise InvalidTask(f"{task.module_path}: {error}") from error

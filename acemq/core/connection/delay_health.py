@@ -23,7 +23,7 @@ FAILURE_SHOWN_SECONDS = 30.0
 """After this time without a further failure, the message is with another scheduler, which reports or delivers it."""
 
 
-class _Failure(msgspec.Struct, frozen=True):
+class _DeliveryFailure(msgspec.Struct, frozen=True):
     text: str
     first_at: float
     last_at: float
@@ -36,7 +36,7 @@ class DelayHealth:
         self._checks = checks
         self._depths = depths
         self._clock = clock
-        self._failures: dict[tuple[str, str], _Failure] = {}
+        self._failures: dict[tuple[str, str], _DeliveryFailure] = {}
 
     def begin(self) -> None:
         """Add the part to the health. Idempotent."""
@@ -49,7 +49,7 @@ class DelayHealth:
         now = self._clock.monotonic()
         place = copy.exchange, copy.routing_key
         earlier = self._failures.pop(place, None)
-        self._failures[place] = _Failure(text, now if earlier is None else earlier.first_at, now)
+        self._failures[place] = _DeliveryFailure(text, now if earlier is None else earlier.first_at, now)
         drop_oldest(self._failures, keep=MAX_FAILING_DESTINATIONS)
         return earlier is None
 

@@ -15,7 +15,7 @@ from acemq.core.telemetry import Reporter, Telemetry
 from acemq.core.transport import Transport
 
 
-class Outages(Protocol):
+class OutageCheck(Protocol):
     """Knows when the program's own database is away. A handler that fails for this reason uses no attempt."""
 
     @property
@@ -45,5 +45,5 @@ class Environment(msgspec.Struct, frozen=True, kw_only=True):
     trials: Trials
     detour_to: Callable[[str], Awaitable[str | None]]
     """Returns the queue that stands in for a `.dlq` or `.parked` whose node is down."""
-    outages: Outages | None = None
+    outages: OutageCheck | None = None
     """`None`: the program has not named its database."""

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from msgspec.structs import replace
 
 from acemq.errors import CapabilityError, ConfigurationError
-from acemq.jobs.admin.timeline import NO_POSITION, Timeline, TimelineEntry
+from acemq.jobs.admin.timeline import NO_POSITION, JobTimeline, TimelineEntry
 from acemq.jobs.limits import cut
 from acemq.jobs.notes import Note, NoteKind, notes_of, plan_repetition
 from acemq.jobs.runtime import JobRuntime
@@ -37,10 +37,10 @@ class StepRepeat:
         self._steps = steps
         self._notes = notes_of(entries, with_repaired=True)
         self._failures = [failures[step] for step in steps]
-        self.later = self._later_entries(Timeline(job, entries, (), runtime), failures)
+        self.later = self._later_entries(JobTimeline(job, entries, (), runtime), failures)
         """The steps and waits that have followed the first of the failures, or may have, as they have no stamp."""
 
-    def _later_entries(self, timeline: Timeline, failures: Mapping[str, Note]) -> list[TimelineEntry]:
+    def _later_entries(self, timeline: JobTimeline, failures: Mapping[str, Note]) -> list[TimelineEntry]:
         first = min(self._failures, key=lambda note: note.number)
         since = first.stamp.position if first.stamp else NO_POSITION
         # Parallel branches may share a position, but their notes have the order.

@@ -80,7 +80,7 @@ class PlacedEntry(NamedTuple):
     children: Sequence[TimelineEntry] = ()
 
 
-class _Failure(NamedTuple):
+class _FailedAttempt(NamedTuple):
     """A failed attempt of a step."""
 
     state: str
@@ -95,13 +95,13 @@ class _Failure(NamedTuple):
 async def read_timeline(job: JobRecord, runtime: JobRuntime) -> list[TimelineEntry]:
     """Return the timeline. Its values are redacted if the arguments of this record are."""
     store = runtime.store
-    entries = await Timeline(job, await store.steps(job.id), await store.attempts(job.id), runtime).read()
+    entries = await JobTimeline(job, await store.steps(job.id), await store.attempts(job.id), runtime).read()
     if job.payload == REDACTED:
         return [each if each.result is None else replace(each, result=REDACTED) for each in entries]
     return entries
 
 
-class Timeline:
+class JobTimeline:
     def __init__(self, job: JobRecord, entries: Entries, runs: Sequence[AttemptRecord], runtime: JobRuntime) -> None:
         self._job = job
         self._entries = entries
@@ -130,9 +130,9 @@ class Timeline:
 
     # Failures
 
-    def _failures_by_step(self, runs: Sequence[AttemptRecord]) -> dict[str, list[_Failure]]:
+    def _failures_by_step(self, runs: Sequence[AttemptRecord]) -> dict[str, list[_FailedAttempt]]:
         """Return the failed attempts of each step, the oldest first."""
-        found: defaultdict[str, list[_Failure]] = defaultdict(list)
+        found: defaultdict[str, list[_FailedAttempt]] = defaultdict(list)
         for note in notes_of(self._entries, with_repaired=True):
             if note.kind in _KINDS_OF_FAILURE:
                 found[note.name].append(self._noted_failure(note))
@@ -141,24 +141,26 @@ class Timeline:
                 self._add_run(found[step], run)
         return dict(found)
 
-    def _noted_failure(self, note: Note) -> _Failure:
+    def _noted_failure(self, note: Note) -> _FailedAttempt:
         at, position = _time_and_position(note.stamp)
         if note.kind == "retry":
             retry = msgspec.json.decode(note.data.payload, type=StepRetry)
             error = error_line(note.error_type, retry.text)
             retry_at = retry.until if retry.period is None else None
-            return _Failure("retrying", retry.failed_at, error, position, retry.fence, retry_at=retry_at)
+            return _FailedAttempt("retrying", retry.failed_at, error, position, retry.fence, retry_at=retry_at)
         packed = self._reader.read(note.data)[0] if note.shows_text else None
         text = msgspec.json.decode(packed)["text"] if packed else None
-        return _Failure(note.kind, at, error_line(note.error_type, text), position)
+        return _FailedAttempt(note.kind, at, error_line(note.error_type, text), position)
 
-    def _add_run(self, failures: list[_Failure], run: AttemptRecord) -> None:
+    def _add_run(self, failures: list[_FailedAttempt], run: AttemptRecord) -> None:
         error = error_line(run.error_type, without_mark(run.text or ""))
         noted = [number for number, each in enumerate(failures) if each.fence == run.fence]
         if noted and not run.counted:  # The note of a retry and its run tell of the same attempt.
             failures[noted[-1]] = failures[noted[-1]]._replace(error=error, traceback=run.traceback)
         else:
-            failure = _Failure("retrying", run.ended_at, error, len(self._entries), None, run.traceback, run.retry_at)
+            failure = _FailedAttempt(
+                "retrying", run.ended_at, error, len(self._entries), None, run.traceback, run.retry_at
+            )
             later = (number for number, each in enumerate(failures) if each.at and each.at > run.ended_at)
             failures.insert(next(later, len(failures)), failure)
 
