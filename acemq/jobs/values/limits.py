@@ -189,11 +189,11 @@ class JobStoreCapabilities(msgspec.Struct, frozen=True, kw_only=True):
     debounce: bool = False
     """`insert` follows `Dedupe.replace`."""
     signals: bool = False
-    """The store has `signal`, and follows all fields of `Snooze`."""
+    """The store has `signal`, and follows `suspends`, `unless` and `replaces` of a `Snooze`."""
     workflows: bool = False
     """The store has `signals`, and follows `WorkflowStore`."""
     repairs: bool = False
-    """`requeue` follows `Requeue.repair`."""
+    """The store follows `Requeue.repair`, and keeps and clears the failure of a `Snooze`."""
     groups: bool = False
     """The groups of a queue take turns in `fetch`. The store has `cap_groups` and `groups`."""
     max_active: int | None = None

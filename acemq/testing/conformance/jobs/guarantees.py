@@ -21,6 +21,7 @@ JOB_ROWS: tuple[GuaranteeRow, ...] = (
     GuaranteeRow("debounce loses no call", ("J-231", "J-232", "J-236", "J-237"), needs="debounce", refusal=""),
     GuaranteeRow("a job can wait for a signal", ("J-240", "J-241", "J-243", "J-244"), needs="signals", refusal=""),
     GuaranteeRow("signals queue up; progress renews attempts", ("J-249", "J-262"), needs="workflows", refusal=""),
+    GuaranteeRow("failed steps are seen and repeated", ("J-264", "J-265", "J-266"), needs="repairs", refusal=""),
     GuaranteeRow("groups take turns, with exact caps", ("J-250", "J-253", "J-256"), needs="groups", refusal=""),
     GuaranteeRow("exact cap for all workers of a queue", ("J-024", "J-025")),
     GuaranteeRow("jobs with one lock run one at a time, in order", ("J-200", "J-202", "J-203", "J-207")),
