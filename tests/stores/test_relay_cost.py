@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from sqlalchemy import event
 
 from acemq import DbOutboxStore
+from acemq._drivers.sql.watch.engines import watch_of
 from acemq.patterns.outbox import relay as relays
 from acemq.stores.sql import kept_connection
 from tests.proxy import Proxy
@@ -170,3 +171,28 @@ async def test_the_short_statement_reads_no_history_whatever_the_statistics_say(
     plan = await place.execute(f"EXPLAIN ANALYZE {short.element.text}", tag=0, ids=[], token=0)
     lines = "\n".join(line for (line,) in plan)
     assert not re.search(r"Removed by Filter: \d{3}", lines), lines
+
+
+@POSTGRES
+async def test_the_fetch_of_another_relay_does_not_hide_the_next_record_of_a_leased_key(place):
+    """One commit wakes both relays. If neither got the record, it would wait for the next poll."""
+    store = await place.outbox()
+    await place.add(store, record("a", key="k"))
+    first = await store.advance(100, [], 0)
+    await place.add(store, record("b", key="k"))
+    short = store._statements.advance(deletes=False, has_floor=False, expects_few=True, most=100, lease=1, ceiling=10)
+    async with place.engine.begin() as other_relay:
+        (found,) = await other_relay.execute(short, {"tag": 0, "ids": [], "token": 0})
+        assert found.id is None
+        second = await store.advance(100, ["a"], first.token)
+    assert [each.id for each in second.records] == ["b"]
+
+
+@POSTGRES
+@pytest.mark.full
+async def test_a_relay_that_only_polls_an_empty_outbox_is_watched(place, mq, monkeypatch):
+    monkeypatch.setattr("acemq._drivers.sql.watch.thread.TICK_SECONDS", 0.05)
+    monkeypatch.setattr(DbOutboxStore, "listen", lambda *_: asyncio.Event().wait())
+    await place.outbox()
+    async with own_store(place.engine.url) as (store, _), mq.outbox(store).relay(interval=NEVER):
+        await until(lambda: watch_of(store._engine.sync_engine).inspector.probes.heard_at)

@@ -54,8 +54,10 @@ def watch_of(engine: sa.Engine) -> EngineWatch | None:
 
 def note_worker(engine: AsyncEngine | sa.Engine) -> None:
     """Tell the watch that this process takes work from the database."""
-    if (watch := watch_of(engine.sync_engine if isinstance(engine, AsyncEngine) else engine)) is not None:
+    watch = watch_of(engine.sync_engine if isinstance(engine, AsyncEngine) else engine)
+    if watch is not None and not watch.is_worker:
         watch.is_worker = True
+        watch.wake()  # A kept connection has left its pool already, so no checkout will do this.
 
 
 class _PreparedLogin(Exception):

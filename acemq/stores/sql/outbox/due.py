@@ -157,17 +157,22 @@ class DueRecords:
         """Return short parts for PostgreSQL that need no search. They serve if all pending records fit one batch.
 
         A record is taken if all earlier ones of its key are. One that has failed goes alone, as the first.
+        No record behind a leased one is locked, because the relay with that lease would then skip it.
         """
         t = self._table
         return f"""
             pending AS MATERIALIZED (
-                SELECT seq, leased_until, {self.is_free} AS is_free FROM {t} r
-                WHERE published_at IS NULL AND created_at < {DELAYED} AND seq <> ALL (ARRAY(SELECT seq FROM marked))
-                ORDER BY created_at, id LIMIT :most
+                SELECT seq, leased_until, CASE WHEN order_key IS NULL THEN is_free
+                    ELSE bool_and(is_free) OVER (PARTITION BY order_key ORDER BY seq) END AS is_free
+                FROM (
+                    SELECT seq, order_key, leased_until, {self.is_free} AS is_free FROM {t} r
+                    WHERE published_at IS NULL AND created_at < {DELAYED} AND seq <> ALL (ARRAY(SELECT seq FROM marked))
+                    ORDER BY created_at, id LIMIT :most
+                ) oldest
             ),
             locked AS MATERIALIZED (
                 SELECT r.* FROM pending o {self._join("o.seq", self.is_available, lock)}
-                WHERE (SELECT count(*) FROM pending) < :most
+                WHERE o.is_free AND (SELECT count(*) FROM pending) < :most
             ),
             batch AS MATERIALIZED (
                 SELECT seq, lease_token FROM locked r WHERE order_key IS NULL OR (

@@ -322,6 +322,7 @@ class DbOutboxStore(OutboxOperatorCalls):
         )
 
     async def release_due(self, now: datetime, most: int, /) -> int | None:
+        note_worker(self._engine.sync_engine)  # The relay of an empty outbox makes no fetch.
         sql = self._statements
         given = {"until": DELAYED + to_millis(now), "most": most, "ceiling": self.max_attempts}
         with self._engine.translate_errors(self._table):
