@@ -23,7 +23,7 @@ from acemq.transports.base.topology import as_created, binding_finding, check_bi
 
 from .admin import Admin, Topic
 from .clients import log
-from .entries import Entry, ExchangeEntry, QueueEntry, StartOffsets
+from .entries import BindingEntry, Entry, ExchangeEntry, QueueEntry, StartOffsets
 from .layout import DIRECT_EXCHANGES, TOPIC_NAME, TopicLayout
 from .options import KafkaOptions
 from .registry import Registry
@@ -46,7 +46,7 @@ class Declarations:
         await registry.refresh()
         layout = TopicLayout(topology, self._options, registry.queues)
         topics = await self._admin.topics(layout.topic_names)
-        if any(entry.key not in registry.entries for _, entry in (*layout.queues, *layout.exchanges)):
+        if any(entry.key not in registry.entries for entry in layout.owners):
             await registry.refresh()
         self._check_clashes(layout)
         findings = list(self._compare(layout, topics))
@@ -108,9 +108,10 @@ class Declarations:
         """Refuse two objects that would write to one topic. In this, Kafka does not tell `_` from `.`."""
         registry = self._registry
         users: dict[str, str] = {}
-        for stored in (*registry.queues.values(), *registry.exchanges.values()):
+        existing: list[Owner] = [*registry.queues.values(), *registry.exchanges.values()]
+        for stored in existing:
             users |= {topic.replace("_", "."): user for topic, user in _uses_of(stored)}
-        for _, entry in (*layout.queues, *layout.exchanges):
+        for entry in layout.owners:
             for topic, user in _uses_of(entry):
                 if (first := users.setdefault(topic.replace("_", "."), user)) != user:
                     raise TopologyError(f"{user} and {first} would share the topic {topic!r}; rename one")
@@ -187,7 +188,7 @@ class Declarations:
         registry = self._registry
         expiry = time.time() + PRIVATE_SECONDS
         private = [replace(entry, expires_at=expiry) for _, entry in layout.queues if entry.kind == "private"]
-        readers = [
+        readers: list[tuple[QueueEntry | BindingEntry, str]] = [
             *((entry, entry.topic) for entry in private),
             *((entry, registry.exchanges[entry.exchange].topic) for _, entry in layout.bindings),
         ]

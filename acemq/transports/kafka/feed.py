@@ -19,7 +19,8 @@ from typing import Protocol
 from confluent_kafka import Message
 
 from acemq.core.transport import Delivery
-from acemq.transports.base.leases import DeliveryLease, LeaseHolder, PulledDeliveries
+from acemq.transports.base.leases import DeliveryLease, LeaseHolder
+from acemq.transports.base.subscription import PolledSubscription
 
 from .admin import Commit, Topic
 from .entries import QueueEntry
@@ -164,7 +165,7 @@ class Feed(FetchCursor):
 
     def take(self, most: int, holder: LeaseHolder) -> list[RecordReceipt]:
         # A subscription waits until the note has room again. A replay would take that for the end of the queue.
-        only_open = self._is_note_full and not isinstance(holder, PulledDeliveries)
+        only_open = self._is_note_full and isinstance(holder, PolledSubscription)
         taken: list[RecordReceipt] = []
         while len(taken) < most and (message := self._next(only_open=only_open)) is not None:
             offset = offset_of(message)

@@ -63,6 +63,10 @@ class TopicLayout:
         """The topics to create, and those of other programs that must exist."""
         return {*self.topics, *(entry.topic for _, entry in self.queues)}
 
+    @property
+    def owners(self) -> list[QueueEntry | ExchangeEntry]:
+        return [*(entry for _, entry in self.queues), *(entry for _, entry in self.exchanges)]
+
     def topics_of(self, entry: QueueEntry | ExchangeEntry) -> list[WantedTopic]:
         names = (entry.topic, entry.retry_topic if isinstance(entry, QueueEntry) else None)
         return [replace(self.topics[name], count=entry.partitions) for name in names if name and name in self.topics]

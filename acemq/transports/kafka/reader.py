@@ -390,8 +390,10 @@ class QueueReader:
         self.is_closed = True
         self._parts.registry.listeners.discard(self._follow_registry)
         self.changed.notify_all()
-        for each in (*self._timers.values(), *self._tasks):
-            each.cancel()
+        for timer in self._timers.values():
+            timer.cancel()
+        for task in self._tasks:
+            task.cancel()
         feeds = list(self.feeds.values())
         self._stop(feeds)
         self._fetcher.stop()
