@@ -6,7 +6,7 @@ import inspect
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
-from typing import Any
+from typing import Any, NoReturn
 
 from acemq._util.annotations import Annotations, layers_of, origin_of
 from acemq._util.checks import check_switch
@@ -19,6 +19,13 @@ class Dependency:
     use_cache: bool
     may_block: bool = False
     """Whether it was marked for FastAPI, which calls a plain dependency in a thread."""
+
+    def __getattr__(self, name: str) -> NoReturn:
+        """A call that supplies no dependencies leaves this default value in the parameter."""
+        raise AttributeError(
+            f"Depends(…) has no attribute {name!r}, because this call has not supplied the dependency. Pass the value "
+            "yourself; or, for a step, give the function once() and pass it to job.step without a lambda"
+        )
 
 
 def Depends(dependency: Callable[..., Any] | None = None, *, use_cache: bool = True) -> Any:

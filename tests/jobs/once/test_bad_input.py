@@ -5,7 +5,7 @@ from contextlib import suppress
 import pytest
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from acemq import ConfigurationError, Depends, MemoryJobStore, Saga
+from acemq import ConfigurationError, Depends, HandlerTypeError, MemoryJobStore, Saga
 from acemq.jobs import JobContext, Jobs, current_job
 from tests.jobs.databases import async_engine
 from tests.jobs.once.conftest import entry
@@ -46,6 +46,19 @@ async def test_a_step_inside_a_plain_function_ends_the_job(shop, role):
     job = await shop.run(task_of(shop.jobs, book, role), "a")
     assert "is inside the transaction of" in job.last_error
     assert (job.reason, shop.entries()) == ("fatal", [])
+
+
+async def test_a_step_with_a_dependency_is_told_that_it_lacks_once(shop):
+    async def book(label: str, session: AsyncSession = shop.session) -> None:
+        await session.execute(entry(label))
+
+    job = await shop.run(task_of(shop.jobs, book, "step"), "a")
+    assert "give the function once()" in job.last_error
+
+
+async def test_once_above_a_decorator_that_returns_no_function_is_refused(shop):
+    with pytest.raises(HandlerTypeError, match="put it below Django's @task"):
+        shop.jobs.once()(object())
 
 
 async def test_the_handler_cannot_take_a_result_that_is_too_large_for_a_refusal(shop):

@@ -36,6 +36,11 @@ class OnceInJobs:
             raise ConfigurationError(
                 f"{written.name!r} is a task already, and would run without once(); put once() below @jobs.task(…)"
             )
+        if not callable(written):
+            raise HandlerTypeError(
+                f"once() needs a function, and has got a {type(written).__name__}; put it below Django's @task, "
+                "or any other decorator that returns no function"
+            )
         self._written, self._database = written, database
         self._functions: dict[frozenset[str], JobFunction] = {}
         self._checked_store: JobStore | None = None
