@@ -34,7 +34,7 @@ from acemq.jobs.admin.dead_jobs import newest_jobs
 from acemq.jobs.admin.step_repeats import final_failures
 from acemq.jobs.admin.timeline import read_timeline
 from acemq.jobs.headers import is_reserved, start_within_of, timeout_of
-from acemq.jobs.jobs import runtime_of, tasks_of
+from acemq.jobs.jobs import opened_store, runtime_of, tasks_of
 from acemq.jobs.lag import Lag, lag_of
 from acemq.jobs.limits import check_span
 from acemq.jobs.signals import names_of_signals, unread_after_success
@@ -118,8 +118,16 @@ async def details(jobs: Jobs, job_id: str, *, revealed_by: Actor | None = None) 
     waits = await jobs.read.waits(job_id)
     unread = await _unread_signals(jobs, job)
     timeline = await read_timeline(job, runtime_of(jobs))
-    failed = list(final_failures(await jobs.store.steps(job_id))) if job.state is JobState.DEAD else []
+    failed = await failed_steps_of(jobs, job)
     return JobDetails(job, history, steps, _next_step(job, saga, failed), saga, waits, unread, timeline, failed)
+
+
+async def failed_steps_of(jobs: Jobs, job: JobRecord) -> list[str]:
+    """Return the steps of a dead job that run again only if a requeue names them."""
+    if job.state is not JobState.DEAD:
+        return []
+    store = await opened_store(jobs)
+    return list(final_failures(await store.steps(job.id)))
 
 
 async def _unread_signals(jobs: Jobs, job: JobRecord) -> list[str]:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from acemq import DbJobStore, JobContext, Jobs, RetryPolicy, Topology
+from acemq import Ack, DbJobStore, JobContext, Jobs, RetryPolicy, Topology
 from acemq.cli.exit_codes import ExitCode
 from tests.cli import bank
 
@@ -58,6 +58,24 @@ async def test_a_failed_step_is_shown_and_repeated_after_a_confirmation(run, job
     assert "after 3 steps. No further step runs, not even one in `finally`" in words(
         await run("jobs", "cancel", second.id)
     )
+
+
+async def test_the_fault_of_a_workflow_that_rejects_itself_leads_to_its_failed_step(run, jobs):
+    @jobs.task("fulfil", retry=RetryPolicy.none())
+    async def fulfil(job: JobContext) -> Ack | None:
+        try:
+            await job.step("ship", int, "away")
+        except ValueError:
+            await job.step("alert", int)
+            return Ack.reject("not shipped")
+
+    handle = await fulfil.enqueue()
+    await jobs.run("default", until_idle=True)
+    job = await handle.get()
+    assert "--repeat-step ship" in job.last_error
+    listed = words(await run("jobs", "ls", "--fault", job.fault))
+    assert f"acemq jobs requeue --fault {job.fault} --repeat-step=ship" in listed
+    assert "After you have corrected the cause" not in listed
 
 
 @pytest.fixture

@@ -30,6 +30,13 @@ async def test_a_dedupe_key_finds_a_job_and_results_need_the_role_operate(calm_s
         assert ("receipt-7" in (await visitor.open(f"jobs/{id}")).html) == (role == "operate")
 
 
+async def test_a_fault_names_the_step_that_a_plain_requeue_does_not_repeat(calm_shop, amy):
+    calm_shop.text = MARKUP
+    (id,) = await calm_shop.fail_workflows(1)
+    page = await amy.open("dead", fault=(await calm_shop.jobs.get(id)).fault)
+    assert f"“ship{MARKUP}”. To repeat it, open a job below" in page.text
+
+
 async def test_a_step_is_repeated_after_a_look_at_the_later_ones_and_names_stay_text(calm_shop, amy):
     calm_shop.text = calm_shop.cause = MARKUP
     (id,) = await calm_shop.fail_workflows(1)

@@ -91,7 +91,9 @@ def list_jobs(
             store.advise(store.run(lambda jobs: remedies.for_waiting_jobs(jobs, found.rows, queue)))
         elif (fault or reason) and not arg:  # An act cannot select by --arg, and would take more jobs than are listed.
             selection = {f"--{name}": str(value) for name, value in asdict(match).items() if value is not None}
-            store.advise(remedies.for_dead_jobs(found.rows, (), selection))
+            # The jobs of one fault have failed alike. The newest may be one that an operator has tried again.
+            failed_steps = store.run(lambda jobs: ops.failed_steps_of(jobs, found.rows[-1])) if fault else []
+            store.advise(remedies.for_dead_jobs(found.rows, (), selection, failed_steps))
     elif position is None:
         advice = " --done and --dead list those that have ended." if place is Place.ACTIVE and not retrying else ""
         output.line(f"There are no such jobs.{advice}")

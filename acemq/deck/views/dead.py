@@ -23,6 +23,7 @@ from acemq.ops import dead_letters, filters
 from acemq.ops.bulk_messages import MessageSelection
 from acemq.ops.dead_letters import QueueScan
 from acemq.ops.facts import format_body, message_facts
+from acemq.ops.jobs import failed_steps_of
 from acemq.ops.looks import Extent
 from acemq.ops.sources import SOURCE_LIMIT, SourceName, extra_seconds_of, read_each, reason_of
 
@@ -105,7 +106,9 @@ async def _show_job_fault(visit: Visit) -> Response:
     match = visit.fields.job_filter()
     page = await jobs.dead.page(match, visit.fields.cursor(), PAGE_ROWS)
     count = await jobs.read.count(Place.DEAD, match)
-    return visit.page("job_fault.html", page=page, count=count, match=match, filter=visit.fields.only(*FILTER_FIELDS))
+    failed_steps = await failed_steps_of(jobs, page.rows[-1]) if page.rows and match.fault else []
+    fields = visit.fields.only(*FILTER_FIELDS)
+    return visit.page("job_fault.html", page=page, count=count, match=match, filter=fields, failed_steps=failed_steps)
 
 
 async def _show_source(visit: Visit, source: str) -> Response:

@@ -95,24 +95,24 @@ def for_missing_relay() -> Iterator[Remedy]:
 
 
 def for_dead_jobs(
-    examples: Sequence[JobRecord], ids: tuple[str, ...], selection: Mapping[str, str]
+    examples: Sequence[JobRecord], ids: tuple[str, ...], selection: Mapping[str, str], failed_steps: Sequence[str]
 ) -> Iterator[Remedy]:
     """The steps name the jobs by their `ids`, or by the options of `selection`."""
+    if failed_steps:
+        repeat = NextStep("jobs requeue", ids, {**selection, f"--repeat-step={failed_steps[-1]}": None})
+        yield Remedy("If the failed step is to run again", repeat)
     if any(job.abandoned or job.reason is DeadReason.ZOMBIE for job in examples):
         requeue = NextStep("jobs requeue", ids, {**selection, "--inspected": None})
         yield Remedy("After you have checked what the lost run has done", requeue)
     elif any(job.reason is not DeadReason.COMPENSATED for job in examples):
-        yield Remedy("After you have corrected the cause", NextStep("jobs requeue", ids, selection))
+        purpose = "To go on without repeating that step" if failed_steps else "After you have corrected the cause"
+        yield Remedy(purpose, NextStep("jobs requeue", ids, selection))
     yield Remedy("If the work is not wanted, or was done by hand", NextStep("jobs purge", ids, selection))
 
 
 async def for_job(jobs: Jobs, job: JobRecord, failed_steps: Sequence[str] = ()) -> list[Remedy]:
     if job.state is JobState.DEAD:
-        remedies = list(for_dead_jobs([job], (job.id,), {}))
-        if failed_steps:
-            repeat = NextStep("jobs requeue", (job.id,), {f"--repeat-step={failed_steps[-1]}": None})
-            remedies.insert(0, Remedy("If the failed step is to run again", repeat))
-        return remedies
+        return list(for_dead_jobs([job], (job.id,), {}, failed_steps))
     if job.state is JobState.SUCCEEDED:
         return []
     runs = await jobs.read.attempts(job.id)

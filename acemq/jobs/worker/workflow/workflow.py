@@ -220,6 +220,8 @@ class Workflow:
             self._run.failed_steps = self.journal.failed_steps()
             self._run.raised_in = self.steps.origin_of(result)
             return result
+        if not is_success(result):
+            self._run.failed_steps = self.journal.failed_steps()
         if self.needs_rollback:
             await self.journal.flush()
         if self.turns.snooze is None and not self._run.task.defaults.is_saga and is_success(result):
