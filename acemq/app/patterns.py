@@ -27,7 +27,7 @@ from acemq.core.topology import Topology
 from acemq.errors import AuthenticationError, ConfigurationError, ConnectionFailedError, PublishRefusedError
 from acemq.mq import AceMQ
 from acemq.patterns.ordered.builder import Ordered, as_one_topic, check_keys_stay
-from acemq.patterns.ordered.held.gate import Holding
+from acemq.patterns.ordered.held.gate import KeyHolding
 from acemq.patterns.ordered.partition import PartitionFailure
 from acemq.patterns.ordered.queue import BATCH_SIZE, HOLD, OrderedQueue
 from acemq.patterns.pipeline import Pipeline, RunningPipeline, SlipForm, StepOptions
@@ -148,7 +148,7 @@ class AppOrdered(Generic[T]):
             # With another number of partitions, one of them would send where the other does not consume.
             raise ConfigurationError(f"{name} is defined twice; call app.ordered() once, and import its result")
         if program.database is not None:
-            described = replace(described, holding=Holding(program.database.held, program.database.inbox))
+            described = replace(described, holding=KeyHolding(program.database.held, program.database.inbox))
         self._program = program
         self._part = _OrderedPart(program, name, described)
         program.ordered_names.add(described.name)
@@ -180,7 +180,7 @@ class AppOrdered(Generic[T]):
                 "with interop=True, another library may consume the queue, and would pass the messages that "
                 "hold_keys() keeps in the database; leave out one of them"
             )
-        self._as_checked(replace(self._part.described, holding=Holding(database.held, database.inbox, at_most)))
+        self._as_checked(replace(self._part.described, holding=KeyHolding(database.held, database.inbox, at_most)))
         database.use_held()
         self._program.add_inbox(database.held)
         return self

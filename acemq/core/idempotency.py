@@ -76,18 +76,28 @@ class Claimant(msgspec.Struct, frozen=True):
     headers: Headers
 
 
+class Lookup(msgspec.Struct, frozen=True):
+    """A query for one value that the statement of a claim may include, which saves a round trip."""
+
+    sql: str
+    parameters: dict[str, object]
+
+
 class ClaimKey(str):
     """A default key. `legacy`: the key of the same claim in the released version; empty if it has none."""
 
-    __slots__ = ("claimant", "legacy")
+    __slots__ = ("claimant", "legacy", "lookup")
     legacy: str
     claimant: Claimant | None
     """`once` sets this, so that the store can tell a duplicate of a refused message from its replay."""
+    lookup: Callable[[Any], Lookup | None] | None
+    """`once` sets this for a handler with a gate. It gets the connection of the claim."""
 
     def __new__(cls, key: str, legacy: str) -> Self:
         made = super().__new__(cls, key)
         made.legacy = legacy
         made.claimant = None
+        made.lookup = None
         return made
 
 

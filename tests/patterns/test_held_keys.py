@@ -282,6 +282,7 @@ async def test_only_a_program_with_the_option_needs_the_table_and_asks_it(engine
             await bank.send(f"a{expected}")
             await h.run_until_idle()
             assert sum("acemq_held" in each for each in statements) == expected
+            assert not [each for each in statements if "acemq_held" in each and "acemq_idempotency" not in each]
 
 
 # Bad input

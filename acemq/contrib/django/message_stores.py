@@ -27,7 +27,7 @@ from acemq.contrib.django.address import driver_connection, url_of
 from acemq.contrib.django.project import projects
 from acemq.contrib.django.store import is_testing
 from acemq.core.clock import Clock
-from acemq.core.idempotency import RefusalAnswer
+from acemq.core.idempotency import Lookup, RefusalAnswer
 from acemq.errors import ConfigurationError, TopologyError
 from acemq.stores import MAX_ATTEMPTS, IdempotencyClaim, OutboxRecord
 from acemq.stores.held import HELD_TABLE
@@ -198,6 +198,9 @@ class DjangoHeld(DjangoStore[DbHeldStore]):
     async def exists(self) -> bool:
         """A test has no other build whose keys it would have to look for."""
         return not is_testing() and await self.table_owner.exists()
+
+    def lookup_on(self, *args: Any) -> Lookup:
+        return self._writer.lookup_on(*args)
 
     def has_key_on(self, *args: Any) -> bool:
         return self._writer.has_key_on(*args)

@@ -25,7 +25,7 @@ from acemq.core.consuming.any_consumer import AnyConsumer
 from acemq.core.consuming.atomic_batches import AtomicBatches, AtomicBatchProcessor
 from acemq.core.consuming.atomic_handlers import (
     AtomicHandler,
-    Gate,
+    ClaimGate,
     atomic_batch_handler,
     atomic_handler,
     check_one_claim,
@@ -72,6 +72,7 @@ __all__ = [
     "BatchHandler",
     "Case",
     "ClaimFailures",
+    "ClaimGate",
     "ClaimRow",
     "ConsumeOptions",
     "Consumer",
@@ -81,7 +82,6 @@ __all__ = [
     "Decision",
     "DrainResult",
     "Environment",
-    "Gate",
     "HandlerCall",
     "HandlerTimeLimit",
     "InternalConsumer",

@@ -4,20 +4,27 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable
-from typing import Any, TypeAlias
+from typing import Any, Protocol
 
 from acemq.core.ack import Ack
 from acemq.core.codec import PayloadType
 from acemq.core.consuming.adapter import with_wrapper
 from acemq.core.consuming.handler import ClaimRow
-from acemq.core.idempotency import Idempotency, IdempotencyStore
+from acemq.core.idempotency import Idempotency, IdempotencyStore, Lookup
 from acemq.core.message import Message, callable_name
 from acemq.errors import ConfigurationError
 
 _INNER_ATTRIBUTE = "acemq_inner_handler"
 
-Gate: TypeAlias = Callable[[Message[Any], Any], Ack | None]
-"""Gets a claimed message and the connection of its transaction. An `Ack` ends the run, which is rolled back."""
+
+class ClaimGate(Protocol):
+    """Decides, in the transaction of its claim, whether a message reaches the handler."""
+
+    def lookup(self, message: Message[Any], connection: Any, /) -> Lookup | None:
+        """Return a query that gives NULL if the message may pass. The claim can then spare the call of `admit`."""
+
+    def admit(self, message: Message[Any], connection: Any, /) -> Ack | None:
+        """An `Ack` ends the run, which is rolled back."""
 
 
 class AtomicHandler(ABC):
@@ -31,7 +38,7 @@ class AtomicHandler(ABC):
         """Return a handler that takes a `Batch` or one `Message`. Raises `HandlerTypeError` if there can be none."""
 
     @abstractmethod
-    def with_gate(self, gate: Gate) -> Callable[[Any], Any]:
+    def with_gate(self, gate: ClaimGate) -> Callable[[Any], Any]:
         """Return a handler that asks the gate between the claim and the call."""
 
     @abstractmethod

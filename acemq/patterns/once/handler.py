@@ -15,7 +15,7 @@ from acemq._util.aio import in_own_thread
 from acemq._util.aio.no_loop import run_at_once
 from acemq.core.ack import DUPLICATE, UNCLAIMED, Ack
 from acemq.core.clock import Duration, check_duration
-from acemq.core.consuming import CURRENT_CALL, AtomicHandler, Batch, ClaimRow, Gate, in_time, is_accepted
+from acemq.core.consuming import CURRENT_CALL, AtomicHandler, Batch, ClaimGate, ClaimRow, in_time, is_accepted
 from acemq.core.dependencies.loop_task import LoopTask
 from acemq.core.message import Message
 from acemq.core.telemetry import text_of
@@ -48,7 +48,7 @@ class Once(AtomicHandler, Generic[T]):
         key: Callable[[Message[Any]], str],
         retention: Duration,
         encode_result: EncodeResult | None = None,
-        gate: Gate | None = None,
+        gate: ClaimGate | None = None,
     ) -> None:
         database.check_function(function)
         DJANGO_QUERIES.install()  # the connection of a test belongs to the thread that imports the handlers
@@ -75,7 +75,7 @@ class Once(AtomicHandler, Generic[T]):
         function = self._function.for_pipeline()
         return type(self)(function, self._database, key=key, retention=self._retention, encode_result=encode_result)
 
-    def with_gate(self, gate: Gate) -> Self:
+    def with_gate(self, gate: ClaimGate) -> Self:
         return type(self)(self._function, self._database, key=self.claim_key, retention=self._retention, gate=gate)
 
     def always_claims_in(self, inbox: object) -> bool:

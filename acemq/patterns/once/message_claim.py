@@ -17,7 +17,7 @@ from acemq.core.consuming import (
     MAX_STORE_CALL_SECONDS,
     Batch,
     ClaimFailures,
-    Gate,
+    ClaimGate,
     in_time,
     is_accepted,
 )
@@ -35,7 +35,7 @@ from acemq.patterns.once.work import WorkSource
 from acemq.patterns.routing_slip import CURRENT_HOP_OUTBOX
 from acemq.stores import IdempotencyClaim
 from acemq.stores.sql import DbIdempotencyStore
-from acemq.stores.sql.refusals import OnceClaim
+from acemq.stores.sql.refusals import OnceClaim, with_claimant
 
 
 class MessageClaim:
@@ -50,7 +50,7 @@ class MessageClaim:
         by_key: Mapping[str, Message[Any]],
         retention: timedelta,
         encode_result: EncodeResult | None = None,
-        gate: Gate | None = None,
+        gate: ClaimGate | None = None,
     ) -> None:
         """`encode_result`: given for the step of a pipeline, which may return data."""
         self._function, self._database, self._place = function, database, place
@@ -101,9 +101,7 @@ class MessageClaim:
             inbox = await self._work.choose(values)
             await self._purge_of_tenant(inbox)
             claims = await self._claim_all()
-            turned_away = None
-            if self._gate is not None and claims[self._key].answer == "claimed":
-                turned_away = await self._work.on_connection(partial(self._gate, self._message))
+            turned_away = None if self._gate is None else await self._ask_gate(self._gate, claims[self._key])
         except Exception as error:
             return await self._put_off(error)
         else:
@@ -206,6 +204,10 @@ class MessageClaim:
     async def _claim_all(self) -> dict[str, IdempotencyClaim]:
         """Claim the keys, until one is found in another transaction."""
         first, *further = self._by_key
+        if self._gate is not None:
+            # This is a copy, because the consumer keeps the key of a failed run, and must not keep its message.
+            first = with_claimant(first, self._message)
+            first.lookup = partial(self._gate.lookup, self._message)
         latest = await self._work.claim(first, self._retention)
         claims = {first: latest}
         if further and latest.answer != "in_progress":
@@ -214,6 +216,11 @@ class MessageClaim:
             if key not in claims and latest.answer != "in_progress":
                 latest = claims[key] = await self._work.claim(key, self._retention)
         return claims
+
+    async def _ask_gate(self, gate: ClaimGate, claim: IdempotencyClaim) -> Ack | None:
+        if claim.answer != "claimed" or (isinstance(claim, OnceClaim) and claim.has_found_nothing):
+            return None
+        return await self._work.on_connection(partial(gate.admit, self._message))
 
     def _count_answers(self, claims: Mapping[str, IdempotencyClaim], failures: ClaimFailures) -> None:
         for key, claim in claims.items():

@@ -24,7 +24,7 @@ from acemq.core.transport import DividesTopics
 from acemq.errors import CapabilityError, ConfigurationError
 from acemq.patterns.ordered.count import check_change
 from acemq.patterns.ordered.held.fence import check_held_keys
-from acemq.patterns.ordered.held.gate import Holding
+from acemq.patterns.ordered.held.gate import KeyHolding
 from acemq.patterns.ordered.keys import check_count, queues_of
 from acemq.patterns.ordered.partition import PartitionFailure
 from acemq.patterns.ordered.queue import OrderedQueue
@@ -52,7 +52,7 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
     moves_keys: bool = False
     has_failure_mode: bool = False
     """Whether `on_failure` was called."""
-    holding: Holding | None = None
+    holding: KeyHolding | None = None
     """An `App` with a database sets this."""
     source: ForeignTopic | None = None
 

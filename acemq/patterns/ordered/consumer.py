@@ -20,7 +20,7 @@ from acemq.errors import CapabilityError
 from acemq.patterns.ordered.build_watch import BuildWatch
 from acemq.patterns.ordered.head_queue import PartitionSubscription
 from acemq.patterns.ordered.held.fence import HeldFence, check_held_keys
-from acemq.patterns.ordered.held.gate import Holding
+from acemq.patterns.ordered.held.gate import KeyHolding
 from acemq.patterns.ordered.partition import Halt, HeldKey, PartitionContext, halt_text, held_text
 from acemq.patterns.ordered.processor import PartitionProcessor
 from acemq.patterns.ordered.served import ServedPartitions
@@ -152,7 +152,7 @@ class OrderedConsumer(Closable):
         opening: Callable[[int, HeldFence | None], Opening[PartitionConsumer]],
         sharing: Sharing | None,
         closed: Callable[[], object],
-        holding: Holding | None = None,
+        holding: KeyHolding | None = None,
         has_once: bool = False,
     ) -> None:
         self.name = name
@@ -235,7 +235,7 @@ class OrderedConsumer(Closable):
         if self._fence is not None:
             self._loops.append(self._runtime.run_background(self._fence.run(), f"looks for held keys of {self.name}"))
 
-    async def _check_held_keys(self, holding: Holding) -> None:
+    async def _check_held_keys(self, holding: KeyHolding) -> None:
         """Refuse a build that would pass held messages. Where they can still appear, each takeover asks again."""
         has_table = await check_held_keys(self._runtime, holding, self.name, len(self.queues), serves=True)
         # Without an answer, only a handler that needs the database anyway is made to wait for it.

@@ -9,7 +9,7 @@ from itertools import accumulate
 from typing import Any, TypeVar
 
 import msgspec
-from sqlalchemy import ColumnElement, Connection, Engine, Row, TextClause, func, inspect, select, text
+from sqlalchemy import ColumnElement, Connection, Engine, TextClause, func, inspect, select, text
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers.sql.compiled import execute_compiled
@@ -17,6 +17,7 @@ from acemq._drivers.sql.database import Work
 from acemq._drivers.sql.home_schema import HomeSchema
 from acemq.core import headers as h
 from acemq.core.envelope import to_millis
+from acemq.core.idempotency import Lookup
 from acemq.core.transport import AmqpProperties, Delivery
 from acemq.stores.held import HELD_TABLE, HeldRow, StoredKey
 from acemq.stores.sql.source import EngineSource
@@ -60,6 +61,11 @@ class DbHeldStore(TableStore):
         self._facts = [each for each in self._c if each.name not in ("body", "headers", "properties")]
 
     # In the transaction of a claim
+
+    def lookup_on(self, connection: Connection, name: str, key_hash: int) -> Lookup:
+        """Return the query of `has_key_on`, for the statement of a claim."""
+        given: dict[str, object] = {"name": self._stored_name(name), "key_hash": key_hash}
+        return Lookup(self._statement(connection, _HAS_KEY).text, given)
 
     def has_key_on(self, connection: Connection, name: str, key_hash: int) -> bool:
         given = {"name": self._stored_name(name), "key_hash": key_hash}
@@ -182,7 +188,7 @@ class DbHeldStore(TableStore):
         return name.encode() if self._engine.kind == "mysql" else name
 
 
-def _row(found: Row[Any]) -> HeldRow:
+def _row(found: Any) -> HeldRow:
     return HeldRow(
         seq=found.seq,
         name=found.name if isinstance(found.name, str) else bytes(found.name).decode(),
@@ -198,7 +204,7 @@ def _row(found: Row[Any]) -> HeldRow:
     )
 
 
-def _delivery(found: Row[Any]) -> Delivery:
+def _delivery(found: Any) -> Delivery:
     row = _row(found)
     properties = msgspec.convert(json.loads(found.properties), _Properties)
     return Delivery(

@@ -36,7 +36,7 @@ from acemq.stores.sql.idempotency_statements import (
     short_lock_waits,
 )
 from acemq.stores.sql.legacy_claims import LegacyClaims
-from acemq.stores.sql.refusals import OnceClaim, Refusal, claimant_of
+from acemq.stores.sql.refusals import OnceClaim, StoredRefusal, claimant_of
 from acemq.stores.sql.source import EngineSource
 from acemq.stores.sql.table_store import TableStore
 from acemq.stores.sql.tables import claims_table
@@ -263,7 +263,7 @@ class DbIdempotencyStore(TableStore):
                 # A run can fail after its own commit, and that failure must stay visible.
                 committed = connection.execute(sql.read_token, {"key": given["key"]}).scalar()
                 return "remembered" if committed == undone.token else "handled"
-            refusal = bytes(Refusal.of(claimant, how))
+            refusal = bytes(StoredRefusal.of(claimant, how))
             connection.execute(sql.refuse, {"key": given["key"], "token": claim.token, "fingerprint": refusal})
         return "remembered"
 
@@ -339,8 +339,14 @@ class DbIdempotencyStore(TableStore):
                 if not self._try_lock(connection, sql, each):
                     # Another transaction is claiming it now. A committed claim can already be read.
                     return self._existing_claim(connection, sql, given, key)
-        claim = self._try_claim(connection, sql, sql.claim_within, given, key, legacy)
         is_of_tenant = claims is not self._legacy_claims
+        is_one_statement = legacy is None and not is_of_tenant and sql.claim_within.update is None
+        if is_one_statement and type(key) is ClaimKey and key.lookup is not None and (lookup := key.lookup(connection)):
+            statement = sql.claim_with_lookup(lookup.sql)
+            made: Any = execute_compiled(connection, statement, given | lookup.parameters).first()
+            if made is not None:  # Otherwise the statements below find the reason.
+                return OnceClaim("claimed", int(made[0]), has_found_nothing=made[1] is None)
+        claim = self._try_claim(connection, sql, sql.claim_within, given, key, legacy)
         if is_of_tenant and claim is not None and claim.answer == "claimed" and claimant_of(key) is not None:
             return OnceClaim("claimed", claim.token, schema=sql.schema)
         return claim
@@ -466,7 +472,7 @@ def _answer_by(row: Row[Any], fingerprint: bytes | None, key: str) -> Idempotenc
     """Return the answer to a claim that has met this row. `None`: the claim may replace the row."""
     known = row.fingerprint
     if row.state == REFUSED:
-        refusal = Refusal.read(bytes(known))
+        refusal = StoredRefusal.read(bytes(known))
         claimant = claimant_of(key)
         if claimant is None or not refusal.holds_for(claimant):
             return None

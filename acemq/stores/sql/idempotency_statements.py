@@ -6,6 +6,7 @@ import codecs
 import re
 from collections.abc import Generator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
+from functools import cache
 from typing import Any
 
 import msgspec
@@ -45,6 +46,7 @@ class IdempotencyStatements:
             "keys": ARRAY(Text()),
             "locks": ARRAY(BigInteger()),
             "table": Text(),
+            "name": Text(),
             "own_table": Text(),
         }
 
@@ -94,6 +96,14 @@ class IdempotencyStatements:
                 f"WHERE pg_try_advisory_xact_lock(lock_id){if_own_table} "
                 "ON CONFLICT DO NOTHING RETURNING message_id, token"
             )
+        claim_text = self.claim_within.insert.text
+
+        @cache
+        def claim_with_lookup(query: str) -> TextClause:
+            """The value of the query follows the token. MySQL has no such statement."""
+            return sql(f"{claim_text}, ({query})")
+
+        self.claim_with_lookup = claim_with_lookup
         self.table_names = {"table": table.name, "own_table": t}
         self.mark_legacy = taking(":token", ":token")
         self.read_token = sql(f"SELECT token FROM {t} WHERE message_id = :key")

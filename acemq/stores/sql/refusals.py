@@ -25,9 +25,11 @@ class OnceClaim(IdempotencyClaim, frozen=True):
     """How the message has failed before, in the words of `FailureInfo.how`."""
     schema: str | None = None
     """The schema of the tenant whose table has the claim."""
+    has_found_nothing: bool = False
+    """Whether the `Lookup` of the key was made, and has given NULL."""
 
 
-class Refusal(msgspec.Struct, frozen=True, array_like=True):
+class StoredRefusal(msgspec.Struct, frozen=True, array_like=True):
     """What the column `fingerprint` holds of a refused message, as JSON. Queue, id and body are hashed."""
 
     how: str
@@ -37,8 +39,8 @@ class Refusal(msgspec.Struct, frozen=True, array_like=True):
     body: str
 
     @staticmethod
-    def of(claimant: Claimant, how: str) -> Refusal:
-        return Refusal(
+    def of(claimant: Claimant, how: str) -> StoredRefusal:
+        return StoredRefusal(
             how=how,
             returns=h.return_count(claimant.headers),
             queue=_short_hash(claimant.queue.encode(errors="surrogatepass")),
@@ -47,8 +49,8 @@ class Refusal(msgspec.Struct, frozen=True, array_like=True):
         )
 
     @staticmethod
-    def read(stored: bytes) -> Refusal:
-        return msgspec.json.decode(stored, type=Refusal)
+    def read(stored: bytes) -> StoredRefusal:
+        return msgspec.json.decode(stored, type=StoredRefusal)
 
     def __bytes__(self) -> bytes:
         return msgspec.json.encode(self)
@@ -58,7 +60,7 @@ class Refusal(msgspec.Struct, frozen=True, array_like=True):
 
         With `key=`, a corrected message may have the same key, and so may the message in its dead-letter queue.
         """
-        other = Refusal.of(claimant, self.how)
+        other = StoredRefusal.of(claimant, self.how)
         is_same_message = other.id == self.id or other.body == self.body
         return is_same_message and other.queue == self.queue and other.returns <= self.returns
 

@@ -12,7 +12,7 @@ from acemq._util.urls import without_secrets
 from acemq.core.connection import HealthPart, Runtime
 from acemq.core.consuming import MessageProcessor
 from acemq.errors import ConfigurationError, PartitionCountError
-from acemq.patterns.ordered.held.gate import Holding
+from acemq.patterns.ordered.held.gate import KeyHolding
 
 if TYPE_CHECKING:
     from acemq.patterns.ordered.served import ServedPartitions
@@ -24,7 +24,7 @@ ANSWER_SECONDS = 10.0
 ASK_AGAIN_SECONDS = 5.0
 
 
-async def check_held_keys(runtime: Runtime, holding: Holding, name: str, count: int, *, serves: bool) -> bool | None:
+async def check_held_keys(runtime: Runtime, holding: KeyHolding, name: str, count: int, *, serves: bool) -> bool | None:
     """Refuse a build that does not fit the held keys. Return whether their table exists. `None`: it is unknown."""
     try:
         keys = await _stored_keys(holding, name)
@@ -73,7 +73,7 @@ class HeldFence:
     """
 
     def __init__(
-        self, runtime: Runtime, holding: Holding, served: ServedPartitions, on_change: Callable[[], None]
+        self, runtime: Runtime, holding: KeyHolding, served: ServedPartitions, on_change: Callable[[], None]
     ) -> None:
         self._runtime = runtime
         self._holding = holding
@@ -126,7 +126,7 @@ class HeldFence:
         return _refusal(name, keys) if keys else None
 
 
-async def _stored_keys(holding: Holding, name: str, partitions: range | None = None) -> list[StoredKey] | None:
+async def _stored_keys(holding: KeyHolding, name: str, partitions: range | None = None) -> list[StoredKey] | None:
     """Return `None` if there is no table."""
     async with asyncio.timeout(ANSWER_SECONDS):
         return await holding.store.keys(name, partitions) if await holding.store.exists() else None

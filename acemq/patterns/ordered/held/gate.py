@@ -13,6 +13,7 @@ import msgspec
 from acemq.core import headers as h
 from acemq.core.ack import DUPLICATE, Ack
 from acemq.core.consuming import MAX_STORE_CALL_SECONDS, atomic_handler
+from acemq.core.idempotency import Lookup
 from acemq.core.message import Message, callable_name
 from acemq.core.transport import Delivery
 from acemq.errors import ConfigurationError
@@ -30,7 +31,7 @@ BEHIND_HELD = Ack.in_progress()
 """The result of a message whose key is held. It is compared by identity."""
 
 
-class Holding(msgspec.Struct, frozen=True):
+class KeyHolding(msgspec.Struct, frozen=True):
     """The database in which an ordered queue may have held keys."""
 
     store: DbHeldStore
@@ -43,7 +44,9 @@ class Holding(msgspec.Struct, frozen=True):
 class HeldGate:
     """Serves all partitions of one ordered queue in this process."""
 
-    def __init__(self, name: str, holding: Holding, hashes: KeyHashes, hash_of_payload: Callable[[Any], int]) -> None:
+    def __init__(
+        self, name: str, holding: KeyHolding, hashes: KeyHashes, hash_of_payload: Callable[[Any], int]
+    ) -> None:
         self.store = holding.store
         self.at_most = holding.at_most or 0
         self._inbox = holding.inbox
@@ -71,7 +74,12 @@ class HeldGate:
             )
         if idempotency is not None:
             raise ConfigurationError(f"{needs} no idempotency=, as once() skips duplicates; leave it out")
-        return atomic.with_gate(self.admit)
+        return atomic.with_gate(self)
+
+    def lookup(self, message: Message[Any], connection: Connection) -> Lookup | None:
+        """Return the question about the key of a message from the broker."""
+        key_hash = self.hash_of(message) if row_of(message.delivery) is None else None
+        return None if key_hash is None else self.store.lookup_on(connection, self._name, key_hash)
 
     def admit(self, message: Message[Any], connection: Connection) -> Ack | None:
         """Return the result of a claimed message that must not reach its handler."""
