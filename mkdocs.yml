@@ -100,6 +100,7 @@ nav:
       - moving/aio-pika.md
       - moving/boto3.md
   - Guarantees:
+      - guarantees/index.md
       - Messages: guarantees/messages.md
       - Jobs: guarantees/jobs.md
   - Reference:
@@ -116,6 +117,8 @@ nav:
       - reference/options.md
       - reference/errors.md
       - reference/outcomes.md
+      - reference/job-cases.md
+      - reference/sessions.md
       - reference/message-format.md
       - reference/versions.md
       - reference/benchmarks.md

@@ -160,19 +160,19 @@ class JobContext:
     def attempt(self) -> int:
         """Number of this run, from 1. Runs that a shutdown has interrupted do not count.
 
-        A run that records a step or wait counts as the first, so the one after its failure has the number 2.
+        The count starts again when a run records a step or wait. If that run then fails, the next has the number 2.
         """
         return self._job.attempt + 1
 
     @property
     def max_attempts(self) -> int | None:
-        """The value of `attempt` in the last run. It grows within a later attempt that records a step."""
+        """The `attempt` at which the job gives up. It grows when a retry records a step, which renews the attempts."""
         limit = self._run.task.defaults.retry.max_attempts
         return limit + self._job.attempt if limit is not None and self._run.has_new_attempts else limit
 
     @property
     def fence(self) -> int:
-        """Fencing token, which grows with each run of this job, also after a failover. It is no count of runs.
+        """The fencing token, which grows with each run of this job, also after a failover. It can skip numbers.
 
         Write it beside your own data, and update only rows with a smaller or equal one: a run that has lost its job
         then cannot overwrite the next one's work.
@@ -255,35 +255,19 @@ class JobContext:
     async def step(self, name: str, call: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:  # type: ignore[misc]
         """Make a call, and record its result. A later run of this job gets that result without the call.
 
-        `name` is unique within the job. The result has at most 64 KiB, and is decoded by the return annotation of
-        `call`. A plain function runs in a thread. Raises `LeaseLostError` if another worker has the job.
+        `name` must be unique within the job. The other arguments go to `call`, which runs in a thread unless it is
+        `async`. Its result can have at most 64 KiB, and is decoded by its return annotation.
 
-        If `call` writes to your database, give it `once`, so that it commits together with its record.
+        If `call` writes to your database, decorate it with `once`, so that its writes commit together with its record.
+        Any other effect can happen twice after a crash, so give other services `step_key` as an idempotency key.
 
-        An error is recorded once the handler goes on to another step or wait. A later run then gets an error with the
-        same class, text and plain attributes. Of an attribute such as a response, only the numbers are kept.
+        `retry=RetryPolicy(…)` gives the step its own attempts, and the job is suspended between them. You get only the
+        last error, which ends the job unless you catch it. If `call` itself has a parameter `retry`, the policy is
+        passed to it instead.
 
-        With `retry=RetryPolicy(…)`, the step has its own attempts, and the job is suspended between them. The handler
-        gets only the last error, which ends the job unless it is caught. A handler's dependencies roll back at that
-        suspension, which waits for parallel steps. That wait does not count towards `give_up_after`. The retry comes
-        sooner only if acemq sees that the dependencies are unchanged and all sessions empty. If `call` has a parameter
-        `retry`, it gets the policy instead.
-
-        After an error in the handler, its dependencies stay open for the running steps that were given them. To free
-        the locks that such a step needs, acemq may close a SQLAlchemy connection that awaits its rollback. So roll back
-        if you cancel a step. It cannot free other locks, such as those on a driver's own connection. So if locks are
-        held, the cleanup may begin under a step that still runs in the last tenth of the time limit.
-
-        A step without `once` must commit by itself. If acemq sees an unfinished run drop a recorded step's writes, the
-        job is dead. That is only a safety net. It misses crashes, SQL functions, and connections that no dependency has
-        yielded. On a driver's own connection it also misses procedures, tracers' proxies, psycopg2's
-        `cursor(cursor_factory=…)`, asyncpg's `prepare()`, some `RETURNING` clauses, and all writes with the `sqlite3`
-        module. Some of these cause a warning. From SQLite 3.52, a connection with `check_same_thread=False` causes
-        none.
-
-        Steps may run side by side. If one fails, `asyncio.gather` lets the others end, but a `TaskGroup` cancels them,
-        and the next attempt repeats them. On SQLite, run no step inside your own write transaction. An edit of the
-        job's arguments keeps its steps.
+        Raises the error of `call`. If you catch it and go on to another step or wait, the error is recorded, and later
+        runs get it again with its class, text and plain attributes. Raises `LeaseLostError` if another worker has taken
+        over the job.
         """
         with within_step(name, call):
             retry = _take_policy(call, kwargs)
@@ -350,8 +334,9 @@ class JobContext:
     ) -> list[T]:
         """Suspend the job until these jobs have ended, at most 10,000. Return their results in the same order.
 
-        The result is `None` for a task without `keep_result`. Raises `JobFailedError` for the first job that is dead,
-        after all have ended, and `WaitTimeoutError`. Neither the timeout nor a cancel of this job stops the others.
+        The result is `None` for a task without `keep_result`. If any job is dead, the call raises `JobFailedError` for
+        the first of them, once all have ended. After `timeout`, it raises `WaitTimeoutError`. The other jobs continue
+        after that timeout, and also if this job is cancelled.
         """
         results: list[T] = await self._run.steps.wait(_wait_for_jobs(name, handles, timeout))
         return results

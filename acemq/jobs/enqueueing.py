@@ -75,7 +75,7 @@ class JobHandle(Generic[R_co]):
         """False if another job has the dedupe key. `id` is that job."""
 
     async def get(self) -> JobRecord | None:
-        """Return the job as the store has it. `None`: it has ended, and was deleted since."""
+        """Return the stored job, or `None` if it has ended and was deleted since."""
         return await self._runtime.get(self.id)
 
     async def cancel(self, *, by: str = "code", note: str = "") -> CancelResult:
@@ -96,9 +96,9 @@ class JobHandle(Generic[R_co]):
         Annotate the contents too: in a `dict[str, Any]`, a date comes back as text. The call polls, so it can return
         up to one second late.
 
-        Without an annotation, return only JSON types, or a single UUID, date, time, `Decimal` or `bytes`. An object of
-        a subclass comes back as itself if this process has imported its class. Within a list or another object it
-        cannot, so annotate it there with its own class, or with a union of tagged classes.
+        Without an annotation, return only JSON types, or a single UUID, date, time, `Decimal` or `bytes`. If the task
+        returns a subclass of its annotation, you get that subclass, provided that this process has imported it. This
+        does not work inside a list or another object. There, annotate the exact class, or a union of tagged classes.
         """
         tasks = self._runtime.tasks
         if (task := tasks.get(self.task)) is None:

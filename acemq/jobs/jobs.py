@@ -108,8 +108,8 @@ class JobsOptions(TypedDict, total=False):
 class Jobs:
     """Durable jobs: functions that run later, elsewhere, and again after a failure.
 
-    One `Jobs` serves all event loops, threads and forked processes. Its store is open in one loop, which takes the
-    calls of the others, so never block that loop while you wait for a call. `close()` works from any loop.
+    You can use and close one `Jobs` from any event loop, thread or forked process. Its store is open in one event loop,
+    which also makes the calls of all other loops and threads. Never block that loop while you wait for a call.
     """
 
     def __init__(
@@ -230,12 +230,13 @@ class Jobs:
         """Decorate a function that jobs call by `name`. Stored jobs have this name, so keep it when you rename the
         function.
 
-        A job is retried by `retry`, at most for `max_age` after it was first due. The policy's `give_up_after` means
-        the same, and the shorter one applies. `retry_after_crash=True` says that running it twice does no harm:
-        otherwise a job whose worker was lost is dead, for a person to look at.
+        `retry` is the retry policy. `max_age` ends the retries that long after the job was first due. If the policy
+        also has `give_up_after`, the shorter time applies. Set `retry_after_crash=True` if a second run does no harm.
+        Without it, a job that has lost its worker is dead until an operator requeues it.
 
-        A worker leaves a job for another build if a higher `version` has enqueued it. A task with a `JobContext` also
-        raises each job that it runs to its own version.
+        Raise `version` to keep older workers away from new jobs. A job stores the version that enqueued it, and a
+        worker with a lower one does not run it. If the task takes a `JobContext`, each run also raises the version of
+        its job to that of the task.
 
         `rate` limits the starts of all workers together. `keep_result` keeps the return value for `JobHandle.result`.
         `process=True` runs a plain function in a child process, which a time limit, a cancel or a drain kills.
@@ -313,11 +314,12 @@ class Jobs:
         the record, unless another worker has the job. It must not commit, wait, or run a step. The jobs must be in the
         same database. `App.once` does the same, and can also give a `UnitOfWork`.
 
-        A deadlock repeats the function up to four times, and a lost connection once, without using an attempt. If the
-        answer to the commit is lost, the stored record decides. A call of another service can still happen twice.
+        acemq repeats the function up to four times after a deadlock, and once after a lost connection, without using an
+        attempt. If the connection breaks during the commit, acemq reads the record to learn whether the commit took
+        place. A call of another service can still happen twice.
 
-        Write it below `@jobs.task(…)`. Give `job.step` the function itself or a `partial`: a call within a lambda or
-        another function is a direct call, which has no transaction of its own. So is a step that is given its session.
+        Write it below `@jobs.task(…)`. Give `job.step` the function itself or a `partial` of it. If you call it within
+        a lambda or another function, or pass it a session, it is an ordinary call without a transaction of its own.
         """
         with needing_sql("once()"):
             from acemq.jobs.worker.once.function import once_on
@@ -331,10 +333,10 @@ class Jobs:
         start of the saga, the completed steps are undone. The job is then dead as `compensated`, or as `unresolved` if
         an undo has failed or the outcome of a step is unknown. `keep_result` keeps the result of the last step.
 
-        An outcome is unknown if an attempt timed out or was interrupted, and no later one has returned or raised a
-        fatal error of another kind. An error is a timeout if its class or a base has `Timeout` in its name, except
-        `ConnectTimeout` and the like. It is also unknown if a cancel or a timeout ends the wait of a step that has an
-        undo function. The outcome of a step with `once` is always known: it is committed, or has not happened.
+        The outcome of a step is unknown after an attempt has timed out or was interrupted. It becomes known if a later
+        attempt returns, or raises a fatal error that is not a timeout. An error counts as a timeout if its class or a
+        base has `Timeout` in its name, except `ConnectTimeout` and the like. The outcome is also unknown if a step has
+        an undo function, and a cancel or a timeout ends its wait. With `once`, the outcome is always known.
 
         Each call gets a copy of the subject. A step without its own timeout has that of `Jobs`. An undo function with
         its own `attempts=` makes them in one run, with its `delay=` between them. A step can return `JobSnooze(delay)`
@@ -407,12 +409,16 @@ class Jobs:
     ) -> bool:
         """Send a value of at most 64 KiB to a job. It is kept until a wait of the job takes it.
 
-        The call is safe to repeat: a signal with the same name and `id` is stored once. Without `id`, the value
-        decides, so give one wherever equal values can follow each other. With `by`, the audit records the signal.
+        The call is safe to repeat, because a signal with the same name and `id` is stored once. Without an `id`, equal
+        values count as the same signal, so pass one if you may send a value twice on purpose. `by` names the sender for
+        the audit.
 
-        Returns `False` for a repeat, and for each signal after the first to a wait without `signal=`. Before the first
-        wait for this name has begun, that also holds for signals without `id`, although they are kept.
-        Raises `NotWaitingError` if it comes too late, and `JobRefusedError` if it does not fit the type of the wait.
+        Returns `False` for a repeat. A wait without `signal=` reads only its first signal, so further ones return
+        `False` too. Until the job first waits for this name, further signals without an `id` also return `False`, but
+        they are kept.
+
+        Raises `NotWaitingError` if the signal comes too late, and `JobRefusedError` if the value does not fit the type
+        of the wait.
         """
         signal = new_signal(self._runtime, job_id, name, value, id, by)
         if (joined := transaction_on(self._runtime.store_loop)) is not None:
@@ -504,7 +510,7 @@ class Jobs:
                 await self.close()
 
     async def health(self) -> Health:
-        """Ask the store and the workers of this `Jobs` how they are."""
+        """Return the health of the store and of the workers of this `Jobs`."""
         return await health_of(self._runtime, list(self._workers), self._declared)
 
     def add_health_to(self, runtime: Runtime) -> str:

@@ -371,7 +371,7 @@ class Task(ConfiguredTask[P, R_co]):
     @overload
     async def find(self, key: str) -> JobHandle[R_co] | None: ...
     async def find(self, key: str) -> JobHandle | None:
-        """Return the job that has this dedupe key, such as an order number. `None`: the key is free."""
+        """Return the job that has this dedupe key, such as an order number, or `None` if the key is free."""
         job_id = await self._enqueuer.find(self.names, check_text("dedupe key", key, KEY_LIMIT))
         return None if job_id is None else self.handle(job_id)
 

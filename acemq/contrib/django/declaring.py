@@ -36,7 +36,7 @@ class DjangoTaskOptions(TypedDict, total=False):
     breaker: Breaker
     rate: Rate
     keep_result: Duration | None
-    """`None` drops the return value unchecked. Default: as long as its job."""
+    """How long the return value is kept. `None` drops it without a check. Default: as long as its job."""
     on_death: Callable[[TaskResult], object] | None
     """A plain function that a worker calls with the result of each dead job. It is retried, and may make queries."""
     process: bool
@@ -45,7 +45,7 @@ class DjangoTaskOptions(TypedDict, total=False):
     atomic: bool
     """Run the function in `transaction.atomic()`, and commit the end of its job with its work. Default: `False`."""
     redact: Sequence[str]
-    """`"args"`, `"kwargs"` or both."""
+    """The arguments that commands and records hide: `"args"`, `"kwargs"` or both."""
 
 
 class CallOptions(TypedDict, total=False):
@@ -60,7 +60,7 @@ class CallOptions(TypedDict, total=False):
     lock: str
     group: str
     after: Iterable[object]
-    """Results of `enqueue`, or their ids."""
+    """The jobs to wait for, as the results of `enqueue` or as ids."""
     after_end: bool
     tags: Sequence[str]
     created_by: str

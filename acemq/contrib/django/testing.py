@@ -43,8 +43,8 @@ _TIMEZONE_NOW = timezone.now
 class TaskHarness:
     """Runs waiting jobs in the thread and the transaction of a test, one at a time: `with TaskHarness() as harness:`.
 
-    Jobs run only during `run`, `advance` and `run_until_idle`, also those enqueued before the block. Time limits
-    end no task. `django.utils.timezone.now()` is the real time, plus all that these calls have added.
+    Jobs run only during `run`, `advance` and `run_until_idle`, which also run jobs from before the block. Time limits
+    do not apply. `django.utils.timezone.now()` returns the real time, plus the time by which you have moved the clock.
 
     A task behaves as in a worker's autocommit: a failed statement undoes only itself, and the task's `on_commit`
     functions run. It does not see the caller's context variables, and cannot wait for the result of another job. Tasks

@@ -31,39 +31,19 @@ class Dependency:
 def Depends(dependency: Callable[..., Any] | None = None, *, use_cache: bool = True) -> Any:
     """Ask for the value of a function: `session: Annotated[Session, Depends(get_session)]`, or as a default value.
 
-    `dependency` is a function or a generator with one `yield`, `async` or not. Default: the annotated class. It is
-    called once in each run; with `use_cache=False`, again for this parameter. The code after its `yield` runs before
-    the run counts as a success, and gets the error of a failed run. FastAPI's `Depends` works in its place.
-    A plain dependency of an `async` function runs on the event loop; with FastAPI's `Depends`, it runs in a thread.
+    `dependency` is a function or a generator with one `yield`, and can be `async`. If you leave it out, the annotated
+    class is called. Each run calls it once and shares the value, unless this parameter has `use_cache=False`. A
+    dependency can ask for the current `Message`, `Batch`, `UnitOfWork` or `JobContext` by annotation.
 
-    A dependency can ask for the current `Message`, `Batch`, `UnitOfWork` or `JobContext` by annotation. Generators end
-    in the reverse order of their start, and a failed run stays failed even if they swallow its error. Set-up and
-    clean-up count towards the time limit. With `process=True`, a task's dependencies are called in the child process.
+    The code after the `yield` runs before the run counts as a success. If the run fails, its error is raised at the
+    `yield`, and the run stays failed even if you catch it there. Generators end in the reverse order of their start.
+    Their time counts towards the time limit of the run.
 
-    An `async` function may fail and leave threads or tasks behind, as after an error in `gather`. The clean-up waits up
-    to 30 s, beyond the time limit, for those that were given its session or connection; the tasks of a cancelled job
-    get 3 s. If acemq sees uncommitted writes at the failure, it refuses their commit. Otherwise they can commit, and
-    the retry repeats their work. Either way it repeats their calls of other services, so use idempotency keys. After
-    the wait they lose the session, and the statement of a failed handler is interrupted.
+    If the handler is `async`, a plain dependency runs on the event loop. FastAPI's `Depends` works too, and runs it in
+    a thread. With `process=True`, the dependencies of a task are called in the child process.
 
-    On a driver's own connection, acemq refuses only the work of a failed handler, not that of a step. It refuses no
-    commit on sqlite3, on psycopg2 or in autocommit mode, and earlier commits stay. After the wait, it closes a
-    connection of psycopg2, of psycopg in a `transaction()` block, or of PyMySQL in a statement. So use a pool that
-    replaces closed connections, or connect in each run. It also cancels a task with a connection other than asyncpg's,
-    so roll back if you catch the error of a step.
-
-    In a step, after a success, on sqlite3 and in autocommit mode, a thread keeps a driver's connection. acemq awaits it
-    to its end, like a plain handler, and the time limit counts again. So set timeouts on the thread's calls, and on
-    its waits for the handler. The same holds for a connection that is neither a dependency nor an attribute of one,
-    that another running handler has too, or that acemq sees others use. Threads that keep one connection keep all.
-
-    If a handler, step or thread fails, acemq may ask a yielded connection for its status, or roll it back, without
-    your locks. So do not share it with threads outside of handlers. From SQLite 3.52, a connection with
-    `check_same_thread=False` shows acemq only the writes in its main database.
-
-    Await all threads and tasks before you return or use their session, also after a timeout. A success waits only for
-    threads that were given the session itself. If one of them then raises or outlasts the wait, and the session may
-    have uncommitted writes, the run fails. With a driver's connection to MySQL, any open transaction counts as such.
+    Await every thread and task that uses a dependency before you return. The page "Shared sessions and unfinished
+    threads" of the reference says what happens otherwise.
     """
     check_switch("use_cache", use_cache)
     return Dependency(dependency, use_cache)

@@ -31,12 +31,12 @@ class Queues:
         return await (await self._runtime.opened()).queues()
 
     async def pause(self, name: str, *, by: str | Actor, note: str = "") -> bool:
-        """Start no more jobs of the queue, on any worker. Running ones continue. `False`: it was paused already."""
+        """Start no more jobs of the queue, while running ones continue. Returns `False` if it was paused already."""
         checked = check_job_name("queue", name), actor_of(by), check_note(note)
         return await (await self._runtime.opened()).pause(*checked)
 
     async def resume(self, name: str, *, by: str | Actor) -> bool:
-        """End a pause. `False`: the queue was not paused."""
+        """End a pause. Returns `False` if the queue was not paused."""
         checked = check_job_name("queue", name), actor_of(by)
         return await (await self._runtime.opened()).resume(*checked)
 

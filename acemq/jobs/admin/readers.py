@@ -103,7 +103,7 @@ class JobReader:
         return None if record is None else revealed(record, self._runtime.tasks)
 
     async def saga(self, job_id: str) -> SagaProgress | None:
-        """Return which steps of a saga are done and undone. `None`: the store has no such job, or it is no saga."""
+        """Return which steps of a saga are done and undone. Returns `None` if the job is unknown or not a saga."""
         job = await self._runtime.get(job_id)
         store = self._runtime.store
         if job is None or not is_saga(job):
@@ -117,7 +117,7 @@ class JobReader:
         return steps_of(await self._runtime.store.steps(job_id), self._runtime.codecs, is_saga=is_saga(job))
 
     async def timeline(self, job_id: str, *, revealed_by: str | Actor | None = None) -> list[TimelineEntry]:
-        """Return the steps, waits, signals and children of a job in their order. Empty: it has none, or is unknown.
+        """Return the steps, waits, signals and children of a job in their order. An unknown job has none.
 
         If its task has `redact=`, results and the values of signals are `•••`, since they may repeat an argument.
         `revealed_by` shows them, which the audit records.
@@ -126,7 +126,7 @@ class JobReader:
         return [] if job is None else await read_timeline(job, self._runtime)
 
     async def waits(self, job_id: str) -> list[JobWait]:
-        """Return what a job waits for, the oldest wait first. Empty: it has no open wait, has ended, or is unknown."""
+        """Return what a job waits for, the oldest wait first. A job that has ended or is unknown has no waits."""
         job = await self._runtime.get(job_id)
         if job is None or job.finished_at:
             return []
@@ -140,7 +140,7 @@ class JobReader:
         return [each for each in unanswered if each.until is None or each.until > now]
 
     async def progress(self, job_id: str) -> Progress | None:
-        """Return the last report of `job.progress`. Unlike the job's record, it has the one just before a wait."""
+        """Return the last report of `job.progress`. The job's record can lack a report made just before a wait."""
         if (job := await self._runtime.get(job_id)) is None:
             return None
         of_run = Progress(job.progress, job.progress_note)
@@ -149,7 +149,7 @@ class JobReader:
         return last_progress(await self._runtime.store.steps(job_id)) or (None if of_run == Progress() else of_run)
 
     async def explain(self, job_id: str) -> list[JobEvent]:
-        """Return what has happened to a job, in the order of time. Empty: the store does not have the job."""
+        """Return what has happened to a job, in the order of time. The result is empty for an unknown job."""
         record = await self._runtime.get(job_id)
         if record is None:
             return []

@@ -70,7 +70,8 @@ class Schedules:
         Refuses the name of a schedule that a program has declared. If a deploy moves the task to another queue, the
         schedule follows it, unless the call has `options(queue=…)` or an earlier version of acemq has saved it.
 
-        With `revision`, it raises `StaleRevisionError` if the schedule has changed since. 0 refuses a name in use.
+        With `revision`, it raises `StaleRevisionError` if the schedule has changed since. Pass `revision=0` to save the
+        schedule only if its name is still free.
         """
         stored = self._declared.call_of(call)
         if call.options.queue is None:
@@ -118,8 +119,8 @@ class Schedules:
     ) -> ScheduleRecord:
         """Change a schedule until a program declares a higher version of it. Existing jobs stay as they are.
 
-        Another expression or zone, and enabling, count from now. Raises `StaleRevisionError` if the schedule has
-        changed since `revision`.
+        If you enable the schedule, or change its expression or zone, it starts at its next due time from now. Raises
+        `StaleRevisionError` if the schedule has changed since `revision`.
         """
         given = {
             "cron": cron,

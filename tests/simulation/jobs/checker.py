@@ -573,7 +573,7 @@ def calls_keep_their_options(scenario, history):
     """A job runs with its last call, and not after the expiry of that. Debounce loses no call.
 
     jobs.md: "the waiting job gets the new arguments, headers, group, due time, expiry and timeout"
-    jobs.md: "If it has started or lacks the call's lock, both jobs run."
+    jobs.md: "If it has already started, or if the new call names a lock that it lacks, both jobs run."
     jobs.md: "No run begins after `expires_at`, or later than `expires_in` after the enqueue"
     jobs.md: "A slow response of the store can delay a run beyond that."
     jobs.md: "A requeue removes the expiry."
