@@ -31,8 +31,9 @@ class TaskBackend(BaseTaskBackend):
     `task.call()`, but not under Django's immediate backend; use `eager` instead of that.
 
     Each attempt sends `task_started` and `task_finished`, before its outcome is stored. The status is `READY` if a
-    retry follows or the task waits. A killed attempt that is retried sends no `task_finished`. A death that no run has
-    reported sends it with `FAILED`. `context.task_result` has the errors of earlier attempts only after `refresh()`.
+    retry follows or the task waits. If an attempt is killed and then retried, it sends no `task_finished`. If a job
+    dies outside of a run, a worker sends `task_finished` with the status `FAILED`. To see the errors of earlier
+    attempts in `context.task_result`, call its `refresh()`.
 
     With the option `eager`, jobs run one at a time in the thread that commits them:
 

@@ -36,9 +36,10 @@ class Dedupe(msgspec.Struct, frozen=True):
     replace: bool = False
     """Debounce: the job that waits with this key gets the arguments, headers and due time of the new one.
 
-    It keeps its id, queue, priority, tags, lock and place under that lock. Calls that never pause for `delay` put it
-    off for ever. If the job runs or is being fetched, a new one is stored; add `lock=` to keep the two apart. A new one
-    is also stored if the call has a lock that the job lacks. Both then run, in any order.
+    The job keeps its id, queue, priority, tags, lock and place under that lock. If new calls keep coming within
+    `delay`, it never runs. If the job is already running or being fetched, a new one is stored; add `lock=` so that the
+    two do not overlap. A new one is also stored if the call names a lock that the job lacks. Both jobs then run, in any
+    order.
     """
 
     if TYPE_CHECKING:  # the constructor also takes seconds

@@ -63,8 +63,9 @@ def queue_rate_key(queue: str) -> str:
 class Breaker(msgspec.Struct, frozen=True, kw_only=True):
     """Limits of a task's circuit breaker, which all workers share.
 
-    It opens after `failures` failed attempts within the time `within`, if they are at least `ratio` of those that
-    ended. After `open_for`, `probes` jobs may run at once; `successes` of them close it again.
+    The breaker opens when `failures` attempts have failed within the time `within`, and these are at least the share
+    `ratio` of all ended attempts. After `open_for`, it lets `probes` jobs run at a time. It closes again when
+    `successes` of them have succeeded.
     """
 
     failures: int = 5
