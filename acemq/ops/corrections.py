@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+from acemq.core.connection import runtime_of
 from acemq.core.message import Message
 from acemq.errors import ConfigurationError, DecodeError, TopologyError
 from acemq.jobs.limits import actor_of
@@ -15,7 +18,7 @@ from acemq.ops.bodies import MessageBody
 from acemq.ops.dead_letters import DeadLetter
 from acemq.ops.sending import pattern_of
 from acemq.patterns.ordered.builder import Ordered
-from acemq.patterns.ordered.keys import partition_of, queue_of
+from acemq.patterns.ordered.keys import hash_of, queue_of
 from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, MAX_SEARCHED_MESSAGES, Replay, ReplayResult, target_of
 from acemq.patterns.replay.run import ReplayRun
 
@@ -101,13 +104,25 @@ class Correction:
         ordered: Ordered[Any] | Pipeline[Any, Any] | None = None if part is None else part.described
         if not isinstance(ordered, Ordered) or ordered.key is None:
             return
-        key = ordered.key(await self.body.read(body))
-        try:
-            is_same = key == ordered.key(await self.body.read(self.message.body))
-        except DecodeError:  # The original does not fit the class, so only its partition is known.
-            is_same = self.message.failed_queue in (None, queue_of(ordered.name, partition_of(key, ordered.count)))
+        old_key = await self._key_in(self.message.body, ordered.key)
+        new_key = await self._key_in(body, ordered.key)
+        if old_key is None and new_key is not None:  # Only the partition of the original is known.
+            partition = hash_of(new_key, runtime_of(self._mq).producer.encoder.hash_key) % ordered.count
+            is_same = self.message.failed_queue in (None, queue_of(ordered.name, partition))
+        else:
+            is_same = new_key == old_key
         if not is_same:
             raise ConfigurationError(
-                f"the new body has another key in the ordered queue {ordered.name!r}; "
-                "send it as a new message, and purge this one"
+                f"the new body has another key in the ordered queue {ordered.name!r}, or none; "
+                "keep the key, or send a new message and purge this one"
             )
+
+    async def _key_in(self, body: bytes, keyed_by: Callable[[Any], str]) -> str | None:
+        """Return `None` for a body that does not fit the handler's class, or in which `keyed_by` finds no key."""
+        try:
+            payload = await self.body.read(body)
+        except DecodeError:
+            return None
+        with suppress(Exception):
+            return keyed_by(payload)
+        return None

@@ -8,6 +8,7 @@ from sqlalchemy import NullPool
 from sqlalchemy.ext.asyncio import create_async_engine
 
 from acemq import (
+    Ack,
     App,
     AvroCodec,
     ClaimCheckCodec,
@@ -28,6 +29,7 @@ from acemq import (
     connect,
 )
 from acemq.app.app import program_of
+from acemq.core.connection import runtime_of
 from acemq.jobs import Actor
 from acemq.ops.corrections import Correction, correct_dead_letter
 from tests.waiting import until, until_async
@@ -179,4 +181,30 @@ async def test_a_message_of_an_ordered_queue_keeps_its_key(app):
         with pytest.raises(ConfigurationError, match="has another key"):
             await correct_dead_letter(app, "ledger.dlq", "o-1", Order("cy", "Elm"), by="amy")
         await correct_dead_letter(app, "ledger.dlq", "o-1", Order("ben", "Elm"), by="amy")
+        await until(lambda: shipped == ["Elm"])
+
+
+async def test_a_body_without_its_key_is_refused(app):
+    ledger = app.ordered("ledger", dict).keyed_by(lambda order: order["customer"])
+    ledger.consume()(lambda message: Ack.reject("no"))
+    async with app.lifespan():
+        await ledger.send({"customer": "ben"}, message_id="o-1")
+        await ledger.send({}, key="ben", message_id="o-2")
+        await until_dead(app.mq, "ledger.dlq", 2)
+        with pytest.raises(ConfigurationError, match=r"has another key in the ordered queue 'ledger', or none"):
+            await correct_dead_letter(app, "ledger.dlq", "o-1", {"costumer": "ben"}, by="amy")
+        await correct_dead_letter(app, "ledger.dlq", "o-2", {"street": "Elm"}, by="amy")
+
+
+async def test_an_unreadable_message_keeps_the_partition_that_its_broker_has_chosen(app):
+    shipped = []
+    ledger = app.ordered("ledger", Order).partitions(4).keyed_by(lambda order: order.customer)
+    ledger.on_failure(PartitionFailure.SKIP).consume()(lambda message: shipped.append(message.payload.street))
+    async with app.lifespan():
+        runtime_of(app.mq).producer.encoder.hash_key = len  # Kafka, too, has a hash of its own.
+        await app.mq.send("ledger.3", {"customer": "ben"}, message_id="o-1")
+        await until_dead(app.mq, "ledger.parked")
+        with pytest.raises(ConfigurationError, match="has another key"):
+            await correct_dead_letter(app, "ledger.parked", "o-1", Order("cy", "Elm"), by="amy")
+        await correct_dead_letter(app, "ledger.parked", "o-1", Order("ben", "Elm"), by="amy")
         await until(lambda: shipped == ["Elm"])
