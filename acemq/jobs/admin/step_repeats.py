@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from itertools import takewhile
 
 from msgspec.structs import replace
 
@@ -36,9 +37,18 @@ class StepRepeat:
         self._job = job
         self._steps = steps
         self._notes = notes_of(entries, with_repaired=True)
-        self._failures = [failures[step] for step in steps]
+        named = [failures[step] for step in steps]
+        cancelled = [note for each in named for note in self._cancelled_with(each) if failures.get(note.name) == note]
+        self._failures = list(dict.fromkeys([*named, *cancelled]))
         self.later = self._later_entries(JobTimeline(job, entries, (), runtime), failures)
         """The steps and waits that have followed the first of the failures, or may have, as they have no stamp."""
+
+    def _cancelled_with(self, failure: Note) -> list[Note]:
+        """Return the cancellations that directly follow a failure, as in a task group. Those steps run again, too."""
+        later = (note for note in self._notes if note.number > failure.number)
+        together = takewhile(lambda note: note.kind in ("failed", "cancelled"), later)
+        begun = {(note.name, note.visit) for note in self._notes if note.number < failure.number}
+        return [note for note in together if note.kind == "cancelled" and (note.name, note.visit) in begun]
 
     def _later_entries(self, timeline: JobTimeline, failures: Mapping[str, Note]) -> list[TimelineEntry]:
         first = min(self._failures, key=lambda note: note.number)
@@ -70,7 +80,7 @@ class StepRepeat:
             name=f"{NOTES}{first}",
             payload=entry.payload,
             content_type=entry.content_type,
-            detail=f"repeats step {_listed(self._steps)}",
+            detail=f"repeats step {_listed([note.name for note in self._failures])}",
         )
 
 

@@ -263,6 +263,32 @@ async def test_several_failed_steps_are_repeated_together(world, jobs, start, st
     assert world.calls == ["a", "c", "report", "b", "d"]
 
 
+async def test_the_steps_that_a_task_group_has_cancelled_run_again_with_the_failed_one(world, jobs, start, step, down):
+    async def slowly(name):
+        await asyncio.sleep(2)
+        await world.do(name)
+
+    async def handler(job: JobContext):
+        try:
+            async with asyncio.TaskGroup() as group:
+                group.create_task(job.step("pack", slowly, "pack"))
+                group.create_task(step(job, "ship"))
+                group.create_task(job.step("print", slowly, "print"))
+        except ExceptionGroup:
+            with suppress(TimeoutError):
+                await asyncio.wait_for(job.step("page", slowly, "page"), 1)
+            await step(job, "alert")
+            raise
+
+    await world.run(handle := await start(handler, retry=NONE))
+    down.clear()
+    await jobs.dead.requeue(handle.id, by="amy", repeat_step="ship")
+    await world.result(handle, HOUR)
+    assert sorted(world.calls) == ["alert", "pack", "print", "ship"]
+    (audited,) = (await jobs.audit.page()).rows
+    assert ("'pack'" in audited.detail, "'page'" in audited.detail) == (True, False)
+
+
 async def test_a_step_that_its_handler_has_timed_out_is_repeated(world, jobs, start, step, down):
     async def ship():
         await asyncio.sleep(9 if down else 0.5)

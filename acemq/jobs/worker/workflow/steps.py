@@ -224,7 +224,7 @@ class Steps:
             await asyncio.sleep(seconds + 2 * PATIENCE_SECONDS)
         raise UnreadableResultError(
             f"step {step.name!r} is recorded as cancelled by its handler, which now waits for it; "
-            "deploy a version that fits"
+            "deploy a version that fits, or run it again with --repeat-step"
         )
 
     async def replay_result(self, step: Step) -> CallOutcome | None:
