@@ -1,6 +1,7 @@
 """`hold_keys`: a failed key waits in the database, and the others go on."""
 
 import asyncio
+import threading
 import time
 import tracemalloc
 from typing import Annotated
@@ -26,6 +27,7 @@ from acemq import (
     TopologyError,
     UnitOfWork,
 )
+from acemq.core.connection import runtime_of
 from acemq.patterns.ordered.held import fence, intake
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile
@@ -217,6 +219,47 @@ async def test_a_plain_function_with_a_synchronous_session(engine):
         await ledger.send("a3")
         await h.run_until_idle()
     assert seen == ["a1", "a2", "a3"]
+
+
+@pytest.mark.parametrize("engine", ["postgresql"], indirect=True)
+async def test_a_slow_held_message_leaves_a_thread_to_the_other_keys(engine, name):
+    await hold(engine)
+    plain = create_engine(engine.url.set(drivername="postgresql+psycopg"))
+    app, seen, may_end = App(f"memory://{name}", database=plain), [], threading.Event()
+    ledger = app.ordered("ledger", str).partitions(1).keyed_by(lambda entry: entry[0]).hold_keys()
+
+    def get_session():
+        with Session(plain) as session:
+            yield session
+
+    @ledger.consume()
+    @app.once()
+    def book(entry: str, session: Annotated[Session, Depends(get_session)]) -> None:
+        seen.append(entry)
+        if entry == "a1":
+            may_end.wait()
+
+    async with app.lifespan():
+        try:
+            await until(lambda: seen == ["a1"])
+            await ledger.send("b1")
+            await until(lambda: seen == ["a1", "b1"])
+        finally:
+            may_end.set()
+
+
+async def test_a_process_on_standby_forgets_that_the_table_has_failed(engine):
+    bank = await HeldBank(engine).create(a1=OSError("away"))
+    async with MessageHarness(bank.app) as h:
+        await bank.send("a1")
+        await h.run_until_idle()
+        await execute(engine, "DROP TABLE acemq_held")
+        await h.advance(10)
+        assert "held keys cannot be read" in str(await h.mq.health())
+        (consumer,) = [each for each in runtime_of(h.mq).consumers if each.queue == "ledger.0"]
+        consumer.head.held_worker.note_ownership(owns=False)
+        await h.advance(10)
+        assert "held keys cannot be read" not in str(await h.mq.health())
 
 
 # Turning it on and off

@@ -320,6 +320,7 @@ class Runtime:
         options: ConsumeOptions,
         *,
         min_prefetch: int = 1,
+        extra_threads: int = 0,
         in_place: bool = False,
         in_lanes: bool = True,
         may_postpone: bool = False,
@@ -333,6 +334,7 @@ class Runtime:
         possible in place. `may_postpone`: with `wait=False` it opens at once, and starts when there is a connection.
         `declare_first`: declares the queue, which must exist otherwise. `on_end`: called when the consumer has closed.
         `is_private`: no other process can consume the queue, so the rules of a scope do not keep it from starting.
+        `extra_threads`: for the calls of a plain handler that run beside those for the queue's deliveries.
         """
         check_name("queue", queue)
         options = normalized(options)
@@ -387,7 +389,7 @@ class Runtime:
         async def open_consumer() -> C:
             self.check_usable()
             starting: asyncio.Task[None] | None = None
-            threads = self.threads or self._make_threads(concurrency_of(options))
+            threads = self.threads or self._make_threads(concurrency_of(options) + extra_threads)
             call = HandlerCall(handler, threads)
 
             def ended(consumer: Consumer) -> None:

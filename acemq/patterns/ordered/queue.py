@@ -392,7 +392,13 @@ class OrderedQueue(Generic[T]):
         def opening(number: int, fence: HeldFence | None = None) -> Opening[PartitionConsumer]:
             make = partial(PartitionConsumer, partition=replace(first, number=number, fence=fence))
             return self._runtime.create_consumer(
-                make, self.queues[number], self._described.payload, handler, options, in_place=True
+                make,
+                self.queues[number],
+                self._described.payload,
+                handler,
+                options,
+                in_place=True,
+                extra_threads=0 if self._gate is None else 1,  # A slow held message must not stop the other keys.
             )
 
         async def open_consumer() -> OrderedConsumer:

@@ -128,6 +128,7 @@ class HeldWorker:
     async def _step(self) -> None:
         now = self._clock.monotonic()
         if not self._owns:
+            self.problem = None  # On standby, no later call of the table would clear it.
             self._give_up_skips()
             await self._sleep.pause(_LONGEST_SLEEP_SECONDS)
             return
