@@ -175,8 +175,9 @@ class Program:
             )
         if run is None:
             raise ClosedError(
-                "this App is not started. Start it with `acemq run`, or enter app.lifespan() in the lifespan of the "
-                "application that the web server runs: servers run no lifespan of a mounted application"
+                "this App is not started. Start it with `acemq run`. In a script, use `async with acemq.connect(url)` "
+                "or `async with app.lifespan(consume=False)`. In a web server, enter app.lifespan() in the lifespan "
+                "of the outermost application, because servers run no lifespan of a mounted application"
             )
         if run.task.done():
             raise ClosedError(f"this App has ended, because {run.why_failed}")

@@ -29,6 +29,7 @@ from acemq.ops.queues import MAX_QUEUES, consumed_queues
 from acemq.ops.sources import Reading, Sources, SourceStatus, extra_seconds_of, read_each, reason_of
 from acemq.patterns.scheduler import has_control_queue
 
+TIME_OVER_NOTE = "The time was over before all processes could answer, so a halt may be missing."
 RECOUNT_SECONDS = 0.3
 """Shortest time between the two counts of a queue."""
 _SHARE_FOR_PROCESSES = 0.7
@@ -154,7 +155,7 @@ class _Survey:
         self._loop = asyncio.get_running_loop()
         self._named = list(dict.fromkeys((*consumed_queues(sources.topology), *sources.queues)))
         self._processes = Processes()
-        self._note: str | None = "The time was over before all processes could answer, so a halt may be missing."
+        self._note: str | None = TIME_OVER_NOTE
         self._names: dict[str, None] = {}
         self._queues: dict[str, BrokerQueue] = {}
         self._counted_at: dict[str, float] = {}

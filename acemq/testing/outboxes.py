@@ -32,7 +32,10 @@ def may_relay(named: Sequence[OutboxStore], store: object) -> bool:
     if isinstance(store, MemoryOutboxStore) or _is_temporary(store) or _table_of(store) in map(_table_of, named):
         _refuse_real_database_of_django(store)
         return True
-    log.warning("nothing is published from an outbox; if it is the test's own, pass it: MessageHarness(app, outbox=…)")
+    log.warning(
+        "nothing is published from an outbox, because its database may hold real messages. "
+        "If it is a test database, write MessageHarness(app, outbox=outbox.store)"
+    )
     return False
 
 

@@ -15,7 +15,7 @@ from acemq.core.transport import Outgoing
 from acemq.ops.attention.broker import broker_findings
 from acemq.ops.attention.overview import read_overview
 from acemq.ops.attention.remedies import for_consumers
-from acemq.ops.broker_survey import BrokerQueue, BrokerSurvey
+from acemq.ops.broker_survey import TIME_OVER_NOTE, BrokerQueue, BrokerSurvey
 from acemq.ops.control import Processes, read_processes
 from acemq.ops.sources import Sources
 from acemq.ops.trend import Trend
@@ -344,3 +344,14 @@ def test_unknown_and_unread_queues_are_no_all_clear(sources, unread):
 )
 def test_most_recent_runs_fail(runs, failed, is_retrying, expected):
     assert Trend(runs, failed).failing(is_retrying=is_retrying) == expected
+
+
+def test_a_survey_that_ran_out_of_time_blames_no_process():
+    app = App()
+    app.consume("orders", int)(handle)
+    app.consume("mails", int)(handle)
+    queues = (BrokerQueue("orders", 0, 0, 0, 1), BrokerQueue("mails", 5, 0, 0, 1))
+    survey = BrokerSurvey(datetime.now(UTC), Processes(), queues, (TIME_OVER_NOTE,), transport="rabbitmq")
+    (entry,) = broker_findings(survey, Sources(queues=("orders", "mails"), program=program_of(app))).entries
+    assert entry.what == "unknown"
+    assert entry.detail.endswith("the consumers of orders, mails could answer; try a longer --timeout")

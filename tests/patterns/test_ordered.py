@@ -987,7 +987,7 @@ async def test_another_count_is_refused_while_messages_wait_and_accepted_when_dr
 
     await until_async(is_drained)
     larger = await described.partitions(8).declare()
-    with pytest.raises(PartitionCountError, match="more than 4 partitions") as raised:
+    with pytest.raises(PartitionCountError, match=r"more than 4 partitions.* Go back to 8\.") as raised:
         await described.declare()
     assert (raised.value.wanted, raised.value.found) == (4, 8)
     for queue in larger.queues[4:]:

@@ -14,7 +14,7 @@ from acemq.core.message import callable_name
 from acemq.core.topology import Topology
 from acemq.jobs.lag import LATE_AFTER
 from acemq.ops.attention.entries import Entry, Findings, NextStep
-from acemq.ops.broker_survey import BrokerQueue, BrokerSurvey
+from acemq.ops.broker_survey import TIME_OVER_NOTE, BrokerQueue, BrokerSurvey
 from acemq.ops.partition_load import busiest_key, handler_time, remedy
 from acemq.ops.queue_activity import activity_of, consumers_by_queue, is_older
 from acemq.ops.sources import Sources
@@ -82,8 +82,20 @@ def progress_findings(survey: BrokerSurvey, expected: Expected) -> Findings:
             entries.append(entry)
         elif is_consumed or (queue.ready is None and name not in expected.unconsumed):
             unmeasured.append(name)
+    if TIME_OVER_NOTE in survey.notes:
+        entries = _with_one_unknown(entries)
     note = f"No process reports the lag and the failures of {listed(unmeasured)}; see control=."
     return Findings(tuple(entries), (note,) if unmeasured and survey.processes.answers else ())
+
+
+def _with_one_unknown(entries: list[Entry]) -> list[Entry]:
+    """If the survey has run out of time, a missing answer says nothing about the process."""
+    names = list(dict.fromkeys(each.subject for each in entries if each.what == "unknown"))
+    if not names:
+        return entries
+    known = [each for each in entries if each.what != "unknown"]
+    detail = f"the time was over before the consumers of {listed(names)} could answer; try a longer --timeout"
+    return [*known, Entry("broker", "unknown", "", detail, _CONSUMERS)]
 
 
 def _without_reader(survey: BrokerSurvey, expected: Expected) -> Iterator[tuple[str, Entry]]:
@@ -154,7 +166,8 @@ def _as_counted(queue: BrokerQueue, subject: str, expected: Expected, *, is_cons
         detail = f"{has}, and no process answers for it: its service is down, or has no control="
         return Entry("broker", "unserved", subject, detail, start)
     if is_consumed and name in expected.answering:
-        detail = f"{name} has a consumer that reports no lag: its process hangs, has just died, or is an older acemq"
+        causes = "its process is too busy to answer, hangs, has just died, or is an older acemq"
+        detail = f"{name} has a consumer that reports no lag: {causes}"
         return Entry("broker", "unknown", subject, detail, _CONSUMERS)
     return None
 

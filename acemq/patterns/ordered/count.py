@@ -49,8 +49,9 @@ async def check_change(runtime: Runtime, name: str, count: int) -> None:
     if await runtime.topology.exists(more):
         found = await _count(runtime, name, count)
         raise PartitionCountError(
-            f"ordered queue {name!r} has more than {count} partitions: {more!r} exists. Stop its "
-            f"senders, wait until it is empty, delete {more!r} and those after it, then change the count",
+            f"ordered queue {name!r} has more than {count} partitions: {more!r} exists. Go back to {found}. "
+            f"If you do want fewer, stop its senders, wait until it is empty, delete {more!r} and those after it, "
+            "then change the count",
             name=name, wanted=count, found=found,
         )  # fmt: skip
     consumed_here = runtime.consumers.ordered_queues.get(name)
