@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
-from benches.results import Results, Spread, read, shown
+from benches.results import Results, Spread, read, shown, two_digits
 from benches.targets import Verdict
 
 PUBLISHED = Path(__file__).parent / "results"
@@ -224,7 +224,7 @@ def headline(folder: Path = PUBLISHED) -> str:
     found = [
         (row, verdict, results) for row, verdict, results in _main(folder) if (row, verdict.target.peer) in _HEADLINE
     ]
-    rows = ((row, verdict.target.peer or "", f"{shown(verdict.median)} ×") for row, verdict, _ in found)
+    rows = ((row, verdict.target.peer or "", f"{two_digits(verdict.median)} ×") for row, verdict, _ in found)
     return f"{table(('', 'compared with', 'acemq'), rows)}\n\n{where(*(results for *_, results in found))}"
 
 

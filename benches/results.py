@@ -149,6 +149,18 @@ def word(verdict: Verdict) -> str:
     return "within the spread" if verdict.is_within_spread else "NOT MET"
 
 
+def two_digits(value: float) -> str:
+    """Return a number with two significant digits, as the README shows its figures."""
+    rounded = float(f"{value:.2g}")
+    return f"{rounded:,.0f}" if rounded >= 10 else f"{rounded:#.2g}"
+
+
+def about(count: int) -> str:
+    """Return a count with two significant digits, and with "about" before it if it was rounded."""
+    is_exact = float(f"{count:.2g}") == count
+    return f"{count:,}" if is_exact else f"about {two_digits(count)}"
+
+
 def shown(value: float | None) -> str:
     """Return a number with three significant digits, but with all digits before the decimal point."""
     if value is None:

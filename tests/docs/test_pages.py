@@ -25,6 +25,7 @@ from acemq.cli.exit_codes import ExitCode
 from acemq.core import telemetry
 from acemq.core.consuming.outcomes import OUTCOMES
 from acemq.core.telemetry.help_texts import HELP_TEXTS
+from benches.results import two_digits
 from docs import tables
 from docs.api import PACKAGES, SUBJECTS, definition, import_path
 from docs.explained import ERRORS
@@ -372,7 +373,7 @@ def test_a_guide_begins_with_short_code_as_a_service_has_it(path: Path) -> None:
 def test_the_readme_has_the_measured_figures() -> None:
     verdicts = json.loads((ROOT / "benches" / "results" / "rabbitmq.json").read_text())["verdicts"]
     (ratio,) = (each["median"] for each in verdicts if each["target"]["name"] == "consume and acknowledge, of aio-pika")
-    assert f"| RabbitMQ: consume | aio-pika | {ratio:.3g} × |" in README.read_text()
+    assert f"| RabbitMQ: consume | aio-pika | {two_digits(ratio)} × |" in README.read_text()
 
 
 def test_a_library_that_is_held_back_is_not_shown_as_the_latest() -> None:

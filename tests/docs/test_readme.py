@@ -1,21 +1,35 @@
 """The code of the README does what its text says."""
 
+import sqlite3
+import subprocess
+import sys
+from contextlib import closing
 from datetime import timedelta
 
 import pytest
 
 import acemq
 from acemq.testing import MessageHarness
+from benches.results import about, two_digits
 from docs.release import REPOSITORY, ROOT, with_absolute_links
-from tests.docs.test_pages import LINK
+from tests.docs.test_pages import LINK, README, blocks
 from tests.waiting import until
 
 
-async def create_tables(models):
-    async with models.engine.begin() as connection:
-        await connection.run_sync(models.Base.metadata.create_all)
-    for store in (acemq.DbOutboxStore(models.engine), acemq.DbJobStore(models.engine)):
-        await store.create()
+async def create_tables(bank, models):
+    await models.create_tables()
+    await bank.app.create_tables()
+
+
+def booked():
+    with closing(sqlite3.connect("bank.db")) as database:
+        return database.execute("SELECT account, cents FROM bookings ORDER BY id").fetchall()
+
+
+def test_the_first_program_runs_as_it_is_pasted(tmp_path):
+    program = next(text for language, text in blocks(README) if language == "python")
+    ended = subprocess.run([sys.executable, "-c", program], cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert (ended.returncode, ended.stdout, ended.stderr) == (0, "receipt for ada\n", "")
 
 
 @pytest.fixture
@@ -30,17 +44,24 @@ def done(snippet):
 
 @pytest.fixture
 async def h(bank, snippet):
-    await create_tables(snippet("readme/models.py"))
+    await create_tables(bank, snippet("readme/models.py"))
     async with MessageHarness(bank.app) as harness:
         yield harness
     await bank.engine.dispose()
 
 
-async def test_committed_payments_are_booked_in_order(h, bank, done):
+async def test_committed_payments_are_booked_in_order(h, bank):
     for cents in (500, -200, -300):
         await bank.pay(bank.Payment("ada", cents))
     await h.run_until_idle()
-    assert done == ["ada +500", "ada -200", "ada -300"]
+    assert booked() == [("ada", 500), ("ada", -200), ("ada", -300)]
+
+
+async def test_a_duplicate_is_not_booked_again(h, bank):
+    for _ in range(2):
+        await bank.ledger.send(bank.Payment("ada", 500), message_id="p-1")
+    await h.run_until_idle()
+    assert booked() == [("ada", 500)]
 
 
 async def test_a_payment_passes_the_steps_of_its_review(h, bank, done):
@@ -64,6 +85,7 @@ async def test_a_statement_is_sent_on_request_and_each_month(h, bank, done):
     await bank.send_statement.enqueue("bob")
     await h.advance(timedelta(days=2))  # the clock begins on the first of January
     assert done == ["mail to bob: Your statement is ready.", "mail to ada: Your statement is ready."]
+    assert booked() == [("bob", -100), ("ada", -100)]
 
 
 async def run_the_bank(url, snippet, monkeypatch):
@@ -71,12 +93,12 @@ async def run_the_bank(url, snippet, monkeypatch):
     app = acemq.App(url, name="bank", database=snippet("readme/models.py").engine)
     monkeypatch.setattr(acemq, "App", lambda *_, **__: app)
     bank, models = snippet("readme/bank.py"), snippet("readme/models.py")
-    await create_tables(models)
+    await create_tables(bank, models)
     async with app.lifespan():
         for cents in (500, -200, -300):
             await bank.pay(bank.Payment("ada", cents))
-        await until(lambda: len(models.done) == 3)
-        assert models.done == ["ada +500", "ada -200", "ada -300"]
+        await until(lambda: len(booked()) == 3)
+        assert booked() == [("ada", 500), ("ada", -200), ("ada", -300)]
         await bank.review.send(bank.Payment("bob", 1))
         await app.mq.send("receipts", bank.Payment("eve", 7))
         await bank.send_statement.enqueue("joe")
@@ -100,6 +122,13 @@ async def test_it_runs_on_rabbitmq(rabbitmq, snippet, monkeypatch):
     rabbitmq.ctl("add_vhost", "readme")
     rabbitmq.ctl("set_permissions", "-p", "readme", "guest", ".*", ".*", ".*")
     await run_the_bank(f"{rabbitmq.url}/readme", snippet, monkeypatch)
+
+
+def test_figures_have_two_significant_digits():
+    assert [two_digits(each) for each in (0, 0.909, 2.04, 9.96, 14.6, 168_976)] == [
+        "0.0", "0.91", "2.0", "10", "15", "170,000",
+    ]  # fmt: skip
+    assert [about(each) for each in (2, 300, 357)] == ["2", "300", "about 360"]
 
 
 def test_on_the_page_of_the_package_all_links_lead_into_the_repository():

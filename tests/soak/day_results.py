@@ -5,6 +5,7 @@ from math import ceil
 import msgspec
 
 from benches.page import table
+from benches.results import about
 from tests.bad_day import Figure
 from tests.soak.results import STORED, file_stem
 
@@ -53,9 +54,10 @@ def stored_days_headline(folder=STORED_DAYS):
     outcome = "Each was booked once and in order."
     if any(map(_is_final_check, missed)):
         outcome = "The final check of the results failed."
-    bounds = f"Of {len(figures):,} measurements, {len(missed) or 'none'} exceeded the bound."
+    payments = sum(day.payments for day in days)
+    bounds = f"Of {about(len(figures))} measurements, {len(missed) or 'none'} exceeded the bound."
     return (
-        f"On the [bad day](docs/reference/soak.md#the-bad-day), a service took {sum(day.payments for day in days):,} "
+        f"On the [bad day](docs/reference/soak.md#the-bad-day), a service took {about(payments)} "
         "payments through failovers, frozen\n"
         f"processes and rollbacks, without an operator. {outcome}\n"
         f"Apart from the outages themselves, no account stood still for more than {ceil(longest)} s. {bounds}"

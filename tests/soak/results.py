@@ -8,6 +8,7 @@ from statistics import median
 import msgspec
 
 from benches.page import table
+from benches.results import about
 from tests.soak.checker import JOB_FLOWS, MESSAGE_FLOWS, RULES
 
 STORED = Path(__file__).with_name("stored")
@@ -112,8 +113,9 @@ def stored_headline(folder=STORED):
     if broken:
         verdict = f"A guarantee was broken {broken:,} times."
     return (
-        f"In the [soak test](docs/reference/soak.md), {messages:,} messages went through outboxes, ordered queues and\n"
-        f"pipelines while brokers, connections and workers were killed {kills:,} times. {verdict}"
+        f"In the [soak test](docs/reference/soak.md), {about(messages)} messages went through outboxes,\n"
+        f"ordered queues and pipelines while brokers, connections and workers were killed {about(kills)} times.\n"
+        f"{verdict}"
     )
 
 

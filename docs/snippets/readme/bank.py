@@ -1,8 +1,9 @@
 from models import (
+    Booking,
     Rating,
     Transfer,
-    add_to_balance,
     engine,
+    get_session,
     report,
     send_mail,
     sessions,
@@ -12,9 +13,12 @@ from models import (
 # [app]
 from dataclasses import dataclass
 
-import acemq
+from sqlalchemy.ext.asyncio import AsyncSession
 
-app = acemq.App("amqp://localhost", name="bank", database=engine)
+import acemq
+from acemq.jobs import JobContext
+
+app = acemq.App("sqlite:///broker.db", name="bank", database=engine)
 app.declare(acemq.Topology().queue("receipts"))
 
 
@@ -34,8 +38,11 @@ ledger = app.ordered("ledger", Payment).keyed_by(lambda paid: paid.account)
 
 
 @ledger.consume()
-async def book(payment: Payment) -> None:
-    await add_to_balance(payment.account, payment.cents)
+@app.once()
+async def book(
+    payment: Payment, session: AsyncSession = acemq.Depends(get_session)
+) -> None:
+    session.add(Booking(account=payment.account, cents=payment.cents))
 
 
 # [outbox]
@@ -65,9 +72,17 @@ async def resend_receipts() -> None:
 jobs = app.jobs()
 
 
-@jobs.task("statement.send")
-async def send_statement(account: str) -> None:
-    await send_mail(account, "Your statement is ready.")
+@app.once()
+async def charge_fee(
+    account: str, session: AsyncSession = acemq.Depends(get_session)
+) -> None:
+    session.add(Booking(account=account, cents=-100))
+
+
+@jobs.task("statement.send", retry_after_crash=True)
+async def send_statement(job: JobContext, account: str) -> None:
+    await job.step("fee", charge_fee, account)
+    await job.step("mail", send_mail, account, "Your statement is ready.")
 
 
 jobs.schedule("monthly", "0 6 1 * *", send_statement.call("ada"))
