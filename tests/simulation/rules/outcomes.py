@@ -325,7 +325,7 @@ def _never_ends(scenario, history, letter):
 
 def _has_met_hasty_stop(history, label):
     """Whether a stop with a time limit far below the default has ended while a copy in the head queue was in doubt."""
-    # messages.md: "after a crash the earlier restarts count, too."
+    # messages.md: "the deliveries that earlier restarts have caused count as well."
     for doubt in history.befell(label, {"lost_confirm", "slow_confirm"}):
         stops = history.happened({"forced_stop"}, doubt.began, doubt.ended + 1, doubt.process)
         if any(stop.limit <= 1 for stop in stops):
