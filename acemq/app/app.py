@@ -159,13 +159,14 @@ class App:
 
         Write it below the decorator of a queue or task. `key`, `retention` and the inbox concern only messages.
 
-        The claim is made in the `AsyncSession` that the handler or its dependencies ask for with `Depends`, or else in
-        that of its `UnitOfWork`. A write of any other session in that database is refused. A dependency that takes the
-        `Message` may choose another database, which then needs the table of the inbox. Any other is called once at the
-        start and rolled back, to check its database. `session`, `inbox` and `outbox` replace those of the `App`.
+        acemq records the work as done in the `AsyncSession` that the function or its dependencies ask for with
+        `Depends`. If there is none, it uses the session of the `UnitOfWork`. It refuses writes to that database through
+        any other session. A dependency that takes the `Message` may choose another database, which then needs the table
+        of the inbox. A dependency that does not take it is called once at the start and rolled back, to check its
+        database. `session`, `inbox` and `outbox` replace those of the `App`.
 
-        A plain function runs in a thread, and asks for a synchronous `Session`. On a connection of Django it asks for
-        none, and runs within `atomic()`.
+        A plain function runs in a thread, and asks for a synchronous `Session`. With Django, it needs no session, and
+        runs within `atomic()`.
 
         A direct call of the decorated function claims and commits nothing: a test gives it the session or the unit.
         """
@@ -209,7 +210,8 @@ class App:
     ) -> AppOutbox:
         """Add an outbox, to send messages in your transactions. The `App` publishes them, as after `relay()`.
 
-        Default `store`: a table in the database of the `App`. `relay=False`: another program publishes the messages.
+        By default, `store` is a table in the database of the `App`. Pass `relay=False` if another program publishes the
+        messages.
         """
         check_switch("relay", relay)
         if store is None:
@@ -235,7 +237,8 @@ class App:
         """Return the `Jobs` in the database of the `App`, which works on the queues of their tasks and schedules.
 
         The options are those of `Jobs`; the `codec` and `retry` of the `App` are for messages only. `App.work` gives
-        some queues a worker with other options. With `work=False`, the `App` runs only the queues that it names.
+        some queues a worker with other options. With `work=False`, the `App` runs only the queues that you pass to
+        `App.work`.
         """
         from acemq.jobs.jobs import JobsOptions  # Most programs need no jobs.
 
@@ -350,7 +353,7 @@ class App:
 
         With `consume=False`, a subscription with `group=None` that a background task opens still receives messages,
         for example for a cache in each process. With `wait=False`, a background task or `on_start` function that needs
-        the broker waits for it without a limit, and so does all that starts after it.
+        the broker waits for it without a limit, which also delays everything that starts later.
         """
         check_switch("consume", consume)
         check_switch("wait", wait)

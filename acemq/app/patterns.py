@@ -168,8 +168,9 @@ class AppOrdered(Generic[T]):
     def hold_keys(self, at_most: int = 100) -> Self:
         """Let a failed message and the later ones of its key wait in the database, while all other keys go on.
 
-        They are tried again by the rules of a halt. A partition still halts at a further key when `at_most` are held,
-        and when one key has 100,000 messages. With `at_most=0`, held keys are served and no new one is held.
+        They are tried again by the rules of a halt. When `at_most` keys are held, the next key that fails halts its
+        partition. So does a key that has 100,000 held messages. With `at_most=0`, held keys are served and no new one
+        is held.
 
         The `App` needs `database=` and the table `acemq_held`, and the handler needs `once`.
         """

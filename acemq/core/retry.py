@@ -41,9 +41,9 @@ class RetryPolicy(msgspec.Struct, frozen=True, kw_only=True):
     `max_attempts` counts deliveries and includes the first; `None`: no limit. After attempt n, the wait is
     `first × factor^(n−1)`, at most `ceiling` (default: 24 h, or `first` if that is longer).
 
-    On RabbitMQ, waits of whole seconds from `broker_from` on are spent in retry queues. These waits are exact, and do
-    not count towards the prefetch. Other waits are spent in the consumer, spread by `jitter`. Redis, SQL, SQS and
-    `memory://` need no retry queues, so `jitter` spreads every wait there.
+    On RabbitMQ, a wait is spent in a retry queue if it is a whole number of seconds and at least `broker_from`. These
+    waits are exact, and do not count towards the prefetch. Other waits are spent in the consumer, spread by `jitter`.
+    Redis, SQL, SQS and `memory://` need no retry queues, so `jitter` spreads every wait there.
     """
 
     max_attempts: int | None

@@ -85,7 +85,7 @@ class Saga(Generic[S]):
     @overload
     def step(self, name: str, do: Callable[[S], R], *, timeout: Duration | None = None) -> SagaStep[S, R]: ...
     def step(self, name: str, do: Callable[[S], Any], *, timeout: Duration | None = None) -> SagaStep[S, Any]:
-        """Add a step. Its undo function gets what `do` returns. An `Ack` other than `accept` is no success.
+        """Add a step. Its undo function gets what `do` returns. An `Ack` other than `accept` fails the step.
 
         Steps and undo functions are `async`, unless they have `once`.
         """
@@ -137,7 +137,8 @@ class SagaStep(Saga[S], Generic[S, R]):
     ) -> Saga[S]:
         """Set how to undo the last step. `call` gets the subject and the step's result.
 
-        It has `attempts`, with `delay` between them. Default: those of `retry=` in a job, and otherwise one.
+        It is tried up to `attempts` times, with `delay` between the attempts. By default it is tried once, or in a job
+        as often as `retry=` allows.
         """
         *before, last = self._steps
         if last.undo is not None:

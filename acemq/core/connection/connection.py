@@ -124,7 +124,7 @@ class Connection(ReleasedMembers, Closable):
         """Publish many messages to one exchange. Returns their receipts, in the order of the payloads.
 
         The call is not atomic. If a message did not get through, `BatchPublishError` has the result of each. `payloads`
-        is read as there is room, at most `max_outstanding` messages ahead.
+        is read gradually, at most `max_outstanding` messages ahead of the confirms.
         """
         return await self._producer.publish_many(exchange, routing_key, payloads, options)
 
@@ -179,8 +179,8 @@ class Connection(ReleasedMembers, Closable):
     ) -> Opening[Consumer]:
         """Consume a queue: call `handler` with each message, up to `concurrency` at once.
 
-        A handler whose first parameter is annotated with the payload class gets the payload, any other the `Message`.
-        Further parameters are dependencies, see `Depends`.
+        A handler whose first parameter is annotated with the payload class gets the payload. Any other handler gets the
+        `Message`. Further parameters are dependencies, see `Depends`.
 
         `None` or `Ack.accept()` acknowledges the message. An exception retries it by the policy. The documentation has
         a table of all outcomes. Opening returns when the broker has accepted the subscription, and raises
@@ -213,8 +213,9 @@ class Connection(ReleasedMembers, Closable):
         Undecodable, expired and refused messages are not part of a batch. A message that may crash the process gets a
         batch of its own. At a stop, the messages of an incomplete batch are requeued.
 
-        A handler with `once` gets the messages that already wait, without duplicates, and one transaction. Unless it
-        accepts them all, that is rolled back, and each is tried in a batch of its own. Only those tries use attempts.
+        A handler with `once` gets the messages that already wait, without duplicates, and one transaction. If any
+        message fails or is refused, the transaction is rolled back, and the handler is called for each message alone.
+        Only these single calls use up attempts.
         """
         processor: MakeProcessor
         if atomic := atomic_batch_handler(handler, payload):
@@ -325,8 +326,8 @@ class Connection(ReleasedMembers, Closable):
     ) -> list[PulledMessage[T]]:
         """Take up to `most` messages (1–1,000) from a queue, to settle each yourself.
 
-        Returns what is there once the first message has come, at the latest after `wait`. Higher priority lanes come
-        first. Expired messages go to `{queue}.dlq` and are left out.
+        It waits up to `wait` for the first message, and then returns those that are available. Higher priority lanes
+        come first. Expired messages go to `{queue}.dlq` and are left out.
         """
         self._runtime.check_usable()
         check_name("queue", queue)

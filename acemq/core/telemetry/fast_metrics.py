@@ -21,8 +21,9 @@ def use_fast_metrics() -> None:
     without this call, but no exemplars of histograms.
 
     The SDK still fills a histogram that a view changes in more than its name, or that a reader wants with exponential
-    buckets. It fills all of them, after a warning in the log, if the provider is not of `opentelemetry-sdk`, or that
-    has changed too much. A reader that is added after a connection has opened gets the buckets of the other readers.
+    buckets. It fills all of them, after a warning in the log, if the provider does not come from `opentelemetry-sdk`,
+    or if acemq cannot work with its version of the SDK. A reader that is added after a connection has opened gets the
+    buckets of the other readers.
     """
     provider = metrics.get_meter_provider()
     if not is_sdk(provider):

@@ -95,7 +95,8 @@ class Bus:
     async def publish(self, event: object, **options: Unpack[PublishOptions]) -> Receipt:
         """Publish an event to every group that handles it. Returns and raises as `Connection.publish` does.
 
-        `UnroutableError`: no group does. With `mandatory=False`, the event is then dropped.
+        If no group handles the event, it raises `UnroutableError`. With `mandatory=False`, the event is dropped
+        instead.
         """
         return await self._sender.publish(self._sender.event(event), event, options)
 

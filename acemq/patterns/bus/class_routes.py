@@ -115,7 +115,7 @@ class Routes(msgspec.Struct, frozen=True, eq=False):
     ) -> Routes:
         """Route a class to an exchange, for `publish`.
 
-        `type` and `aliases` are as of `command`. Queues are bound on the aliases too, for publishers that still use
+        `type` and `aliases` work as in `command`. Queues are bound on the aliases too, for publishers that still use
         them. Default of `routing_key`: the type.
         """
         check_class(payload)

@@ -93,7 +93,8 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
         waits for an operator, and takes none while paused.
 
         With `at_most`, the processes do not count each other. Each serves that many partitions, and more only if they
-        are free for `take_over_after`. It releases a surplus one for 3 s, every 5 s at first and later once a minute.
+        are free for `take_over_after`. A process that has more than its share offers a partition to the others for 3 s.
+        It does so every 5 s at first, and later once a minute.
         """
         patience = check_duration("take_over_after", take_over_after)
         if at_most is None:
@@ -109,8 +110,9 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
         """Serve the topic of another program in the order of its keys, on a broker that has topics with partitions.
 
         The queue takes its partitions and keys from that topic, and never writes to it. A record without a key runs
-        alone. The queue begins at the topic's end, as of its first declaration, or at `start=From.first()`. With
-        `group`, it takes over that consumer group with its offsets; stop the group's other consumers first.
+        alone. The queue gets the records that are written after its first declaration, and with `start=From.first()`
+        the older ones too. With `group`, it takes over that consumer group with its offsets; stop the group's other
+        consumers first.
 
         In memory, and so in a harness, it is an ordinary ordered queue, to which a test can send.
         """

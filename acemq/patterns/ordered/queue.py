@@ -168,8 +168,8 @@ class OrderedQueue(Generic[T]):
         """Send many messages, whose keys `keyed_by` reads. Return receipts in the order of the payloads.
 
         A message is written once the one before it with the same key is confirmed. Other keys go on meanwhile. If a
-        message fails, nothing more of its key is sent, and `BatchPublishError` has all results. One without a key fails
-        alone.
+        message fails, nothing more of its key is sent, and `BatchPublishError` has all results. A message without a key
+        fails, and does not affect the others.
         """
         check_order(options)
         if options.keys() & {"message_id", "envelope"}:
@@ -276,16 +276,17 @@ class OrderedQueue(Generic[T]):
         queue run at once in this process. A message from a sender that writes no key runs alone in its partition.
 
         `retry` sets the attempts before a partition halts. Default: three, one second apart. The halted partition then
-        tries again after pauses of 5 to 60 s, unless the error is fatal, or `on_failure` or `interop=True` is set.
+        tries again after pauses of 5 to 40 s, unless the error is fatal, or `on_failure` or `interop=True` is set.
 
-        For other partitions this process is on standby. With `idempotency`, a message waits in its place while another
-        worker has its claim; the default lease of claims is 30 s. On RabbitMQ and in memory, a failed message is kept
-        for `hold`, and then waits in its place in the broker. A connection can consume an ordered queue only once.
+        This process is on standby for the partitions that other processes serve. With `idempotency`, a message waits in
+        its place while another worker has its claim; the default lease of claims is 30 s. On RabbitMQ and in memory, a
+        failed message is kept for `hold`, and then waits in its place in the broker. A connection can consume an
+        ordered queue only once.
 
-        `prefetch` applies to each partition. Default: 1, or twice `concurrency` and at least 32. A crash counts as a
-        delivery of each fetched message. On RabbitMQ the least is 256, because a consumer that fetches fewer than the
-        last one and then stops changes the order. Above 16, a stop can lose its last acknowledgements there if the
-        broker's disk is slow.
+        `prefetch` applies to each partition, and is 1 by default. With `concurrency`, the default is twice that number,
+        but at least 256 on RabbitMQ and 32 elsewhere. A crash counts as a delivery of each fetched message. On
+        RabbitMQ, lowering the prefetch during a backlog can change the order. If the prefetch is above 16 and
+        RabbitMQ's disk is slow, a stop can lose its last acknowledgements.
 
         SQS has no standby: it gives a partition's next messages to any process, once the earlier ones are settled. A
         halted message is kept there for 12 h.
@@ -313,8 +314,9 @@ class OrderedQueue(Generic[T]):
     ) -> Opening[OrderedConsumer]:
         """Give a handler with `once` up to `most` messages that wait in one partition, in their order.
 
-        Unless it accepts them all, its transaction is rolled back, and each is tried in a batch of its own, as by
-        `consume`. `handler_timeout` is for a batch. Default `prefetch`: twice `most`, and on RabbitMQ at least 256.
+        If any message fails or is refused, the transaction is rolled back, and the handler is called for each message
+        alone, with the retries of `consume`. `handler_timeout` is for a batch. Default `prefetch`: twice `most`, and on
+        RabbitMQ at least 256.
         """
         if self._gate is not None:
             raise ConfigurationError(

@@ -91,8 +91,8 @@ class Outbox:
     async def sweep(self, most: int = 100) -> RelaySweep:
         """Publish up to `most` due records, those of one key in their order, and mark them. Each is tried once.
 
-        To publish all due records, call it until `published` and `failed` of the result are both 0: good records can
-        wait behind `most` that fail. Raises what the store raises for a fetch.
+        To publish all due records, call it until `published` and `failed` of the result are both 0, because good
+        records can wait behind a whole batch of failing ones. If the store cannot fetch records, its error is raised.
         """
         check_range("most", most, 1, MAX_BATCH_SIZE)
         return await OutboxPublisher(runtime_of(self.connection), self.store).sweep(most)
@@ -158,10 +158,11 @@ class BoundOutbox:
     ) -> OutboxRecord:
         """Write an encoded message for an exchange. It is published after the commit, at least once.
 
-        Records with the same destination and `key` are published in the order of their commits. A key first flushes a
-        session that has `autoflush`. With `delay`, the record stays in the outbox for that long, counted from this
-        call; it cannot have a key. Use `mandatory=False` for an event that no queue has to receive. Options that a
-        record does not keep are refused: `timeout`, `persistent`, `priority`, `expires_in`, `reply_to`, `ordering_key`.
+        Records with the same destination and `key` are published in the order of their commits. With a `key`, the call
+        first flushes the session, unless its `autoflush` is off. With `delay`, the record stays in the outbox for that
+        long, counted from this call; it cannot have a key. Use `mandatory=False` for an event that no queue has to
+        receive. Options that a record does not keep are refused: `timeout`, `persistent`, `priority`, `expires_in`,
+        `reply_to`, `ordering_key`.
 
         A message whose id the outbox has already is not written again. Raises `ConfigurationError` if that id has
         another destination or key, and `MessageTooLargeError` for a message that the connection would refuse.
@@ -171,8 +172,8 @@ class BoundOutbox:
     async def cancel(self, id: str) -> bool:
         """Take back a message that was written with `delay`, by its id. Return whether that was in time.
 
-        True: if this transaction commits, the message is never published, and its id is free for another message.
-        False: no delayed message with this id waits. A relay has taken it, it was cancelled before, or there was none.
+        If it returns `True` and this transaction commits, the message is never published, and you can use its id again.
+        It returns `False` if a relay has already taken the message, if it was cancelled before, or if it never existed.
         """
         return await _cancelling(self._store).cancel(check_id(id), self._within)
 

@@ -33,12 +33,12 @@ class Pipeline(Generic[In, Out]):
     """Definition of a pipeline. Each method returns a new one; `start` runs it.
 
     A process follows the route of the message, also to a step that it does not know. In the pipeline `orders`, the step
-    `fraud` means the queue `orders.fraud`, or the queue `fraud` if that does not exist.
+    `fraud` means the queue `orders.fraud`, or the queue `fraud` if there is no `orders.fraud`.
 
-    If a result cannot be sent, the step keeps it, logs `acemq.move.failed`, and takes one message less meanwhile. While
-    the broker or the payload store is away, blocked or full, it sends again without a limit, after pauses of up to 4 s.
-    If the next queue is missing or an interceptor raises, it sends as often as the step's retry policy allows, after
-    pauses of up to 30 s. This uses no attempt, and does not count towards `handler_timeout`.
+    If a result cannot be sent, the step keeps it, logs `acemq.move.failed`, and counts it towards its `concurrency`
+    until it is sent. While the broker or the payload store is away, blocked or full, it sends again without a limit,
+    after pauses of up to 4 s. If the next queue is missing or an interceptor raises, it sends as often as the step's
+    retry policy allows, after pauses of up to 30 s. This uses no attempt, and does not count towards `handler_timeout`.
 
     A step with `once` commits its result to the outbox instead, together with its writes and its claim.
     """

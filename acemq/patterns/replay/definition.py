@@ -137,9 +137,10 @@ class Replay(msgspec.Struct, frozen=True):
         """Replay the messages that wait now, in order, `limit` at most.
 
         `where` selects the messages, and the rest keeps its place. It is `async def`, or a plain function that does not
-        block. Refused messages stay unacknowledged until the run ends. With `hold` of them (default: 10,000), it stops
-        as `HELD`. `into` is one target for all messages. Default: each returns to the queue in which it failed.
-        `fault` selects one group of `faults()`, and makes the run reach as far as that call.
+        block. The messages that it refuses stay unacknowledged until the run ends. When their number reaches `hold`
+        (default: 10,000), the run stops as `HELD`. `into` is one target for all messages. Default: each returns to the
+        queue in which it failed. `fault` selects one group of `faults()`, and lets the run search as many messages as
+        `faults()` does.
 
         A message that fails again and comes back is not replayed twice, so the run ends by itself. Raises
         `ReplayError`, with the result so far, if a copy or the connection fails. A message leaves the source only after
