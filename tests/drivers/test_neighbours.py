@@ -196,6 +196,26 @@ async def test_an_asyncpg_engine_that_is_set_up_for_a_pooler_works(url, name, ca
 
 @on("pgbouncer")
 @pytest.mark.full
+@pytest.mark.parametrize("driver", ["asyncpg", "psycopg"])
+async def test_a_relay_keeps_no_connection_of_an_engine_without_a_pool(url, driver):
+    """Each connection remembers its prepared statements, which another session of the pooler does not have."""
+    names = {"prepared_statement_name_func": lambda: f"__{uuid4()}__"} if driver == "asyncpg" else {}
+    engine = create_async_engine(url.set(drivername=f"postgresql+{driver}"), poolclass=sa.NullPool, connect_args=names)
+    store = DbOutboxStore(engine)
+    await store.create()
+    store.use_own_pool()
+    try:
+        for _ in range(8):  # psycopg prepares a statement at its sixth run.
+            await store.claim(1)
+        async with engine.begin() as neighbour:
+            await neighbour.execute(sa.select(1))  # It takes the session that the store has used.
+            assert not (await store.claim(1)).records
+    finally:
+        await store.close()
+
+
+@on("pgbouncer")
+@pytest.mark.full
 async def test_a_psycopg_engine_works_behind_a_pooler(url, name):
     async with Shop(create_async_engine(url, connect_args={"prepare_threshold": None}), name) as shop:
         for number in range(8):

@@ -81,7 +81,9 @@ class StoreEngine:
             self.engine = with_own_pool(self._given)
             self._own_file = self._file and PooledFile(self.engine)
             self._gate = None if self._file else PoolGate(partial(self._close_surplus, self.engine))
-            if isinstance(self.engine, AsyncEngine) and self.dialect.driver in ("asyncpg", "psycopg"):
+            # Behind a pooler, a program relies on `NullPool` to forget the prepared statements after each transaction.
+            may_keep = isinstance(self.sync_engine.pool, QueuePool)
+            if may_keep and isinstance(self.engine, AsyncEngine) and self.dialect.driver in ("asyncpg", "psycopg"):
                 self._kept = KeptConnection(self.engine)
 
     async def _close_surplus(self, own: AsyncEngine | Engine) -> None:
