@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, NamedTuple
@@ -23,7 +23,6 @@ if TYPE_CHECKING:
 
     from acemq._drivers.sql.commits import Committer
     from acemq._drivers.sql.joining import AsyncTransaction, CallerTransactions, SyncTransaction
-    from acemq.testing.staged_writes import StagedWrites
 
 _ADVICE = "Give these jobs a test database: JobsHarness(jobs, clock=h.clock, store=DbJobStore(engine, clock=h.clock))"
 
@@ -76,13 +75,13 @@ class StandInStore(HarnessStore):
 
     def _stage_jobs(self, jobs: Sequence[NewJob], connection: Connection, committer: Committer) -> list[Inserted]:
         check_new_jobs(jobs, self.capabilities.max_payload)
-        writes = _staged_in(connection, committer).writes
+        writes = _staged_in(connection, committer)
         inserted = list[Inserted]()
         for job in jobs:
-            holder = self._holder_of(job, [value for _, value in writes])
+            holder = self._holder_of(job, list(writes.values()))
             inserted.append(Inserted(holder or job.id, was_new=holder is None))
             # A duplicate is written too, as it may replace the job that holds its key.
-            writes.append((self._committed, job))
+            writes[partial(self._committed, job)] = job
         return inserted
 
     def _holder_of(self, job: NewJob, writes: Sequence[object]) -> str | None:
@@ -93,10 +92,10 @@ class StandInStore(HarnessStore):
         return self._data.twin_of(job, {}, self._data.now()) or self._data.twin_of(job, keys, self._data.now())
 
     def _stage_signal(self, signal: Signal, connection: Connection, committer: Committer) -> bool:
-        writes = _staged_in(connection, committer).writes
+        writes = _staged_in(connection, committer)
         row = self._data.find(signal.job_id)
         state, steps = (row.state, dict(row.recorded_steps or {})) if row else (None, {})
-        for _, earlier in writes:
+        for earlier in writes.values():
             if isinstance(earlier, NewJob) and earlier.id == signal.job_id:
                 state = JobState.PENDING
             elif isinstance(earlier, Signal) and earlier.job_id == signal.job_id:
@@ -105,13 +104,13 @@ class StandInStore(HarnessStore):
                         steps |= {staged.entry: earlier.value, staged.receipt_entry: staged.receipt}
         if (accepted := accept(signal, state, steps, self._data.now())) is None:
             return False
-        writes.append((self._committed, signal))
+        writes[partial(self._committed, signal)] = signal
         return accepted.counts
 
     def _stage_fenced(self, done: Succeed | _Step, connection: Connection, committer: Committer) -> bool:
         if self._data.active.running(done.job) is None:
             return False
-        _staged_in(connection, committer).writes.append((self._committed, done))
+        _staged_in(connection, committer)[partial(self._committed, done)] = done
         return True
 
     def _committed(self, write: NewJob | Signal | Succeed | _Step) -> None:
@@ -142,9 +141,9 @@ def _prepare(connection: Connection, _: Committer) -> None:
         connection.execute(select(1).with_for_update())
 
 
-def _staged_in(connection: Connection, committer: Committer) -> StagedWrites:
-    from acemq.testing.staged_writes import StagedWrites
+def _staged_in(connection: Connection, committer: Committer) -> dict[Callable[[], object], object]:
+    from acemq._drivers.sql.commit_calls import follow_commit
 
     if committer is None:  # a driver reports no commit
         raise CapabilityError("the job store of a harness", "transactions of a driver", "this call", _ADVICE)
-    return StagedWrites.of(connection)
+    return follow_commit(connection).writes

@@ -24,7 +24,6 @@ _LOCK_TABLE_FULL = "1206"
 
 _WATCHED: WeakSet[RootTransaction] = WeakSet()
 _DIALECTS: WeakSet[Dialect] = WeakSet()
-_COMMITTED: WeakSet[RootTransaction] = WeakSet()
 _CAUGHT = "acemq.caught_error"
 """Key in the `info` of a connection: a watched transaction, and the error that may have ended it, if one was seen."""
 
@@ -42,21 +41,6 @@ def refuse_commit_after_rollback(connection: Connection) -> None:
         # An earlier listener that raises an error of its own hides the database's from ours.
         if connection.dialect.name == "postgresql" and len(connection.dialect.dispatch.handle_error) > 1:
             _check_before_commit(connection, transaction, None)
-
-
-def follow_commit(connection: Connection) -> None:
-    """Watch the open transaction, so that `is_committed` knows of it."""
-    refuse_commit_after_rollback(connection)
-    add_hook(connection, "after_commit", _note_commit)
-
-
-def is_committed(transaction: RootTransaction) -> bool:
-    return transaction in _COMMITTED
-
-
-def _note_commit(connection: Connection) -> None:
-    if (transaction := connection.get_transaction()) is not None:
-        _COMMITTED.add(transaction)
 
 
 def _check_before_commit(connection: Connection, transaction: RootTransaction, error: DBAPIError | None) -> None:

@@ -17,36 +17,28 @@ class ConnectionWrites:
 
     def __init__(self, connection: Any) -> None:
         self._connection = connection
-        self._open: dict[Step, DriverTransaction] = {}
-        self._has_handler_ended = False
+        self.open: dict[Step, DriverTransaction] = {}
 
     def listen(self) -> None:
         listen_to(self._connection)
 
-    def note_return(self, step: Step) -> bool:
-        """Return whether it has left writes open."""
+    def note_return(self, step: Step) -> None:
         if (transaction := self._transaction_of(step)) is not None:
-            self._open[step] = transaction
-        return transaction is not None
+            self.open[step] = transaction
 
     def _transaction_of(self, step: Step) -> DriverTransaction | None:
         transaction = TRANSACTIONS.get(self._connection)
         return transaction if transaction is not None and step.started in transaction.writers else None
 
     def note_handler_end(self, *, will_commit: bool) -> None:
-        if not self._has_handler_ended:
-            self._has_handler_ended = True
-            self._before_cleanup(will_commit=will_commit)
-
-    def _before_cleanup(self, *, will_commit: bool) -> None:
-        """This is the last moment at which the connection belongs to the run."""
+        """The first call is the last moment at which the connection belongs to the run."""
 
     async def note_cleanup(self, result: object) -> None:
         """`result` is the value, error or outcome with which the run ends."""
 
     def lost_steps(self, *, is_test: bool) -> Iterator[str]:
         """A test may keep its outer transaction open for the retry."""
-        for step, transaction in self._open.copy().items():
+        for step, transaction in self.open.copy().items():
             is_kept = transaction.is_committed or (is_test and not transaction.has_ended and self._is_still_open)
             if not (is_kept and step.started in transaction.writers):
                 yield step.name

@@ -60,6 +60,7 @@ class Psycopg2Writes(ConnectionWrites):
         super().__init__(connection)
         self._ids: dict[DriverTransaction, int] = {}
         self._options: dict[str, object] = {}
+        self._has_handler_ended = False
 
     def listen(self) -> None:
         listen_to_cursors(self._connection)
@@ -74,8 +75,11 @@ class Psycopg2Writes(ConnectionWrites):
         self._ids[transaction] = number
         return transaction
 
-    def _before_cleanup(self, *, will_commit: bool) -> None:
+    def note_handler_end(self, *, will_commit: bool) -> None:
         """These guesses stand if the server does not answer."""
+        if self._has_handler_ended:
+            return
+        self._has_handler_ended = True
         for transaction in self._ids.copy():
             is_open = not transaction.has_ended and is_in_transaction(self._connection)
             transaction.is_committed = will_commit or not is_open

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from contextlib import suppress
-from types import UnionType
+from functools import cache
 from typing import Any
 from weakref import WeakKeyDictionary, WeakSet, ref
 
@@ -27,6 +27,7 @@ _REFUSED: WeakKeyDictionary[Session | Connection, WeakKeyDictionary[StartedWork,
 """The value tells whether only the commit is refused."""
 
 
+@cache
 def follow_writes() -> None:
     AFTER_EACH_BEGIN.append(_after_begin)
 
@@ -76,7 +77,7 @@ def _connections_in_transaction(session: Any) -> set[Connection]:
     return {session} if _is_a(session, Connection) and session.in_transaction() else set()
 
 
-def _is_a(value: object, kind: type | UnionType) -> bool:
+def _is_a(value: object, kind: type) -> bool:
     """A proxy would pass `isinstance`."""
     return issubclass(type(value), kind)
 

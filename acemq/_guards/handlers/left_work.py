@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import ExitStack
-from functools import cache, partial
+from functools import partial
 from itertools import product
 from typing import Any, TypeVar
 
@@ -36,14 +36,9 @@ _CANCELLED_WAIT_SECONDS = 3.0
 def prepare_for_left_work() -> None:
     """Call this early, as a new listener fails the sessions that are within another listener of that event."""
     if has_sqlalchemy():
-        _follow_writes()
+        from acemq._guards.handlers.left_sessions import follow_writes
 
-
-@cache
-def _follow_writes() -> None:
-    from acemq._guards.handlers.left_sessions import follow_writes
-
-    follow_writes()
+        follow_writes()
 
 
 async def with_left_work(

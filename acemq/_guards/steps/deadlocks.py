@@ -20,11 +20,12 @@ from concurrent.futures import Future
 
 from sqlalchemy import Connection
 
+from acemq._drivers.sql.hooks import add_hook, meet_all_connections
 from acemq._guards.steps.lock_waits import blocked_by
 from acemq._guards.steps.sessions import connections_of, drop, has_locks, is_only_connection
 from acemq._guards.steps.step_dependencies import StepDependencies, connections_given_to
-from acemq._guards.steps.step_statements import follow_own_connections, stuck_connections
-from acemq.jobs.worker.workflow.steps import Step, Steps
+from acemq._guards.steps.step_statements import note_statement_end, note_statement_start, stuck_connections
+from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step, Steps
 
 log = logging.getLogger("acemq")
 
@@ -43,7 +44,7 @@ class DeadlockWatch:
         self._is_stopped = False
         self._dropping: Future[None] | None = None
         self._task = asyncio.create_task(self._watch(), name="acemq worker watches for deadlocks")
-        follow_own_connections()
+        meet_all_connections(_follow_statements)
 
     def stop(self) -> Future[None] | None:
         """Any thread may call this. The cleanup must wait for the returned future."""
@@ -112,3 +113,9 @@ class DeadlockWatch:
             await drop([holder])
         finally:
             dropping.set_result(None)
+
+
+def _follow_statements(connection: Connection) -> None:
+    if RUNNING_STEP.get() is not None:
+        add_hook(connection, "before_statement", note_statement_start)
+        add_hook(connection, "after_statement", note_statement_end)

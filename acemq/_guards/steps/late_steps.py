@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 from acemq._guards.resources import is_driver_connection, is_sqlite_connection, may_be_busy
 from acemq._guards.steps.guarded_step import mark_as_session_user
 from acemq._guards.steps.step_dependencies import StepDependencies, connections_given_to, is_open
+from acemq._guards.steps.step_statements import stuck_connections
 from acemq._util.aio.threads import run_in_own_thread
 from acemq._util.inspection import has_sqlalchemy
 from acemq.core.clock import Clock
@@ -134,8 +135,8 @@ class LateSteps:
             return 0
         if any(map(is_driver_connection, abandoned)):  # Only the cleanup frees its locks.
             return _SQLITE_WAIT_SECONDS if any(map(is_sqlite_connection, abandoned)) else self._short_wait
-        if self._will_commit and not self._dependencies.may_have_written(step) and _is_stuck(step):
-            return 0
+        if self._will_commit and not self._dependencies.may_have_written(step):
+            return 0 if stuck_connections(step.outermost, only_locking=True) else self._long_wait
         return self._long_wait
 
     def _mark_session_users(self) -> None:
@@ -158,11 +159,3 @@ class LateSteps:
             from acemq._guards.steps.closed_sessions import refuse_sessions
 
             refuse_sessions(running, self._dependencies.connections)
-
-
-def _is_stuck(step: Step) -> bool:
-    if not step.outermost.statements:
-        return False
-    from acemq._guards.steps.step_statements import stuck_connections
-
-    return bool(stuck_connections(step.outermost, only_locking=True))

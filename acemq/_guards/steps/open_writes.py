@@ -7,8 +7,9 @@ handler's own writes do not count, as a retry makes them again. A write in doubt
 from __future__ import annotations
 
 import logging
-from collections.abc import Container, Generator, Iterable
+from collections.abc import Generator, Iterable
 from contextlib import contextmanager, suppress
+from dataclasses import dataclass
 from typing import Any, TypeAlias
 from weakref import WeakKeyDictionary, WeakSet
 
@@ -16,10 +17,12 @@ from sqlalchemy import Connection, event, inspect
 from sqlalchemy.engine.interfaces import DBAPICursor
 from sqlalchemy.orm import InstanceState, Mapper, PassiveFlag, Session, SessionTransaction, SessionTransactionOrigin
 
+from acemq._drivers.sql.caller_transaction import is_outside_transaction
+from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
+from acemq._drivers.sql.commit_calls import CommitCalls, commit_calls_of, follow_commit
 from acemq._drivers.sql.session_hooks import add_session_hook
 from acemq._guards.steps.guarded_step import mark_as_session_user
 from acemq._guards.steps.step_inputs import inputs_of
-from acemq._guards.steps.write_outcomes import Write, note_commit_of_joined_session
 from acemq._guards.write_statements import has_changed_rows, may_only_read, temporary_table_of, writes_only_to
 from acemq.jobs.context import CURRENT_JOB
 from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
@@ -38,11 +41,41 @@ _WARNED: set[tuple[str, bool]] = set()
 """Each task gets one warning for a certain write. An earlier one for a write in doubt must not hide that."""
 
 
+@dataclass(eq=False)
+class Write:
+    """A statement, or a change of an object in a session."""
+
+    awaits_flush: bool = False
+    is_certain: bool = True
+    """Otherwise the statement may only have read."""
+    is_committed: bool = False
+    has_session_committed: bool = False
+    """Its session has committed into an outer transaction, such as that of a test."""
+    _calls: CommitCalls | None = None
+
+    @property
+    def is_open(self) -> bool:
+        if self._calls is None:
+            return self.awaits_flush
+        return self._calls.transaction.is_active and self.note_commit in self._calls.writes
+
+    def note_sent(self, connection: Connection) -> None:
+        if is_outside_transaction(connection.connection.driver_connection):
+            self.note_commit()
+            return
+        refuse_commit_after_rollback(connection)
+        self._calls = follow_commit(connection)
+        self._calls.writes[self.note_commit] = self
+
+    def note_commit(self) -> None:
+        self.is_committed = True
+
+
 class OpenWrites:
     """The writes of one run that have outlasted their steps."""
 
-    def __init__(self, task: str, sessions: Iterable[Session], recorded: Container[str], *, is_test: bool) -> None:
-        self._task, self._recorded = task, recorded
+    def __init__(self, task: str, sessions: Iterable[Session], *, is_test: bool) -> None:
+        self._task = task
         self._is_test = is_test
         self._sessions = [_watch(each) for each in sessions]
         self._open: dict[str, list[Write]] = {}
@@ -52,9 +85,9 @@ class OpenWrites:
 
     @property
     def lost_steps(self) -> list[str]:
-        """After the run, the recorded steps whose writes were not committed."""
+        """After the run, the steps whose writes were not committed."""
         lost = (name for name, writes in self._open.copy().items() if any(map(self._is_lost, writes)))
-        return [name for name in lost if name in self._recorded and name not in self._in_doubt]
+        return [name for name in lost if name not in self._in_doubt]
 
     def _is_lost(self, write: Write) -> bool:
         """A test keeps its outer transaction open for the retry. Elsewhere, nothing says that this will commit."""
@@ -199,9 +232,12 @@ def _after_flush(session: Session, *_: object) -> None:
 
 def _after_commit(session: Session) -> None:
     for _, write in _take_unflushed(session):  # The handler has taken these changes back.
-        write.awaits_flush = False
+        write.note_commit()
     if isinstance(session.bind, Connection) and not session.in_nested_transaction():
-        note_commit_of_joined_session(session.bind)
+        calls = commit_calls_of(session.bind)
+        for each in calls.writes.values() if calls else ():
+            if isinstance(each, Write):
+                each.has_session_committed = True
 
 
 def _after_transaction(session: Session, transaction: SessionTransaction) -> None:
@@ -209,12 +245,13 @@ def _after_transaction(session: Session, transaction: SessionTransaction) -> Non
     if writes := writes_of_running_step():
         writes.is_flushing = False
     if transaction.origin is not SessionTransactionOrigin.SUBTRANSACTION:
-        for _, write in _take_unflushed(session):
-            write.drop()
+        _take_unflushed(session)  # No commit will have these changes.
 
 
 def _take_unflushed(session: Session) -> list[tuple[Mapper[Any], Write]]:
     taken, _UNFLUSHED[session] = _UNFLUSHED[session], []
+    for _, write in taken:
+        write.awaits_flush = False
     return taken
 
 

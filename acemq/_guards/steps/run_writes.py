@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 import logging
-from collections.abc import Container, Generator
+from collections.abc import Container, Generator, Sequence
 from contextlib import contextmanager, nullcontext
 from typing import TYPE_CHECKING
 
@@ -11,7 +12,7 @@ from acemq._util.inspection import has_sqlalchemy
 from acemq.core.dependencies.overrides import OVERRIDES
 
 if TYPE_CHECKING:
-    from acemq._guards.drivers.run_writes import DriverWrites
+    from acemq._guards.drivers.connection_writes import ConnectionWrites
     from acemq._guards.steps.open_writes import OpenWrites
     from acemq._guards.steps.step_dependencies import StepDependencies
     from acemq.jobs.stores import JobStore
@@ -25,34 +26,43 @@ _WARNED: set[str] = set()
 
 class RunWrites:
     in_sessions: OpenWrites | None = None
-    on_drivers: DriverWrites | None = None
+    _on_drivers: Sequence[ConnectionWrites] = ()
 
     def __init__(self, task: str, dependencies: StepDependencies, recorded: Container[str], store: JobStore) -> None:
-        self._task = task
-        is_test = any(OVERRIDES) or not (store.capabilities.durable or store.capabilities.shared)
+        self._task, self._recorded = task, recorded
+        self._is_test = any(OVERRIDES) or not (store.capabilities.durable or store.capabilities.shared)
         if has_sqlalchemy():
             from acemq._guards.steps.open_writes import OpenWrites
             from acemq._guards.steps.sessions import guard_writes, sessions_among
 
             guard_writes(dependencies.connections)
-            self.in_sessions = OpenWrites(task, sessions_among(dependencies.connections), recorded, is_test=is_test)
+            self.in_sessions = OpenWrites(task, sessions_among(dependencies.connections), is_test=self._is_test)
         if dependencies.yielded_drivers:
-            from acemq._guards.drivers.run_writes import DriverWrites
+            from acemq._guards.drivers.step_writes import writes_on
 
-            self.on_drivers = DriverWrites(dependencies.yielded_drivers, recorded, is_test=is_test)
+            self._on_drivers = list(writes_on(dependencies.yielded_drivers))
 
     @contextmanager
     def watching(self, step: Step) -> Generator[None]:
-        with (
-            self.in_sessions.watching(step) if self.in_sessions else nullcontext(),
-            self.on_drivers.watching(step) if self.on_drivers else nullcontext(),
-        ):
-            yield
+        for each in self._on_drivers:
+            each.listen()
+        try:
+            with self.in_sessions.watching(step) if self.in_sessions else nullcontext():
+                yield
+        except asyncio.CancelledError:
+            if step.name in self._recorded:  # Its thread has returned.
+                self._note_return(step)
+            raise
+        self._note_return(step)
+
+    def _note_return(self, step: Step) -> None:
+        for each in self._on_drivers:
+            each.note_return(step)
 
     def warn_if_open(self, step: Step, dependencies: StepDependencies) -> None:
         if self.in_sessions:
             self.in_sessions.warn_if_open(step)
-        has_written = self.on_drivers and step.name in self.on_drivers.open_steps
+        has_written = any(step in each.open for each in self._on_drivers)
         if self._task not in _WARNED and (has_written or dependencies.has_left_transaction_open(step)):
             _WARNED.add(self._task)
             log.warning(
@@ -62,7 +72,20 @@ class RunWrites:
                 self._task,
             )
 
+    def note_handler_end(self, *, will_commit: bool) -> None:
+        for each in self._on_drivers:
+            each.note_handler_end(will_commit=will_commit)
+
+    async def note_cleanup(self, result: object) -> None:
+        self.note_handler_end(will_commit=False)  # The wait for late steps may have raised.
+        for each in self._on_drivers:
+            await each.note_cleanup(result)
+
     @property
     def lost_steps(self) -> list[str]:
         """After the run, the recorded steps whose writes were not committed."""
-        return [name for each in (self.in_sessions, self.on_drivers) if each for name in each.lost_steps]
+        self.note_handler_end(will_commit=False)  # The handler may be abandoned.
+        lost = self.in_sessions.lost_steps if self.in_sessions else []
+        for each in self._on_drivers:
+            lost += each.lost_steps(is_test=self._is_test)
+        return [name for name in lost if name in self._recorded]

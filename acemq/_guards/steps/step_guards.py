@@ -36,7 +36,7 @@ def call_task(
     if task.arguments.takes_context:
         values = connections_in(values)  # Only steps need the sessions of repositories.
         for connection in filter(is_driver_connection, values):
-            from acemq._guards.drivers.run_writes import listen_before_handler
+            from acemq._guards.drivers.step_writes import listen_before_handler
 
             listen_before_handler(connection)
     if has_sqlalchemy():

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import time
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
-from sqlalchemy import Connection
-
-from acemq._drivers.sql.hooks import add_hook, meet_all_connections
 from acemq._guards.write_statements import takes_locks
 from acemq.jobs.worker.workflow.steps import RUNNING_STEP, Step
+
+if TYPE_CHECKING:
+    from sqlalchemy import Connection
 
 STUCK_SECONDS = 3.0
 """By default, SQLite gives up its wait for a lock after 5 s."""
@@ -32,16 +32,6 @@ def stuck_connections(step: Step, *, only_locking: bool) -> list[Connection]:
         if statement.age >= STUCK_SECONDS and connection.in_transaction()
         if not only_locking or takes_locks(statement.text)
     ]
-
-
-def follow_own_connections() -> None:
-    meet_all_connections(_follow)
-
-
-def _follow(connection: Connection) -> None:
-    if RUNNING_STEP.get() is not None:
-        add_hook(connection, "before_statement", note_statement_start)
-        add_hook(connection, "after_statement", note_statement_end)
 
 
 def note_statement_start(connection: Connection, cursor: object, statement: str) -> None:

@@ -271,8 +271,8 @@ class JobRun:
                 self.is_repeatable = result is not of_handler or self.task.defaults.is_saga
             else:
                 self.is_repeatable = not self.is_in_new_saga_step
-        if self.writes and self.writes.on_drivers:
-            await self.writes.on_drivers.note_cleanup(result)
+        if self.writes:
+            await self.writes.note_cleanup(result)
         # After a stop, the end of the process ends the threads.
         if self.cancelled not in (None, CancelReason.SHUTDOWN):
             await self.wait_for_threads()
@@ -421,9 +421,9 @@ class JobRun:
         self._note_handler_end(will_commit=will_commit)
 
     def _note_handler_end(self, *, will_commit: bool) -> None:
-        if self.writes and self.writes.on_drivers and (workflow := self._workflow):
+        if self.writes and (workflow := self._workflow):
             will_commit = will_commit and not (workflow.needs_rollback or self.fault)
-            self.writes.on_drivers.note_handler_end(will_commit=will_commit)
+            self.writes.note_handler_end(will_commit=will_commit)
 
     @property
     def _step_guards(self) -> _guards.StepGuards | None:

@@ -5,7 +5,8 @@ from __future__ import annotations
 from sqlalchemy import Connection
 from sqlalchemy.orm import Session, SessionTransactionOrigin
 
-from acemq._drivers.sql.caught_errors import follow_commit, is_committed, refuse_commit_after_rollback
+from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
+from acemq._drivers.sql.commit_calls import follow_commit
 from acemq._drivers.sql.joining import writing_connection
 from acemq._drivers.sql.session_hooks import add_session_hook, remove_session_hook
 from acemq.errors import AcemqError, FatalError
@@ -21,11 +22,9 @@ class ClaimTransaction:
         self._may_commit = False
         self._has_tried_commit = False
         self._is_committed = False
-        self._of_connection = self.connection.get_transaction()
         refuse_commit_after_rollback(self.connection)
-        if isinstance(session.bind, Connection):
-            # If the connection has begun first, the commit of its session commits nothing.
-            follow_commit(self.connection)
+        # If the connection has begun first, the commit of its session commits nothing.
+        self._outer = follow_commit(self.connection) if isinstance(session.bind, Connection) else None
         add_session_hook(session, "before_commit", self.before_commit)
         add_session_hook(session, "after_commit", self.after_commit)
 
@@ -80,10 +79,7 @@ class ClaimTransaction:
 
     @property
     def _is_rolled_back(self) -> bool:
-        outer = self._of_connection
-        if outer is None or not isinstance(self._session.bind, Connection):
-            return False
-        return not (outer.is_active or is_committed(outer))
+        return self._outer is not None and not (self._outer.transaction.is_active or self._outer.is_committed)
 
     @property
     def _is_current(self) -> bool:
