@@ -23,7 +23,7 @@ _RESET = "; ".join(f"RESET {each.split()[0]}" for each in _OF_SESSION)
 _FOR_TRANSACTION = "; SET LOCAL ".join(("BEGIN ISOLATION LEVEL READ COMMITTED", *_PLANNING, *LIMITS))
 
 
-class KeptConnection:
+class KeptAsyncpgConnection:
     """A connection of the pool that stays open between calls. No other user of the pool ever gets its settings."""
 
     def __init__(self, database: JobDatabase, *, keeps: bool) -> None:

@@ -22,7 +22,7 @@ from acemq.jobs.stores.sql.database import JobDatabase
 from acemq.jobs.stores.sql.ending import STRIPES
 from acemq.jobs.stores.sql.fetching import in_order, rotated
 from acemq.jobs.stores.sql.groups import turn_of
-from acemq.jobs.stores.sql.kept_connection import KeptConnection
+from acemq.jobs.stores.sql.kept_connection import KeptAsyncpgConnection
 from acemq.jobs.stores.sql.layout import TableLayout
 from acemq.jobs.stores.sql.postgresql_statements import (
     FETCH,
@@ -88,9 +88,9 @@ class FastSteps:
         """The queues of the requests whose last fetch has found groups."""
         pool_size = getattr(database.sync_engine.pool, "size", lambda: 0)()
         keeps = is_own or pool_size >= _MIN_POOL
-        self._inserting = KeptConnection(database, keeps=is_own)
-        self._fetching = KeptConnection(database, keeps=keeps)
-        self._settling = KeptConnection(database, keeps=keeps)
+        self._inserting = KeptAsyncpgConnection(database, keeps=is_own)
+        self._fetching = KeptAsyncpgConnection(database, keeps=keeps)
+        self._settling = KeptAsyncpgConnection(database, keeps=keeps)
         self._channel = channel
         self._can_settle = False
         self._expects_locks = False
