@@ -59,8 +59,8 @@ class App:
     You can create it at import: it connects when it starts. After a stop it can start again. If anything fails at the
     start, it stops what it has started and raises the error.
 
-    Its patterns send while it runs, also with `consume=False`. Without the broker, they raise `PublishRefusedError`
-    after 10 s. An ordered queue or a bus without a handler only sends.
+    While it runs, you can send through its patterns, even with `consume=False`. If the broker is away, such a send
+    raises `PublishRefusedError` after 10 s. An ordered queue or a bus that has no handler is used only for sending.
     """
 
     def __init__(
