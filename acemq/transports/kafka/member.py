@@ -83,8 +83,14 @@ class GroupMember(ClientThread[Consumer]):
             self._has_work.set()
         return answer
 
+    def rejoin(self) -> None:
+        """Make the group divide the topic again. If it was missing last time, the client may never do so."""
+        self._is_subscribed = False
+
     def _step(self) -> None:
         if not self._is_subscribed:
+            if self._has_joined:
+                self.client.unsubscribe()
             self.client.subscribe([self._topic], self._on_assign, self._on_revoke, self._on_lost)
             self._is_subscribed = True
         event = self.client.poll(0 if self._has_joined else POLL_SECONDS / 10)

@@ -262,11 +262,15 @@ class QueueReader:
         """Follow the assignments and the bindings. Now and then, look for topics that have grown or are new."""
         usual = self._parts.clients.options.session_timeout.total_seconds()
         retention = RetentionWatch(self._parts.admin)
+        missing: str | None = None
         while True:
             is_routine = not await self._is_outdated.wait(usual if self._failure is None else _RETRY_SECONDS)
             self._is_outdated.clear()
             try:
-                self._failure = await self._renew_feeds()
+                was_missing = missing is not None
+                self._failure = missing = await self._renew_feeds()
+                if was_missing and missing is None and self._member is not None and not self._assignments:
+                    self._member.rejoin()
             except AcemqError as error:
                 self._failure = str(error)
             self.is_settled = self._has_joined and not self._is_outdated.is_set

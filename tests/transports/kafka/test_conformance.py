@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
 from typing import ClassVar
 
 import pytest
+from msgspec.structs import replace
 
 import acemq
 from acemq.testing.conformance import TcpFaults, Timing, TransportConformance
@@ -56,6 +58,8 @@ class TestKafka(TransportConformance):
         self.queues = {"partitions": 1} if request.function.scenario.id in EXCLUSIVE else {}
         if request.function.scenario.id == "C-111":  # Each of its 250 readers joins a group, which takes minutes.
             monkeypatch.setenv("ACEMQ_TIME_FACTOR", "20")
+            # It counts objects after three steps, and the reader of its last pull lingers for a second.
+            self.timing = replace(self.timing, step=timedelta(seconds=1))
         with KafkaFaults(kafka.url, restart=kafka.restart, readdress=readdress) as self.tcp:
             yield
 
