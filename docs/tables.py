@@ -175,6 +175,7 @@ _REPORTS = {
     "RabbitMQ": "rabbitmq",
     CLASSIC_QUEUES: "rabbitmq-classic-queues",
     "Redis": "redis",
+    "Kafka": "kafka",
     "SQS": "aws",
     ON_MOTO: "aws-moto",
 }
