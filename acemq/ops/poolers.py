@@ -33,6 +33,11 @@ async def _check(database: AsyncEngine | Engine | str, within: timedelta) -> Doc
                 f"{endpoint_of(engine.url)} is a pooler, so a frozen worker keeps its locks until {setting}; "
                 "set that a little above the longest pause within your transactions"
             )
+            if is_postgresql:
+                detail += (
+                    ". In transaction mode it forwards no notifications, so give a DbOutboxStore notify=False, "
+                    "and a DbJobStore listen=False"
+                )
             return DoctorCheck("pooler", "ok", detail)
     return None
 

@@ -229,4 +229,5 @@ def test_the_doctor_names_the_setting_of_a_pooler(url, monkeypatch):
     monkeypatch.setenv("ACEMQ_DATABASE_URL", str(url.set(drivername="postgresql")))
     command = [sys.executable, "-m", "acemq", "doctor", "--url", "memory://"]
     said = subprocess.run(command, capture_output=True, text=True, check=True, timeout=LIMIT_SECONDS).stdout
-    assert ("idle_transaction_timeout" in said) == ("psycopg" in url.drivername)
+    for setting in ("idle_transaction_timeout", "notify=False"):
+        assert (setting in said) == ("psycopg" in url.drivername)

@@ -110,7 +110,7 @@ class DbOutboxStore(OutboxOperatorCalls):
         pass. Default: 1, 4, 16, 64 and 256 seconds, then 5 minutes each, so that ten attempts span 26 minutes.
 
         `notify`: on PostgreSQL a commit wakes the relays of all processes. These notifications make commits wait for
-        each other, and prevent two-phase commits.
+        each other, and prevent two-phase commits. Pass `False` behind PgBouncer in transaction mode.
 
         `tls` and `credentials`: those of `connect()`, if `engine` is the URL of a database.
         """
