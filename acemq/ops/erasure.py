@@ -26,7 +26,7 @@ from acemq.ops import bulk_jobs, bulk_messages, looks
 from acemq.ops.audit import audit_act
 from acemq.ops.broker_survey import dead_letter_depths, survey_broker
 from acemq.ops.bulk import MAX_ITEMS, BulkScope
-from acemq.ops.held_keys import held_store_of
+from acemq.ops.held_keys import find_held_store
 from acemq.ops.job_references import ids_referred_to
 from acemq.ops.mentions import Mention, PayloadReader
 from acemq.ops.sources import NamedOutbox, Sources, SourceStatus, read_each, read_outboxes, reason_of
@@ -89,7 +89,7 @@ class Erasure:
         for number, (outbox, reading) in enumerate(outboxes):
             await self._search_source(reading.status, partial(self._search_outbox, sources, number, outbox))
         with self._noting_failure("The held messages were searched only in part"):
-            await self._search_held(sources)
+            await self._search_held(sources, within)
         if sources.broker is not None:
             (broker,) = await read_each(sources, {"broker": sources.broker}, within)
             await self._search_source(broker.status, partial(self._search_broker, sources, within))
@@ -173,8 +173,8 @@ class Erasure:
 
     # Held keys
 
-    async def _search_held(self, sources: Sources) -> None:
-        if (store := held_store_of(sources.program)) is None:
+    async def _search_held(self, sources: Sources, within: timedelta) -> None:
+        if (store := await find_held_store(sources.program, within)) is None:
             return
         payloads = _payload_reader(sources)
         after = -1
@@ -203,7 +203,7 @@ class Erasure:
         survey = await survey_broker(mq, sources, wait=within, within=timedelta(seconds=CALL_SECONDS))
         if sources.topology is None and not sources.queues:
             self.gaps.append("The queues of a stopped service are unknown; name them by --app or --topology.")
-        if survey.processes.held_keys and held_store_of(sources.program) is None:
+        if survey.processes.held_keys and await find_held_store(sources.program, within) is None:
             self.gaps.append("The messages of held keys were not searched; give the --app that holds them.")
         if survey.unread:
             self.gaps.append(f"The dead letters of these queues were not read: {', '.join(survey.unread)}.")

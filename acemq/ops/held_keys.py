@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
@@ -28,23 +29,39 @@ class HeldKeys(msgspec.Struct, frozen=True):
 
 
 def held_store_of(program: Program | None) -> DbHeldStore | None:
-    """Return the store of an `App` that has `hold_keys`."""
-    if program is None or program.database is None or program.database.held not in program.inboxes:
+    """Return the store of an `App` with ordered queues and a database. Its table need not exist."""
+    if program is None or program.database is None or not program.ordered_names:
         return None
     return program.database.held
+
+
+async def find_held_store(program: Program | None, within: timedelta) -> DbHeldStore | None:
+    """Return the store if the `App` has `hold_keys`, or if another build has left its table, as after a rollback."""
+    store = held_store_of(program)
+    if program is None or store is None:
+        return None
+    if store in program.inboxes:
+        return store
+    with suppress(Exception):  # Without the option, an operator needs no access to the database.
+        async with asyncio.timeout(within.total_seconds()):
+            if await store.exists():
+                return store
+    return None
 
 
 async def read_held_keys(program: Program | None, processes: Processes, within: timedelta) -> HeldKeys:
     """The broker looks empty while a key is held, so the table is read for the partitions that have no owner."""
     keys = processes.held_keys
-    store = held_store_of(program)
-    if program is None or store is None:
+    if program is None:
         return HeldKeys(tuple(keys))
     served = {(each.name, each.partition) for each in processes.partitions if each.process is not None}
     whole = {name for name, _ in served} - {each.name for each in processes.partitions if each.process is None}
+    unserved = program.ordered_names - whole
+    if not unserved or (store := await find_held_store(program, within)) is None:
+        return HeldKeys(tuple(keys))
     try:
         async with asyncio.timeout(within.total_seconds()):
-            for name in sorted(program.ordered_names - whole):
+            for name in sorted(unserved):
                 keys += [_status(each) for each in await store.keys(name) if (name, each.first.partition) not in served]
     except Exception as error:  # The store raises the errors of its driver.
         return HeldKeys(tuple(keys), f"the held keys could not be read: {reason_of(error, within.total_seconds())}")

@@ -8,7 +8,7 @@ from datetime import timedelta
 from acemq.ops.attention.entries import NextStep
 from acemq.ops.broker_survey import BrokerSurvey
 from acemq.ops.explain.history import Event, Leads, Standing, Trace
-from acemq.ops.held_keys import held_store_of, summary
+from acemq.ops.held_keys import find_held_store, summary
 from acemq.ops.sources import Sources, reason_of
 from acemq.patterns.control.messages import plain
 
@@ -25,7 +25,7 @@ async def traces_of_held_keys(survey: BrokerSurvey, sources: Sources, leads: Lea
         for each in keys
         if each.message_id in ids or each.key == plain(leads.text)
     ]
-    if (store := held_store_of(sources.program)) is None:
+    if (store := await find_held_store(sources.program, within)) is None:
         unsearched.append("Only the first message of each held key was searched; give --app to search the others.")
     else:
         try:
@@ -43,7 +43,8 @@ async def traces_of_held_keys(survey: BrokerSurvey, sources: Sources, leads: Lea
         looked=("held keys",),
         events=tuple(events),
         next_steps=(NextStep("ordered ls"),) if events else (),
-        standings=tuple(Standing("stopped", f"Held in {each.where}", each.at) for each in events),
+        # The key is held now, which counts as later than any dead letter that it has.
+        standings=tuple(Standing("stopped", f"Held in {each.where}", survey.at) for each in events),
         unsearched=tuple(unsearched),
     )
     return [trace]

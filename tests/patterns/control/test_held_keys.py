@@ -64,6 +64,7 @@ async def test_the_commands_show_skip_and_resume_a_key(bank, run):
         skip = ("ordered", "skip", "ledger", "--key", "a", "--message", "m-a1", "--yes")
         assert (await run(*skip)).code == 0
         await until_async(lambda: has_failed_at_second(bank))
+        assert "Held in ledger" in (await run("explain", "a")).out  # The key now has a dead letter, too.
         assert "is held at message m-a2, not at m-a1" in (await run(*skip)).err
         assert (await run("ordered", "resume", "ledger")).code == 2
         bank.answers.clear()
@@ -71,7 +72,9 @@ async def test_the_commands_show_skip_and_resume_a_key(bank, run):
         await until_async(lambda: bank.has_booked("b1 a2 amy@example.org"))
 
 
-async def test_the_commands_read_the_table_while_no_process_runs(bank, run):
+@pytest.mark.parametrize("at_most", [100, None], ids=["with the option", "after a rollback"])
+async def test_the_commands_read_the_table_while_no_process_runs(bank, run, acemq_url, at_most):
+    sys.modules["held_app"].app = HeldBank(bank.engine, acemq_url, at_most=at_most).app
     async with bank.app.lifespan():
         await hold(bank)
     assert "<b>closed" in (await run("ordered", "ls", *APP)).out
@@ -79,6 +82,16 @@ async def test_the_commands_read_the_table_while_no_process_runs(bank, run):
     assert "Held in ledger" in (await run("explain", "m-a2", *APP)).out
     erased = await run("erase", "amy@example.org", "--yes", *APP)
     assert (erased.code, "held messages of ledger" in erased.out, await bank.rows()) == (5, True, 3)
+
+
+@pytest.mark.parametrize("content", ["", "no database" * 50], ids=["no table", "unreadable"])
+async def test_the_commands_need_no_table_or_database_without_the_option(bank, run, acemq_url, tmp_path, content):
+    (file := tmp_path / "other.db").write_text(content)
+    engine = create_async_engine(f"sqlite+aiosqlite:///{file}", poolclass=NullPool)
+    sys.modules["held_app"].app = HeldBank(engine, acemq_url, at_most=None).app
+    listed = await run("ordered", "ls", *APP)
+    assert "No process has answered" in listed.out
+    assert "held keys" not in listed.out
 
 
 async def test_a_paused_queue_tries_no_key_but_skips(bank, run):
