@@ -166,7 +166,10 @@ class Outgoing(msgspec.Struct, frozen=True, kw_only=True):
     A queue that lacks its `priority` stores it at the highest level that it has, and delivers it with that `priority`.
     """
     is_first: bool = False
-    """The publish that gives a message its id, or a repetition of it. A broker may store equal ones only once."""
+    """The publish that gives a message its id, or a repetition of it. A broker may store equal ones only once.
+
+    On a copy, it only says that the message comes from a delay queue, and so is neither a retry nor a replay.
+    """
     is_independent: bool = False
     """It need not keep its place among the other messages of its batch."""
 

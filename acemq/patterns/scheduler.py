@@ -260,7 +260,9 @@ class Scheduler(Closable):
             copy = delay_queues.same_message(waiting, message.delivery, now_ms=now_ms)
         else:
             copy = delay_queues.next_copy(waiting, message.body, now_ms=now_ms, origin=self._runtime.origin)
-        return replace(delay_queues.to_quorum_queue(copy) if self._uses_quorum_queues else copy, is_copy=True)
+        if self._uses_quorum_queues:
+            copy = delay_queues.to_quorum_queue(copy)
+        return replace(copy, is_copy=True, is_first=True)
 
     def _keeps_envelope(self, message: Message[bytes]) -> bool:
         interop = self._runtime.interop

@@ -37,6 +37,11 @@ _SETTINGS = {
     "sticky.partitioning.linger.ms": 0,  # Otherwise one process would get a whole burst of messages without keys.
     "message.timeout.ms": 30_000,
     "message.max.bytes": 100_000_000,  # The publisher checks the size, and a copy may be larger.
+    # A topic refuses a batch above its limit for one message, and the next batch would pass the refused records.
+    "batch.size": 60_000,
+    # Only this refresh tells the client of an added partition, or of a right that was granted.
+    "topic.metadata.refresh.interval.ms": 5_000,
+    "metadata.max.age.ms": 900_000,  # By default, it would shrink with that interval.
 }
 _TOO_LARGE = ("MSG_SIZE_TOO_LARGE", "RECORD_LIST_TOO_LARGE")
 _OF_A_BATCH = (*_TOO_LARGE, "INVALID_RECORD", "_INVALID_DIFFERENT_RECORD")
@@ -92,6 +97,9 @@ class _ProducerThread(ClientThread[Producer]):
         if error.fatal():
             log.warning("Kafka's producer has failed, and is replaced: %s", error.str())
             self._post(self.stop)
+
+    def _start_anew(self) -> None:
+        self._post(self.stop)  # The next write makes a new producer.
 
     def _close(self) -> None:
         self.client.purge()
@@ -164,6 +172,9 @@ class RecordWriter:
         if error.name() in _OF_A_BATCH:
             advice = ". A compacted topic needs a key" if record.key is None else ""
             return refused(MessageRefused(f"{topic} refuses the record: {error.str()}{advice}"))
+        if error.name() == "_UNKNOWN_PARTITION" and record.partition > 0:
+            text = f"partition {record.partition} of {topic} is unknown; if it is new, send again in a few seconds"
+            return refused(TransportError(text))
         if error.name() in _NO_TOPIC:
             return PublishResult(Published.UNROUTABLE, Unroutable(f"there is no {topic} any more"))
         if is_denied(error) or "authorization failed" in error.str():

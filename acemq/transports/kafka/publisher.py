@@ -95,7 +95,8 @@ class KafkaPublisher:
         if record.size > self._limit and not out.is_copy:
             text = f"message {out.message_id} has {record.size:,} bytes with its headers; {self._limit:,} are allowed"
             return refused(MessageTooLarge(text, size=record.size, limit=self._limit))
-        record.topic = (route.copies_to or route.topic) if out.is_copy else route.topic
+        comes_back = out.is_copy and not out.is_first
+        record.topic = (route.copies_to or route.topic) if comes_back else route.topic
         if route.number is not None:
             record.partition = route.number
         elif type(key_hash := out.headers.get(PARTITION_KEY)) is int:
