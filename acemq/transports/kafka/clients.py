@@ -20,6 +20,7 @@ from acemq.core.security import Credentials
 from acemq.errors import ClosedError, ConfigurationError
 from acemq.transports.base.events import TimedEvent
 
+from .entries import TOPOLOGY_TOPIC
 from .options import KafkaAddress, KafkaOptions
 
 C = TypeVar("C", bound=Consumer | Producer | AdminClient)
@@ -30,6 +31,8 @@ POLL_SECONDS = 0.1
 """Longest time for which a thread waits in its client before it looks for other work."""
 CREDENTIALS_SECONDS = 30.0
 """Time after which the function for credentials is called again. A client may open a connection at any moment."""
+_RECONNECT_SECONDS = 5.0
+"""Time for a client to reach a node by itself, once the cluster is known to be back."""
 
 
 class Clients:
@@ -40,6 +43,8 @@ class Clients:
         self.credentials: Credentials | None = None
         self.threads: set[ClientThread[Any]] = set()
         self.is_closed = False
+        self.generation = 0
+        """Grows whenever the cluster answers again after an outage."""
 
     def settings(self, defaults: Mapping[str, object]) -> dict[str, Any]:
         """Return the settings of a new client. Those of the URL replace the defaults."""
@@ -127,11 +132,9 @@ class ClientThread(ABC, Generic[C]):
         self._credentials = clients.credentials
         self._loop = asyncio.get_running_loop()
         self._has_work = threading.Event()
-        settings: dict[str, Any] = {**clients.settings(defaults), **(fixed or {}), "error_cb": self._on_error}
-        try:
-            self.client: C = kind(settings)
-        except KafkaException as error:
-            raise ConfigurationError(f"Kafka's client refuses its settings: {error_in(error).str()}") from None
+        self._generation = clients.generation
+        self._kind, self._defaults, self._fixed = kind, defaults, fixed or {}
+        self.client: C = self._make_client()
         after_fork(self, never_finalize)
         clients.threads.add(self)
         threading.Thread(target=self._run, name=f"acemq {name}", daemon=True).start()
@@ -146,6 +149,20 @@ class ClientThread(ABC, Generic[C]):
 
     @abstractmethod
     def _close(self) -> None: ...
+
+    def _make_client(self) -> C:
+        settings: dict[str, Any] = {**self._clients.settings(self._defaults), **self._fixed, "error_cb": self._on_error}
+        try:
+            return self._kind(settings)
+        except KafkaException as error:
+            raise ConfigurationError(f"Kafka's client refuses its settings: {error_in(error).str()}") from None
+
+    def _start_anew(self) -> None:
+        """Go on with a new client. A subclass first forgets what it has told the old one."""
+        new = self._make_client()
+        with suppress(KafkaException):
+            self._close()
+        self.client = new
 
     def _on_error(self, error: KafkaError) -> None:
         log.debug("Kafka's client reports: %s", error.str())
@@ -165,6 +182,7 @@ class ClientThread(ABC, Generic[C]):
         while not self.is_stopping:
             try:
                 self._follow_credentials()
+                self._recover_from_outage()
                 self._step()
             except Exception:
                 log.exception("%s has failed, and goes on in a second", threading.current_thread().name)
@@ -179,6 +197,23 @@ class ClientThread(ABC, Generic[C]):
         if latest is not None and latest != self._credentials:
             self._credentials = latest
             self.client.set_sasl_credentials(latest.user, latest.password)
+
+    def _recover_from_outage(self) -> None:
+        """Replace a client that reaches no node although the cluster is back.
+
+        A client forgets the hosts of the URL, and each node that an answer leaves out. While a cluster shuts down, that
+        can be all of them (librdkafka 5301). Only a new client finds the cluster again.
+        """
+        generation = self._clients.generation
+        if generation == self._generation:
+            return
+        try:
+            self.client.list_topics(self._clients.options.prefix + TOPOLOGY_TOPIC, timeout=_RECONNECT_SECONDS)
+        except KafkaException as error:
+            if error_in(error).name() == "_TRANSPORT" and not self.is_stopping:
+                log.info("%s with a new client, as the old one reaches no node", threading.current_thread().name)
+                self._start_anew()
+        self._generation = generation
 
     def _end(self) -> None:
         self._clients.threads.discard(self)

@@ -31,6 +31,7 @@ PROBE_SECONDS = 3.0
 """Time limit of one question to the cluster."""
 _LAST_ANSWERS_SECONDS = 20.0
 """Time for which a client that was replaced still answers its open calls."""
+_RENEW_IN_OUTAGE_SECONDS = 10.0
 
 Nodes = Collection[tuple[str, int]]
 
@@ -48,6 +49,9 @@ class _AdminThread(ClientThread[AdminClient]):
     def _step(self) -> None:
         self.client.poll(0)
         self._wait_for_work(POLL_SECONDS)
+
+    def _recover_from_outage(self) -> None:
+        """`Cluster` replaces this client during the outage."""
 
     def _close(self) -> None:
         """This client closes when its last reference is gone."""
@@ -86,9 +90,10 @@ class Cluster(BaseReconnector):
         return self._thread.client
 
     def renew_admin(self) -> None:
-        """Replace the client, unless it is new. It remembers the coordinators of groups, and has no call to forget."""
+        """Replace the client, unless it is new. It remembers nodes and coordinators, and has no call to forget."""
         old = self._thread
-        if old is not None and self.is_connected and time.monotonic() - old.made_at > PROBE_SECONDS:
+        least_age = PROBE_SECONDS if self.is_connected else _RENEW_IN_OUTAGE_SECONDS
+        if old is not None and time.monotonic() - old.made_at > least_age:
             self._thread = _AdminThread(self._clients, self._note_error)
             self._loop.call_later(_LAST_ANSWERS_SECONDS, old.stop)
 
@@ -104,10 +109,12 @@ class Cluster(BaseReconnector):
                 if (tls := self._clients.options.tls) is not None:
                     await in_own_thread(tls.context, "acemq reads certificates")  # Its errors name the setting.
                 self._thread = _AdminThread(self._clients, self._note_error)
+            self.renew_admin()
             await self._check_advertised(await self._probe())
         except (TransportError, SecurityError) as error:
             self._attempt_failed(error, deadline)
             return False
+        self._clients.generation += 1
         return True
 
     async def _wait_for_loss(self) -> None:

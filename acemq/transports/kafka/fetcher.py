@@ -169,5 +169,10 @@ class Fetcher(ClientThread[Consumer]):
             self._post(cursor.jump, cursor.fetch_at, earliest)
             cursor.fetch_at = earliest
 
+    def _start_anew(self) -> None:
+        self._assigned.clear()
+        self._topics.clear()
+        super()._start_anew()
+
     def _close(self) -> None:
         self.client.close()

@@ -100,6 +100,11 @@ class GroupMember(ClientThread[Consumer]):
         if self._has_joined:
             self._wait_for_work(POLL_SECONDS)
 
+    def _start_anew(self) -> None:
+        self._lose_all()
+        self._is_subscribed = self._has_joined = False
+        super()._start_anew()
+
     def _close(self) -> None:
         self._send_commits()
         self.client.close()
@@ -135,10 +140,16 @@ class GroupMember(ClientThread[Consumer]):
         client.incremental_unassign([])
 
     def _on_lost(self, client: Consumer, partitions: list[TopicPartition]) -> None:
+        self._lose_all()
+        client.incremental_unassign([])
+
+    def _lose_all(self) -> None:
         self.trusted_until = 0.0
-        for assignment in self._assignments.values():
+        lost = list(self._assignments.values())
+        self._assignments.clear()
+        for assignment in lost:
             assignment.is_over = True
-        self._on_revoke(client, partitions)
+        self._post(self._events.revoked, lost)
 
     # Commits
 

@@ -15,6 +15,10 @@ def results(futures):
     return [each.result(SECONDS) for each in futures.values()]
 
 
+def advertised(port):
+    return b"127.0.0.1" + port.to_bytes(4)
+
+
 class OtherProgram:
     def __init__(self, address, prefix):
         self.prefix = prefix

@@ -13,6 +13,7 @@ from acemq.testing.conformance import TcpFaults, Timing, TransportConformance
 from acemq.testing.conformance.hooks import Impossible
 from acemq.transports.kafka import transport
 from tests.services.kafka import ADMIN
+from tests.transports.kafka.client import advertised
 
 BROKEN = b"what was meant to be there"
 WRONG_PASSWORD = "not-the-password"
@@ -24,10 +25,6 @@ def scenarios(*numbers):
 
 EXCLUSIVE = scenarios(65, 66)
 """Only a queue with one partition can have an exclusive consumer."""
-
-
-def advertised(port):
-    return b"127.0.0.1" + port.to_bytes(4)
 
 
 class KafkaFaults(TcpFaults):

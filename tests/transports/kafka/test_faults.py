@@ -6,6 +6,8 @@ import subprocess
 import sys
 import time
 import tracemalloc
+from contextlib import suppress
+from urllib.parse import urlsplit
 
 import pytest
 from confluent_kafka import KafkaError
@@ -13,8 +15,9 @@ from confluent_kafka import KafkaError
 import acemq
 from acemq import Ack, FatalError, PublishFailedError, Topology
 from acemq.core.connection import runtime_of
+from acemq.testing.conformance import TcpFaults
 from acemq.transports.kafka import fetcher, reader
-from tests.transports.kafka.client import Inbox
+from tests.transports.kafka.client import Inbox, advertised
 from tests.waiting import LIMIT_SECONDS, until, until_async
 
 pytestmark = pytest.mark.slow
@@ -192,6 +195,33 @@ async def test_a_question_outlasts_a_request_without_an_answer(mq, kafka):
     finally:
         kafka.freeze(False)
     assert (await asking).ready == 1
+
+
+@pytest.mark.timeout(180)
+async def test_clients_that_know_no_living_node_return_to_the_hosts_of_the_url(url, kafka):
+    """Here the only node gets another address. A cluster that shuts down can also tell its clients that it has none."""
+
+    def readdress(piece, _):
+        return piece.replace(advertised(kafka.ports["PLAIN"]), advertised(urlsplit(node.url).port))
+
+    with TcpFaults(url, readdress=readdress) as entrance, TcpFaults(url, readdress=readdress) as first:
+        node = first
+        async with acemq.connect(entrance.url) as mq:
+            ledger = await ledger_of(mq)
+            await ledger.consume((inbox := Inbox()).handle)
+            await ledger.send("a-before")
+            await inbox.has(1)
+            node = entrance
+            await first.refuse(True)
+            await first.cut()
+
+            async def is_sent():
+                with suppress(acemq.AcemqError):
+                    return await ledger.send("a-after")
+
+            await until_async(is_sent, within=60)
+            await until(lambda: "a-after" in inbox.payloads)
+            await mq.declare(Topology().queue("orders"))
 
 
 async def test_a_stop_ends_while_the_broker_is_silent(url, kafka):
