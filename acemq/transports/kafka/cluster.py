@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 import socket
 import time
 from collections.abc import Callable, Collection
@@ -32,6 +33,8 @@ PROBE_SECONDS = 3.0
 _LAST_ANSWERS_SECONDS = 20.0
 """Time for which a client that was replaced still answers its open calls."""
 _RENEW_IN_OUTAGE_SECONDS = 10.0
+_ADVERTISED_NODE = re.compile(r"(?:\w+://)?\[?([^\s\]]+)\]?:(\d+)/\d+: ")
+"""The beginning of an error about a node, such as `kafka1:9092/1: `. A host of the URL has `/bootstrap` instead."""
 
 Nodes = Collection[tuple[str, int]]
 
@@ -82,6 +85,8 @@ class Cluster(BaseReconnector):
         self._has_news = TimedEvent()
         self._seems_down = TimedEvent()
         self._credentials_at = 0.0
+        self._failed_nodes: set[tuple[str, int]] = set()
+        """Advertised addresses that have failed before the first connection."""
 
     @property
     def admin(self) -> AdminClient:
@@ -110,12 +115,22 @@ class Cluster(BaseReconnector):
                     await in_own_thread(tls.context, "acemq reads certificates")  # Its errors name the setting.
                 self._thread = _AdminThread(self._clients, self._note_error)
             self.renew_admin()
-            await self._check_advertised(await self._probe())
+            await self._reach_nodes()
         except (TransportError, SecurityError) as error:
             self._attempt_failed(error, deadline)
             return False
         self._clients.generation += 1
         return True
+
+    async def _reach_nodes(self) -> None:
+        try:
+            nodes = await self._probe()
+        except NotConnected:
+            # The client may have left the hosts of the URL before it was asked. Only its errors then name the nodes.
+            if self._failed_nodes and not self.generation:
+                await self._check_advertised(sorted(self._failed_nodes))
+            raise
+        await self._check_advertised(nodes)
 
     async def _wait_for_loss(self) -> None:
         has_failed = False
@@ -180,6 +195,8 @@ class Cluster(BaseReconnector):
             self._seems_down.set()
             return
         self.reported = text = error.str()
+        if not self.generation and (node := _ADVERTISED_NODE.match(text)):
+            self._failed_nodes.add((node[1], int(node[2])))
         if error.name() == "_AUTHENTICATION" and "Local: " not in text:  # A lost connection is reported so, too.
             advice = f"Check the user, the password and sasl={self._clients.options.sasl}"
             self._refusal = AccessDenied(f"{self.name} refuses the login. {advice}. It says: {text}")

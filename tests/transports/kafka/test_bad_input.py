@@ -22,6 +22,7 @@ from acemq import (
     UnroutableError,
 )
 from acemq.ops.doctor import run_checks
+from acemq.transports.kafka import cluster
 from tests.services.kafka import ADMIN, GUEST
 from tests.transports.kafka.client import Inbox
 from tests.waiting import LIMIT, NEVER, until
@@ -57,6 +58,19 @@ async def test_a_connection_that_cannot_work_is_refused_without_further_attempts
     ):
         with pytest.raises(error, match=text):
             await acemq.connect(url, connect_timeout=NEVER)
+
+
+async def test_a_wrong_advertised_address_is_named_if_the_client_learns_it_before_it_is_asked(kafka, monkeypatch):
+    ask_nodes = cluster._ask_nodes
+
+    def ask_late(*arguments):
+        while ask_nodes(*arguments):
+            pass
+        return ()
+
+    monkeypatch.setattr(cluster, "_ask_nodes", ask_late)
+    with pytest.raises(ConnectionFailedError, match=f"{kafka.dead_port}.*advertised.listeners"):
+        await acemq.connect(f"kafka://127.0.0.1:{kafka.ports['ASTRAY']}")
 
 
 async def test_a_misspelt_topic_is_named_and_not_created(mq, other):
