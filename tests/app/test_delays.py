@@ -207,7 +207,7 @@ async def test_a_handler_with_once_cancels_a_reminder(tmp_path):
     app.outbox()
     answers = []
 
-    @app.consume("invoices", tuple[str, int])
+    @app.consume("invoices", tuple[str, int], concurrency=1)
     @app.once()
     async def follow(event: tuple[str, int], unit: UnitOfWork) -> None:
         what, invoice = event

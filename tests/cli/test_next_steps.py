@@ -14,11 +14,13 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from sqlalchemy.orm import Session
 
 from acemq import (
     App,
     DbJobStore,
     DbOutboxStore,
+    Depends,
     Envelope,
     FatalError,
     HealthPart,
@@ -54,6 +56,7 @@ class Shop:
     def __init__(self, url, database, engine):
         self.url, self.database, self.engine = url, database, engine
         self.is_broken, self.done = True, []
+        self.app_has_database = False
         self.parts = []
         self.processes = AsyncExitStack()
 
@@ -61,10 +64,11 @@ class Shop:
         self.parts.append(part)
 
     def build(self, **options):
-        app, jobs = App(self.url, control="all", close_timeout=1), Jobs(DbJobStore(self.database, **options), **options)
-        app.declare(Topology().queue("orders", dead_letter=True))
         engine = sync_engine(self.database)  # A command disposes of the engine of its `App`.
         self.processes.callback(engine.dispose)
+        app = App(self.url, control="all", close_timeout=1, database=engine if self.app_has_database else None)
+        jobs = Jobs(DbJobStore(self.database, **options), **options)
+        app.declare(Topology().queue("orders", dead_letter=True))
         app.relay(DbOutboxStore(engine, max_attempts=2), interval=MOMENT)
         app.work(jobs, "default", concurrency=1, poll=MOMENT, drain=1, stop_grace=MOMENT)
         process = SimpleNamespace(app=app, jobs=jobs, refuse=jobs.task("refuse")(self.refuse))
@@ -222,6 +226,29 @@ async def test_an_undecodable_message_is_skipped(operator, shop, mq):
     await operator.follows("ordered ls")
     await operator.follows("ordered skip", "--yes")
     await operator.sees_it_end(done=[2])
+
+
+@follows("broker", "held")
+async def test_a_held_key_is_resumed(operator, shop, mq):
+    def get_session():
+        with Session(shop.engine) as session:
+            yield session
+
+    def book(number: int, session: Session = Depends(get_session)) -> None:
+        if shop.is_broken:
+            raise FatalError("no such account")
+        shop.done.append(number)
+
+    shop.app_has_database = True
+    shop.has(lambda process: ledger_of(process).hold_keys().consume()(process.app.once()(book)))
+    await shop.build().app.create_tables()
+    await shop.start()
+    await mq.send("ledger.0", 1)
+    await operator.notices()
+    await operator.follows("ordered ls")
+    operator.repairs("no such account")
+    await operator.follows("ordered resume")
+    await operator.sees_it_end(done=[1])
 
 
 @follows("broker", "failing")

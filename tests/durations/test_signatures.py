@@ -25,7 +25,8 @@ RESULTS = {
 INTERNAL = {
     *("Ack", "Consumer", "ConsumerGroup", "MessageStream", "Ordered", "OutboxRelay", "Replay"),
     *("AnyConsumer.within", "Profile.with_terms", "RetryPolicy.decide", "RetryPolicy.jittered", "Task.with_timeout"),
-    *("DbOutboxStore.is_unattended", "MemoryOutboxStore.is_unattended", "Worker.within"),
+    *("OutboxOperatorCalls.is_unattended", "MemoryOutboxStore.is_unattended", "Worker.within"),
+    *("DbIdempotencyStore.refuse", "DbIdempotencyStore.refuse_on"),
     *("DbOutboxStore.postpone", "MemoryOutboxStore.postpone"),
     *("DbIdempotencyStore.claim_new_on", "DbIdempotencyStore.renew_apart", "RedisIdempotencyStore.renew_apart"),
 }
