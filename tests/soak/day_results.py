@@ -55,7 +55,7 @@ def stored_days_headline(folder=STORED_DAYS):
     if any(map(_is_final_check, missed)):
         outcome = "The final check of the results failed."
     payments = sum(day.payments for day in days)
-    bounds = f"Of {about(len(figures))} measurements, {len(missed) or 'none'} exceeded the bound."
+    bounds = f"Of {about(len(figures))} measurements, {len(missed) or 'none'} exceeded its limit in the test."
     return (
         f"On the [bad day](docs/reference/soak.md#the-bad-day), a service took {about(payments)} "
         "payments through failovers, frozen\n"

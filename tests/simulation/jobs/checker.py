@@ -261,7 +261,7 @@ def locks_keep_jobs_in_order(scenario, history):
     jobs.md: "A job with a lock runs when the older jobs with that lock have ended."
     jobs.md: "with one lock run in the order of their enqueue, regardless of their priority"
     jobs.md: "A job keeps its lock until it succeeds or is dead, also while it is delayed, paused, or waits"
-    jobs.md: "A requeued job takes its old place, behind the job that has the lock by then."
+    jobs.md: "A requeued job runs before the newer jobs that still wait, but after the job that has the lock"
     jobs.md: "A worker that is frozen or cut off from the store can still write after the next job has begun."
     jobs.md: "So can a handler that ignores its cancellation."
     jobs.md: "get the lock first if its transaction commits first, or if the store's clock has jumped back."

@@ -127,7 +127,7 @@ def messages_arrive_as_sent(scenario, history):
 def times_are_kept(scenario, history):
     """No message is handled before its delay or after its expiry. Without events, none comes late.
 
-    messages.md: "On RabbitMQ, delivery can be about one second early or late."
+    messages.md: "On RabbitMQ and Kafka, delivery can be about one second early or late."
     messages.md: "Their messages are never early."
     messages.md: "it can be one `interval` late"
     messages.md: "A commit wakes the relay"

@@ -72,7 +72,7 @@ def no_message_waits_for_a_free_handler(scenario, history):
 
     messages.md: "calls the handler for each message of a queue, several at a time"
     messages.md: "the message stays unacknowledged and does not occupy a handler"
-    messages.md: "Pauses and stops do not count, even if a stop cancels the handler"
+    messages.md: "Pauses and stops do not count toward these 15 deliveries, even if a stop cancels the handler"
     """
     for (process, _), runs in _runs_by_consumer(history).items():
         flow = scenario.flow_of(runs[0].label)
