@@ -43,7 +43,7 @@ async def test_the_commands_for_queues_and_dead_letters(run, url):
         ("dlq show orders.dlq o-2", 0, "no such customer"),
         (f"overview {DESCRIBED}", 1, "orders.dlq"),
         (f"explain o-2 {DESCRIBED}", 0, "no such customer"),
-        (f"erase o-1 --dry-run {DESCRIBED}", 0, "keeps its records until its retention ends"),
+        (f"erase amy@example.org --dry-run {DESCRIBED}", 0, "keeps its records until its retention ends"),
         ("replay orders.dlq --dry-run", 0, "3"),
         ("replay orders.dlq --where id=o-2 --yes", 0, "1"),
         ("dlq purge orders.dlq --where id=o-3 --yes", 0, "1"),
