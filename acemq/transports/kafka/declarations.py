@@ -23,7 +23,7 @@ from acemq.transports.base.topology import as_created, binding_finding, check_bi
 
 from .admin import Admin, Topic
 from .clients import log
-from .entries import BindingEntry, Entry, ExchangeEntry, QueueEntry, StartOffsets
+from .entries import BindingEntry, Entry, ExchangeEntry, MarkEntry, QueueEntry, StartOffsets
 from .layout import DIRECT_EXCHANGES, TOPIC_NAME, TopicLayout
 from .options import KafkaOptions
 from .registry import Registry
@@ -77,6 +77,7 @@ class Declarations:
 
     async def delete(self, entry: Owner) -> None:
         """Delete the topics first. One that outlasted its entry would count as another program's."""
+        ending = self._registry.with_dependents(entry)
         if isinstance(entry, ExchangeEntry):
             await self._admin.delete([] if entry.is_foreign else [entry.topic])
         elif entry.kind == "private":
@@ -86,7 +87,11 @@ class Declarations:
             await self._admin.delete([topic for topic in own if topic is not None])
             if entry.kind != "waiting":
                 await self._admin.delete_group(entry.group)
-        await self._registry.remove(self._registry.with_dependents(entry))
+            # Its retry queues stay. Without their marks, a new queue of this name would report handled retries as lost.
+            waits = await self._admin.topics([each.topic for each in self._registry.sources_of(entry) if each.wait_ms])
+            staying = {topic.id for topic in waits.values()}
+            ending = [each for each in ending if not (isinstance(each, MarkEntry) and each.topic_id in staying)]
+        await self._registry.remove(ending)
 
     # Comparing
 

@@ -58,6 +58,24 @@ async def test_a_long_retry_waits_in_a_topic_and_outlasts_its_consumer(mq, other
     assert other.settings_of("orders.retry.3s")["retention.ms"] == "-1"
 
 
+@pytest.mark.slow
+async def test_a_queue_that_is_deleted_and_declared_again_reports_no_loss(mq):
+    policy, attempts = RetryPolicy(max_attempts=2, first=1, broker_from=1), []
+
+    async def handle(message):
+        attempts.append(message.attempt)
+        return Ack.retry("later") if message.attempt == 1 else None
+
+    for _ in range(2):
+        attempts.clear()
+        await mq.declare(Topology().queue("orders"))
+        await mq.send("orders", 1)
+        async with mq.consume("orders", int, handle, retry=policy):
+            await until(lambda: attempts == [1, 2])
+        await mq.delete("orders")
+    assert mq.state.lost == {}
+
+
 @pytest.mark.full
 async def test_a_replayed_letter_does_not_return_when_kafka_forgets_the_group(url, other):
     async with acemq.connect(url) as mq:
