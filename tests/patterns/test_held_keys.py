@@ -417,3 +417,28 @@ async def test_ten_thousand_messages_catch_up_while_more_arrive_at_a_third_of_th
         print(f"{sent - 10_000:,} more have arrived in {time.monotonic() - began:.0f} s")
         await until(lambda: bank.runs[-1] == f"a{sent - 1}")
     assert (await bank.booked()).split()[500:] == [f"a{number}" for number in range(sent)]
+
+
+async def test_a_held_message_that_its_handler_puts_off_has_not_crashed(engine):
+    await hold(engine)
+    await execute(engine, "UPDATE acemq_held SET crashes = 14")
+    for answer in (Ack.in_progress(), None):
+        bank = await HeldBank(engine).create(a1=answer)
+        async with MessageHarness(bank.app) as h:
+            await h.advance(1)
+    assert await bank.booked() == "a1 a2"
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("engine", ["postgresql"], indirect=True)
+async def test_a_role_that_may_not_read_the_table_serves_a_queue_without_the_option(engine, name):
+    await HeldBank(engine).create()
+    role = f"u{name[-8:]}"
+    await execute(engine, f"CREATE ROLE {role} LOGIN")
+    await execute(engine, f"GRANT ALL ON acemq_idempotency, booked, booked_id_seq TO {role}")
+    limited = create_async_engine(engine.url.set(username=role))
+    bank = HeldBank(limited, f"memory://{name}", at_most=None)
+    async with bank.app.lifespan():
+        await bank.send("a1")
+        await until_async(lambda: bank.has_booked("a1"))
+    await limited.dispose()

@@ -10,10 +10,13 @@ from typing import Any, TypeVar
 
 import msgspec
 from sqlalchemy import ColumnElement, Connection, Engine, TextClause, func, inspect, select, text
+from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers.sql.compiled import execute_compiled
 from acemq._drivers.sql.database import Work
+from acemq._drivers.sql.dialects import DIALECTS, ErrorKind
+from acemq._drivers.sql.errors import is_refused_login
 from acemq._drivers.sql.home_schema import HomeSchema
 from acemq.core import headers as h
 from acemq.core.envelope import to_millis
@@ -132,6 +135,16 @@ class DbHeldStore(TableStore):
     async def exists(self) -> bool:
         """Whether the database has the table. Asking for it leaves no error in the server's log."""
         return await self._engine.run_urgently(lambda own: inspect(own).has_table(self.name, self._table.schema))
+
+    async def keys_if_readable(self, name: str, partitions: range | None = None) -> list[StoredKey] | None:
+        """Return `None` if there is no table, or if this role may not read it, as when it is another program's."""
+        try:
+            return await self.keys(name, partitions) if await self.exists() else None
+        except DBAPIError as error:
+            is_denied = DIALECTS[self._engine.kind].error_kind(error) is ErrorKind.DENIED
+            if is_denied and not is_refused_login(error) and self._engine.kind != "sqlite":  # SQLite has no roles.
+                return None
+            raise
 
     async def count_keys(self, name: str) -> int:
         query = select(func.count(self._c.key_hash.distinct())).where(self._is_of(name))

@@ -25,7 +25,7 @@ ASK_AGAIN_SECONDS = 5.0
 
 
 async def check_held_keys(runtime: Runtime, holding: KeyHolding, name: str, count: int, *, serves: bool) -> bool | None:
-    """Refuse a build that does not fit the held keys. Return whether their table exists. `None`: it is unknown."""
+    """Refuse a build that does not fit the held keys. Return whether it can read a table. `None`: it is unknown."""
     try:
         keys = await _stored_keys(holding, name)
     except Exception as error:  # An `App` starts while its database is away.
@@ -127,9 +127,9 @@ class HeldFence:
 
 
 async def _stored_keys(holding: KeyHolding, name: str, partitions: range | None = None) -> list[StoredKey] | None:
-    """Return `None` if there is no table."""
+    """Return `None` if there is no table that this role may read."""
     async with asyncio.timeout(ANSWER_SECONDS):
-        return await holding.store.keys(name, partitions) if await holding.store.exists() else None
+        return await holding.store.keys_if_readable(name, partitions)
 
 
 def _refusal(name: str, keys: list[StoredKey]) -> str:

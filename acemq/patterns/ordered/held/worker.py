@@ -210,7 +210,8 @@ class HeldWorker:
 
     async def _try(self, state: KeyState, delivery: Delivery) -> bool:
         message: Message[Any] = Message(None, delivery, self._clock)
-        decision = await self._count_start(state) if state.is_inherited else None
+        is_counted = state.is_inherited
+        decision = await self._count_start(state) if is_counted else None
         if decision is None:
             message, decision = await self._decode(delivery)
         attempt = state.tries + 1
@@ -226,6 +227,9 @@ class HeldWorker:
         self._messages.record_try(message, decision, span, began, attempt=attempt, halts=effect == "halt")
         if case in (Case.IN_PROGRESS, Case.RELEASED):
             state.due_at = self._clock.monotonic() + (decision.delay.total_seconds() or _MIN_PUT_OFF_SECONDS)
+            if is_counted or state.first.crashes:  # The handler has answered, so this start was no crash.
+                state.first = replace(state.first, crashes=0)
+                await within_limit(self._store.update(state.first))
         else:
             self.registry.note_failure(state, decision, attempt)
             await within_limit(self._store.update(state.first))
