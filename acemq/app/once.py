@@ -40,7 +40,7 @@ def decorate(
     for_messages = partial(once_handler, database=database, key=key, retention=retention)
     try:
         program.once_handlers.append(for_messages(function))
-        program.add_inbox(database.inbox)
+        program.once_inboxes.append(database.inbox)
     except HandlerTypeError as as_handler:  # If a consumer gets the function all the same, it raises this again.
         if not callable(function):
             raise

@@ -20,6 +20,7 @@ from acemq.app.supervisor import Run
 from acemq.core.clock import check_duration
 from acemq.core.connection import runtime_of
 from acemq.core.connection.options import CLOSE_TIMEOUT, ConnectOptions, Control, check_control
+from acemq.core.consuming import atomic_handler
 from acemq.core.consuming.shutdown import DrainResult
 from acemq.core.publishing import DeclaredClasses
 from acemq.core.topology import Topology, TopologyMode, merge_latest, union
@@ -86,6 +87,8 @@ class Program:
         self.inboxes: list[object] = []
         """The idempotency stores of its handlers."""
         self.once_handlers: list[Once[Any]] = []
+        self.once_inboxes: list[object] = []
+        """The inboxes of the functions with `once` that could be handlers. They may also be steps or tasks."""
         self.services: list[Service] = []
         self.start_hooks: list[Hook] = []
         self.stop_hooks: list[Hook] = []
@@ -136,7 +139,7 @@ class Program:
         found += [each.store for each in self.jobs]
         found += [each.store for each in self.outboxes]
         found += [each.offsets for each in self.handlers if each.offsets is not None]
-        return [*found, *self.outbox_stores, *self.inboxes]
+        return [*found, *self.outbox_stores, *self.inboxes, *self.once_inboxes]
 
     @property
     def outbox_stores(self) -> list[OutboxStore]:
@@ -193,7 +196,7 @@ class Program:
         return self.database
 
     def add_inbox(self, idempotency: object) -> None:
-        """Note the `idempotency=` or the inbox of a handler."""
+        """Note the `idempotency=` of a handler, or the store of its held keys."""
         if idempotency is not None:
             self.inboxes.append(idempotency.store if isinstance(idempotency, Idempotency) else idempotency)
 
@@ -201,8 +204,10 @@ class Program:
         """Refuse to start with missing tables, or with a session on another database. Then set pools apart."""
         used: list[object] = [each.store for each in self.outboxes]
         if consume:
-            if self.handlers or self.services or self.start_hooks or not self.jobs:  # Steps and tasks need no inbox.
-                used += self.inboxes
+            used += self.inboxes
+            # Steps and tasks need no inbox.
+            if not self.jobs or any(atomic_handler(each.handler) is not None for each in self.handlers):
+                used += self.once_inboxes
             checks = [each.check_session(_CHECK_SECONDS) for each in self.once_handlers]
             for refusal in await asyncio.gather(*checks, return_exceptions=True):
                 if refusal is not None:

@@ -10,7 +10,7 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 
-from acemq import Ack, Depends, RetryPolicy, UnitOfWork
+from acemq import Ack, Depends, RetryPolicy, TopologyError, UnitOfWork
 from acemq.jobs import BlockingJobs, JobContext, Jobs
 from acemq.testing import JobsHarness, MessageHarness
 from tests.jobs.databases import execute
@@ -209,7 +209,18 @@ async def test_jobs_without_an_app_need_no_inbox(shop, role):
     assert (job.state, shop.entries()) == ("succeeded", ["a"])
 
 
-async def test_an_app_without_handlers_starts_without_an_inbox(shop):
+async def test_an_app_whose_handler_has_once_demands_the_inbox(shop):
+    execute(shop.url, "DROP TABLE acemq_idempotency")
+    booking = shop.booking("async")
+    task_of(shop.jobs, booking)
+    shop.app.consume("bookings", str)(booking)
+    with pytest.raises(TopologyError, match="acemq_idempotency"):
+        async with shop.app.lifespan():
+            pass
+
+
+async def test_an_app_whose_handlers_have_no_once_starts_without_an_inbox(shop):
+    shop.app.ordered("notes", str).partitions(1).keyed_by(str).consume()(lambda message: None)
     execute(shop.url, "DROP TABLE acemq_idempotency")
     task = task_of(shop.jobs, shop.booking("async"))
     async with shop.app.lifespan():
