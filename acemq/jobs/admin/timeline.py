@@ -21,6 +21,7 @@ from acemq.jobs.saga_log import BEGAN_STEP, LogEntry, is_saga, log_of
 from acemq.jobs.signals import unread_signals
 from acemq.jobs.step_failures import failed_step_of, is_step_retrying, without_mark
 from acemq.jobs.stores.signals import (
+    BEGAN,
     ENDED,
     ENQUEUED,
     PREFIX,
@@ -108,7 +109,10 @@ class JobTimeline:
         self._runtime = runtime
         self._reader = RecordReader(runtime.codecs)
         self._failures = self._failures_by_step(runs)
-        last_notes = {note.name: note.kind for note in notes_of(entries) if note.kind in _KINDS_OF_FAILURE}
+        notes = notes_of(entries)
+        self._is_abandoned = {note.name: note.is_repair for note in notes}
+        """Whether a repeat has excused a wait, and no run has come to it since."""
+        last_notes = {note.name: note.kind for note in notes if note.kind in _KINDS_OF_FAILURE}
         self._final = {name for name, kind in last_notes.items() if kind != "retry"}
         self._enqueued = _enqueued_ids(entries)
 
@@ -126,7 +130,18 @@ class JobTimeline:
         without_result = self._failures.keys() - {each.entry.name for each in steps}
         steps += map(self._failing_step, sorted(without_result, key=with_padded_numbers))
         waits = [self._wait(key, wait) for key, wait in sorted(begun_waits(self._entries).items())]
-        return sorted([*steps, *waits], key=lambda each: (each.position, each.entry.at or _NO_TIME))
+        placed = [*steps, *waits]
+        placed = [self._before_later_runs(each, placed) for each in placed]
+        return sorted(placed, key=lambda each: (each.position, each.entry.at or _NO_TIME))
+
+    def _before_later_runs(self, step: PlacedEntry, others: Sequence[PlacedEntry]) -> PlacedEntry:
+        """A failure that only its run tells of has no stamp, as that of an inner step. Its retry gives the place."""
+        failures = self._failures.get(step.entry.name)
+        retry_at = failures[-1].retry_at if failures else None
+        if retry_at is None or step.position < len(self._entries):
+            return step
+        later = (each.position for each in others if (each.entry.at or _NO_TIME) >= retry_at)
+        return step._replace(position=min(later, default=step.position))
 
     # Failures
 
@@ -231,7 +246,7 @@ class JobTimeline:
                 entry = replace(entry, state="timed out")
         elif RENEWED + key in entries or TIMED_OUT in signals_for(key, entries):
             entry = replace(entry, state="timed out")
-        elif not is_open(key, entries):
+        elif not is_open(key, entries) or self._is_abandoned.get(BEGAN + entry.name):
             entry = replace(entry, state="cancelled")
         elif not self._job.finished_at:  # A job that ends does not record how its last waits have ended.
             entry = replace(entry, state="waiting", until=wait.until)

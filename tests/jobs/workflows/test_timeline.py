@@ -317,3 +317,39 @@ async def test_only_a_failed_step_can_be_repeated(world, jobs, start, reporting,
     with pytest.raises(ConfigurationError, match=text):
         await jobs.dead.requeue(handle.id, by="amy", repeat_step=name)
     assert (await handle.get()).state == "dead"
+
+
+@pytest.mark.parametrize("comes_back", [False, True])
+async def test_after_a_repeat_a_wait_goes_on_only_if_the_job_comes_to_it(world, jobs, start, step, down, comes_back):
+    async def handler(job: JobContext):
+        try:
+            await step(job, "ship", retry=NONE)
+        except ConnectionError:
+            await job.wait_for("advice", str)
+        await job.wait_for("advice" if comes_back else "delivery", str)
+
+    handle = await start(handler)
+    await world.advance(HOUR)
+    await jobs.cancel(handle.id, by="amy")
+    await world.advance(HOUR)
+    down.clear()
+    assert (await jobs.dead.requeue(handle.id, by="amy", repeat_step="ship")).affected == 1
+    await world.advance(HOUR)
+    waits = {name: state for kind, name, state, _ in await outline(jobs, handle) if kind == "wait"}
+    assert waits == ({"advice": "waiting"} if comes_back else {"advice": "cancelled", "delivery": "waiting"})
+
+
+async def test_a_failed_inner_step_comes_before_later_steps(world, jobs, start, step):
+    async def handler(job: JobContext):
+        async def deliver():
+            await step(job, "ship")
+
+        await step(job, "charge")
+        try:
+            await job.step("deliver", deliver)
+        except ConnectionError:
+            await step(job, "refund")
+        await step(job, "thank")
+
+    await world.run(handle := await start(handler, retry=RetryPolicy.fixed(2, 1)))
+    assert [each[1] for each in await outline(jobs, handle)] == ["charge", "ship", "deliver", "refund", "thank"]

@@ -209,6 +209,11 @@ class Journal:
         self._new_notes.append(note)
         return note
 
+    def note_return_to(self, name: str) -> None:
+        """Tell the timeline that a repeat has not abandoned this wait. To a replay, a second excuse is no news."""
+        if any(note.is_repair for note in self._notes.get(name, ())[-1:]):
+            self.note("excused", name)
+
     def withdraw(self, note: Note) -> None:
         self._notes[note.name].remove(note)
         self.note("withdrawn", str(note.number))

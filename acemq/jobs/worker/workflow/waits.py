@@ -143,6 +143,7 @@ class Waits:
             self._names.check_room(f"wait {name!r}")
             return Wait(request, key, None, codecs, jobs, earlier_calls)
         _check_same(request, stored := StoredWait.of(self._entries[BEGAN + key]))
+        self._journal.note_return_to(BEGAN + name)
         return Wait(request, key, stored, codecs, jobs, earlier_calls)
 
     def _check_store(self, request: WaitRequest) -> None:
