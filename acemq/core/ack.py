@@ -95,3 +95,9 @@ UNCLAIMED = Ack.in_progress()
 
 A stream, which refuses `in_progress`, compares it by identity.
 """
+
+
+class RepeatedRefusal(Ack):
+    """The answer of `once()` to the duplicate of a refused message. No handler has run, so its error names none."""
+
+    __slots__ = ()

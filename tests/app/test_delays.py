@@ -11,6 +11,8 @@ import acemq
 from acemq import App, Topology, TopologyMode, UnitOfWork
 from acemq.core.topology import SCHEDULE_QUEUE
 from acemq.ops.attention.overview import read_overview
+from acemq.ops.attention.remedies import for_consumers
+from acemq.ops.control import read_processes
 from acemq.ops.sources import Sources
 from acemq.testing import MessageHarness
 from acemq.transports.memory import MemoryBroker, Profile
@@ -127,6 +129,11 @@ async def test_a_missing_destination_is_reported_until_it_exists(host):
         await until_health_says(app.mq, "remindrs")
         (entry,) = await overview_of(operator)
         assert "did not get to remindrs, and waits until you declare that queue" in entry.detail
+        processes = await read_processes(operator)
+        assert any("did not get to remindrs" in text for text, _ in for_consumers(processes))
+        assert "max_deliveries" not in str(
+            [each for each in (await app.mq.health()).parts if SCHEDULE_QUEUE in each.name]
+        )
         await operator.declare(Topology().queue("remindrs"))
         assert (await operator.pull("remindrs", int, wait=LIMIT_SECONDS)).id == "m-1"
 

@@ -7,6 +7,7 @@ import json
 import re
 import signal
 import socket
+import subprocess
 import sys
 import textwrap
 from pathlib import Path
@@ -509,3 +510,12 @@ async def test_a_json_line_has_every_field_that_the_program_gives(start: Start, 
         "unreadable": "Unreadable, whose text cannot be read",
         "who": "J\xfcrgen",
     }
+
+
+@pytest.mark.full
+def test_a_wrong_value_of_the_watch_switch_is_wrong_usage(tmp_path, monkeypatch):
+    monkeypatch.setenv("ACEMQ_DATABASE_WATCH", "never")
+    command = [sys.executable, "-m", "acemq", "run", "shop:app"]
+    ended = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert (ended.returncode, "Traceback" in ended.stderr) == (ExitCode.USAGE, False)
+    assert "ACEMQ_DATABASE_WATCH='never' must be true or false" in ended.stderr

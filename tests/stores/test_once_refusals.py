@@ -51,6 +51,7 @@ async def test_each_replay_runs_once_and_no_duplicate_runs(shop):
         await send(h, 5, 5)
         reasons = [each.failure.reason for each in await h.dead_letters("pay", int)]
         assert reasons == ["no credit", "once() has refused this message before (rejected); replay it to run it again"]
+        assert (await h.dead_letters("pay", int))[1].failure.text == reasons[1]
         await replay(h)
         await send(h, 5)
         assert (calls, shop.notes()) == ([5, 5], [])

@@ -15,6 +15,7 @@ import msgspec
 import typer
 
 from acemq._drivers import django
+from acemq._drivers.sql.watch.switch import is_switched_on
 from acemq.app import App, Run
 from acemq.cli.exit_codes import ExitCode, StandardError, exit_on_error
 from acemq.cli.logs import LogFormat, set_up_logging
@@ -56,6 +57,7 @@ class Launcher(msgspec.Struct, frozen=True):
         with exit_on_error(StandardError()):
             try:
                 self._check_host()
+                is_switched_on()  # During the import, a wrong value would look like a fault of the program.
                 lifetime = Lifetime(self.parent, is_for_jobs=is_for_jobs)
                 if self.parent is None and (self.reload or self.processes > 1 or self._has_limits):
                     raise typer.Exit(self._run_children(lifetime))

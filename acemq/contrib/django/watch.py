@@ -14,7 +14,8 @@ from acemq._drivers.django import watches
 from acemq._drivers.sql.driver_connection import LOGIN_READ_TIMEOUT, lift_read_timeout
 from acemq._drivers.sql.watch.connections import WatchedConnection
 from acemq._drivers.sql.watch.probe import Probe
-from acemq._drivers.sql.watch.thread import Watch, is_switched_on
+from acemq._drivers.sql.watch.switch import is_switched_on
+from acemq._drivers.sql.watch.thread import Watch
 
 CONNECT_TIMEOUT_SECONDS = 10
 """Django has no hook before a login, so the driver must give up by itself."""

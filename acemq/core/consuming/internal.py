@@ -26,6 +26,7 @@ class InternalConsumer(Consumer):
     """
 
     stage = Stage.ANSWERS
+    takes_max_deliveries = False
 
     def __init__(self, queue: str, **made: Any) -> None:
         made["around"] = ConsumerInterceptors(())

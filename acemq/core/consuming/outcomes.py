@@ -15,7 +15,7 @@ from typing import Literal
 import msgspec
 from msgspec.structs import replace
 
-from acemq.core.ack import DUPLICATE, Ack, Verdict
+from acemq.core.ack import DUPLICATE, Ack, RepeatedRefusal, Verdict
 from acemq.core.reasons import contains_error, flatten_errors, reason_text
 from acemq.core.retry import RetryPolicy, waits_in_broker
 from acemq.core.telemetry import DEAD_LETTERED, PARKED, without_text
@@ -266,10 +266,9 @@ def decide(result: object, attempt: int, policy: RetryPolicy, age: timedelta | N
             return Decision(outcome=OUTCOMES[Case.DUPLICATE if result is DUPLICATE else Case.ACCEPTED])
         case Verdict.RETRY:
             return _retry_or_give_up(result.reason, result.delay, attempt, policy, age)
-        case Verdict.REJECT:
-            return give_up(Case.REJECTED, result.reason)
-        case Verdict.PARK:
-            return give_up(Case.PARKED, result.reason)
+        case Verdict.REJECT | Verdict.PARK:
+            decision = give_up(Case.PARKED if result.verdict is Verdict.PARK else Case.REJECTED, result.reason)
+            return replace(decision, error_header=decision.reason) if isinstance(result, RepeatedRefusal) else decision
         case Verdict.IN_PROGRESS:
             return Decision(outcome=OUTCOMES[Case.IN_PROGRESS], delay=result.delay or timedelta())
         case Verdict.RELEASE:

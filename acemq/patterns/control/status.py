@@ -98,11 +98,10 @@ def _consumer_status(consumer: AnyConsumer) -> ConsumerStatus:
         failed=failed,
         longest_run=round(consumer.lag.ran, 1),
         last_runs={
-            to: replace(run, error=plain(without_secrets(run.error))[:MAX_ERROR_CHARS])
-            for to, run in history.last.items()
+            to: replace(run, error=_shortened(plain(without_secrets(run.error)))) for to, run in history.last.items()
         },
         load=_load_of(consumer),
-        blocked_by=blocked_by and plain(without_secrets(blocked_by))[:MAX_ERROR_CHARS],
+        blocked_by=blocked_by and _shortened(plain(without_secrets(blocked_by))),
     )
 
 
@@ -112,7 +111,7 @@ def _load_of(consumer: AnyConsumer) -> PartitionLoad | None:
     load = consumer.head.load
     if load is None or load.busiest_key is None:
         return load
-    return replace(load, busiest_key=plain(load.busiest_key)[:MAX_ERROR_CHARS])
+    return replace(load, busiest_key=_shortened(plain(load.busiest_key)))
 
 
 def _ordered_status(ordered: OrderedConsumer, consumers: ConsumerRegistry) -> OrderedStatus:
@@ -138,7 +137,7 @@ async def count_behind_halts(runtime: Runtime, within: timedelta) -> dict[str, i
 
 def held_key_status(name: str, held: HeldKey) -> HeldKeyStatus:
     halt = _halt_status(name, held, held.messages - 1)
-    return HeldKeyStatus(**asdict(replace(halt, error=halt.error[:MAX_ERROR_CHARS])), messages=held.messages)
+    return HeldKeyStatus(**asdict(replace(halt, error=_shortened(halt.error))), messages=held.messages)
 
 
 def _halt_status(name: str, halt: Halt, waiting: int | None) -> HaltStatus:
@@ -154,3 +153,7 @@ def _halt_status(name: str, halt: Halt, waiting: int | None) -> HaltStatus:
         is_retried=halt.is_retried,
         waiting=waiting,
     )
+
+
+def _shortened(text: str) -> str:
+    return text if len(text) <= MAX_ERROR_CHARS else f"{text[: MAX_ERROR_CHARS - 1]}…"

@@ -8,7 +8,7 @@ from typing import Any
 
 import msgspec
 
-from acemq.core.ack import Ack
+from acemq.core.ack import Ack, RepeatedRefusal, Verdict
 from acemq.core.consuming import MAX_STORE_CALL_SECONDS, ClaimFailures
 from acemq.core.idempotency import IdempotencyClaim, RefusalAnswer
 from acemq.core.message import Message
@@ -55,4 +55,4 @@ def keeps_refusals(inbox: object) -> bool:
 def refuse_again(how: str) -> Ack:
     """Return the outcome of a duplicate. It is not dropped, because a crash may have prevented the first copy."""
     reason = f"once() has refused this message before ({how}); replay it to run it again"
-    return Ack.park(reason) if how in ("parked", "undecodable") else Ack.reject(reason)
+    return RepeatedRefusal(Verdict.PARK if how in ("parked", "undecodable") else Verdict.REJECT, reason)

@@ -142,3 +142,11 @@ async def test_a_halt_says_how_many_messages_wait_behind_it(acemq_url, run, conc
         await until(lambda: ledger.halted_partitions)
         assert "40 messages" in (await run("ordered", "ls")).out
         assert "40 messages wait behind it" in " ".join((await run("overview")).out.split())
+
+
+async def test_a_long_error_is_cut_with_a_mark(bank, run):
+    bank.answers["a1"] = FatalError("x" * 500)
+    async with bank.app.lifespan():
+        await hold(bank)
+        (held,) = json.loads((await run("ordered", "ls", "--json")).out)["held_keys"]
+    assert held["error"].endswith("x…")

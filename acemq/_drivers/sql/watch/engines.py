@@ -25,7 +25,8 @@ from acemq._drivers.sql.hooks import CALL, wrap_dialect
 from .connections import WatchedConnection
 from .logins import log_in_from_thread, log_in_on_loop
 from .probe import LoginNeedsLoopError, Probe
-from .thread import Watch, is_switched_on
+from .switch import is_switched_on
+from .thread import Watch
 
 _INFO_KEY = "acemq.watched"
 _watches: WeakValueDictionary[int, EngineWatch] = WeakValueDictionary()

@@ -16,7 +16,6 @@ from acemq._util.aio import in_own_thread
 from acemq._util.aio.daemons import PROGRAM_HAS_ENDED
 from acemq._util.aio.forks import after_fork
 from acemq._util.standstills import report_standstills_of
-from acemq._util.urls import parse_bool, read_variable
 from acemq.core.consuming import MAX_STORE_CALL_SECONDS
 
 from .connections import WatchedConnection
@@ -29,11 +28,6 @@ FIRST_HEARTBEAT_SECONDS = 2.0
 """The longest wait of a worker for its first heartbeat."""
 _LINGER_TICKS = 3
 """The probe outlasts the last connection, as some pools keep none. `DROP DATABASE` waits five seconds for it."""
-_SWITCH = "ACEMQ_DATABASE_WATCH"
-
-
-def is_switched_on() -> bool:
-    return parse_bool(_SWITCH, read_variable(_SWITCH) or "true")
 
 
 class Watch:
