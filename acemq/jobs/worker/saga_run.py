@@ -8,9 +8,8 @@ from __future__ import annotations
 
 import asyncio
 import copy
-import inspect
-from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator, Mapping, Sequence
-from contextlib import asynccontextmanager, nullcontext
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import nullcontext
 from datetime import datetime, timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeAlias
@@ -19,13 +18,10 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq.core.ack import Ack, Verdict
-from acemq.core.clock import Clock, Timer
-from acemq.core.message import callable_name
 from acemq.core.reasons import contains_error, is_unanswered
 from acemq.core.telemetry import SAGA_COMPENSATING, SAGA_UNRESOLVED, Diagnostic, SagaSpans
 from acemq.core.telemetry.diagnostics import Level
 from acemq.errors import (
-    FatalError,
     HandlerTimeoutError,
     JobStoppedError,
     UnreadableResultError,
@@ -47,7 +43,7 @@ from acemq.jobs.values import AttemptRecord, Bury, DeadReason, EncodedResult, Fa
 from acemq.jobs.worker.failures import decide, describe, is_sure_retry
 from acemq.jobs.worker.job_run import JobRun
 from acemq.jobs.worker.once.records import StepRecord
-from acemq.jobs.worker.workflow.journal import Journal
+from acemq.jobs.worker.saga_calls import ResultCopies, begin_call, copy_of, time_limit
 from acemq.jobs.worker.workflow.step_codec import StepCodec, are_handles
 from acemq.patterns.saga import StepDefinition, error_of
 
@@ -56,7 +52,6 @@ if TYPE_CHECKING:
 
 SPARE_RUNS = 5
 """Runs of a step beyond its attempts. Only a run that has ended without the step's outcome leads to one."""
-_SHORTEST_EXTENSION_SECONDS = 0.01
 _FAILED = "failed: "
 _UNKNOWN = "has an unknown outcome: "
 
@@ -422,7 +417,7 @@ class SagaJobRun:
         self._journal.check_may_begin()
         # Copies: a change by a step would otherwise reach the next one only if no crash came between them.
         subject = copy.deepcopy(self._subject)
-        self._run.step_results = _Copies(self._results)
+        self._run.step_results = ResultCopies(self._results)
         name = step if what == "step" else f"{step}/undo"
         workflow = self._workflow
         reached = workflow.names.reached()
@@ -436,8 +431,8 @@ class SagaJobRun:
         ends_at = self._time_outside_store() + limit
         try:
             with within_step(name, function, of_saga=True), span, enqueueing_once:
-                async with _limited(self._clock, limit, self._journal):
-                    result = await self._run.until_suspended(_begin, function, subject, *results)
+                async with time_limit(self._clock, limit, self._journal):
+                    result = await self._run.until_suspended(begin_call, function, subject, *results)
         except (KeyboardInterrupt, GeneratorExit):
             raise
         except BaseException as error:
@@ -479,7 +474,7 @@ class SagaJobRun:
 
         def call_with_copies(**dependencies: object) -> object:
             """A deadlock repeats this call, which may have changed its arguments by then."""
-            return written(*map(_copy_of, arguments), **dependencies)
+            return written(*map(copy_of, arguments), **dependencies)
 
         call = function.in_transaction(call_with_copies, StepRecord(self._run, entry.name, encode))
         result = await (call() if function.is_async else self._workflow.steps.commit_in_thread(call))
@@ -493,7 +488,7 @@ class SagaJobRun:
             return
         steps = self._workflow.steps
         try:
-            async with _limited(self._clock, max(ends_at - self._time_outside_store(), timedelta()), self._journal):
+            async with time_limit(self._clock, max(ends_at - self._time_outside_store(), timedelta()), self._journal):
                 await steps.until_none_runs()
         except HandlerTimeoutError:
             steps.cancel_running()
@@ -514,28 +509,6 @@ class SagaJobRun:
     def _tell(self, name: str, level: Level, text: str, error: BaseException | None) -> None:
         shown = None if error is None else self._report.shown(error)
         self._report(Diagnostic(name, level, text, self._run.job.queue, None, self._job.id, self._run.attempt, shown))
-
-
-class _Copies(Mapping[str, object]):
-    """Copies each result when it is read."""
-
-    def __init__(self, results: Mapping[str, object]) -> None:
-        self._results = results
-
-    def __getitem__(self, step: str) -> object:
-        if step not in self._results:
-            raise KeyError(f"step {step!r} has no result; the completed steps are {list(self._results)}")
-        return _copy_of(self._results[step])
-
-    def __iter__(self) -> Iterator[str]:
-        return iter(self._results)
-
-    def __len__(self) -> int:
-        return len(self._results)
-
-
-def _copy_of(value: object) -> object:
-    return copy.copy(value) if are_handles(value) else copy.deepcopy(value)
 
 
 def _about(step: str, text: str = "") -> str:
@@ -569,39 +542,3 @@ def _with_text(failure: FailureText, text: str) -> FailureText:
 
 def _note_of(failure: FailureText) -> dict[str, str]:
     return {"error_type": failure.error_type, "text": failure.text, "fault": failure.fault}
-
-
-@asynccontextmanager
-async def _limited(clock: Clock, limit: timedelta, journal: Journal) -> AsyncGenerator[None]:
-    """A time limit by the worker's clock, which a test may move. It stands still during calls of the store."""
-    timeout = asyncio.timeout(None)
-    granted = journal.seconds_in_store()
-    timer: Timer
-
-    def expire() -> None:
-        nonlocal timer, granted
-        if (more := journal.seconds_in_store() - granted) > 0:
-            granted = journal.seconds_in_store()
-            timer = clock.call_later(max(more, _SHORTEST_EXTENSION_SECONDS), expire)
-        else:
-            timeout.reschedule(0)
-
-    try:
-        async with timeout:
-            timer = clock.call_later(limit.total_seconds(), expire)
-            try:
-                yield
-            finally:
-                timer.cancel()
-    except TimeoutError as error:
-        if timeout.expired():
-            raise HandlerTimeoutError(limit) from error
-        raise
-
-
-def _begin(function: Callable[..., object], *arguments: object) -> Awaitable[object]:
-    """A plain function without annotations passes its declaration. Each retry of it would repeat its effect."""
-    doing = function(*arguments)
-    if not inspect.isawaitable(doing):
-        raise FatalError(f"{callable_name(function)!r} has run, but is not `async def`; check its effect by hand")
-    return doing
