@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import copy
 import inspect
 import logging
 from collections import deque
@@ -12,19 +11,14 @@ from concurrent.futures import Future
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field
-from datetime import datetime, timedelta
+from datetime import datetime
 from functools import partial
 from typing import TYPE_CHECKING, Any, NoReturn
-
-import msgspec
-from msgspec.structs import replace
 
 from acemq import _guards
 from acemq._guards import STARTED_WORK, GuardedStep, StartedWork
 from acemq._util.aio import shield_from_anyio, wait_until_done
 from acemq._util.inspection import is_async
-from acemq.core.reasons import is_unanswered
-from acemq.core.retry import RetryPolicy
 from acemq.errors import (
     AcemqError,
     ConfigurationError,
@@ -35,15 +29,12 @@ from acemq.errors import (
     UnreadableResultError,
 )
 from acemq.jobs.context import WaitRequest
-from acemq.jobs.limits import cut
-from acemq.jobs.notes import Note, StepRetry
+from acemq.jobs.notes import Note
 from acemq.jobs.once import once_of
-from acemq.jobs.step_failures import as_retried
 from acemq.jobs.stores.port import OpenBlock
-from acemq.jobs.stores.signals import StoredWait, as_entry
+from acemq.jobs.stores.signals import StoredWait
 from acemq.jobs.values import EncodedResult, Retry
 from acemq.jobs.worker.context import WorkerContext
-from acemq.jobs.worker.failures import GivenUp, decide
 from acemq.jobs.worker.once.records import BlockRecord, StepRecord
 from acemq.jobs.worker.workflow.blocks import Blocks
 from acemq.jobs.worker.workflow.branches import Suspended
@@ -54,6 +45,7 @@ from acemq.jobs.worker.workflow.open_failures import StepFailure, errors_under_w
 from acemq.jobs.worker.workflow.replay import WorkflowCall
 from acemq.jobs.worker.workflow.step_codec import StepCodec
 from acemq.jobs.worker.workflow.step_errors import ErrorCodec
+from acemq.jobs.worker.workflow.step_retries import StepRetries
 from acemq.jobs.worker.workflow.turns import MOMENT_SECONDS, PATIENCE_SECONDS, BranchTurns
 from acemq.jobs.worker.workflow.waits import Wait
 
@@ -62,9 +54,6 @@ if TYPE_CHECKING:
 
 log = logging.getLogger("acemq")
 
-MAX_EQUAL_RETRY_NOTES = 20
-"""Each run reads all notes, so endless retries get only so many once their pause has stopped growing."""
-MAX_RETRY_TEXT_CHARACTERS = 200
 MAX_KEPT_ERRORS = 16
 """An error keeps the variables of its step in memory."""
 RUNNING_STEP: ContextVar[Step | None] = ContextVar("acemq_running_step", default=None)
@@ -128,6 +117,7 @@ class Steps:
         self.errors: deque[tuple[str, BaseException]] = deque(maxlen=MAX_KEPT_ERRORS)
         """The latest errors that have left a step in this run, each with the name of that step."""
         self.blocks = Blocks(worker, journal)
+        self._retries = StepRetries(run, journal, turns)
         self._next_return: asyncio.Future[None] | None = None
         self._threads: set[asyncio.Future[object]] = set()
         self._waits: set[asyncio.Future[None]] = set()
@@ -259,8 +249,8 @@ class Steps:
             if not step.outer.is_running:
                 self._turns.check_open()
             return
-        if retries := await self._retries_of(step):
-            pause = StoredWait(retries[-1].failed_at, await self._next_attempt(step, retries[-1]))
+        if retries := await self._retries.of(step):
+            pause = StoredWait(retries[-1].failed_at, await self._retries.next_attempt(step, retries[-1]))
             wait = Wait(WaitRequest(step.name), "", pause, retry=step.planned_retry)
             if step.failed_at is not None and self.guards and self._run.dependencies:
                 wait.needs_rollback = True
@@ -391,7 +381,7 @@ class Steps:
             await self.guards.note_failure(step)
         if step.retry is None or not isinstance(outcome.error, Exception) or self._run.cancelled is not None:
             return outcome
-        return None if await self._plan_retry(step, step.retry, outcome.error) else outcome
+        return None if await self._retries.plan(step, step.retry, outcome.error) else outcome
 
     async def give_out(self, step: Step, outcome: CallOutcome) -> None:
         """Return when the handler may have the outcome of a new step."""
@@ -444,60 +434,6 @@ class Steps:
             self._turns.add_outcome(step)
             last_branch = self._run.branches.last_number if self._run.branches else 0
             self._turns.failures.add(StepFailure(step, note, error, last_branch))
-
-    # The step's own retries
-
-    async def _retries_of(self, step: Step) -> list[StepRetry]:
-        """Return the failed attempts of this call. A requeue counts them anew."""
-        retries: list[StepRetry] = []
-        for note in self._journal.notes(step.name, "retry", "failed", "cancelled"):
-            if note.kind == "retry":
-                retries.append(msgspec.json.decode(note.data.payload, type=StepRetry))
-            else:
-                retries.clear()
-        if not (retries and self._run.job.is_requeued):
-            return retries
-        with self._turns.working():
-            death = await self._journal.last_death()
-        return [each for each in retries if each.fence > death]
-
-    async def _next_attempt(self, step: Step, retry: StepRetry) -> datetime:
-        """Among retries without notes, the previous run has made those that were due before its end."""
-        if retry.period is None or step.failed_at is not None:
-            return retry.next_after(step.failed_at or retry.failed_at)
-        with self._turns.working():
-            runs = await self._journal.earlier_runs()
-        return retry.next_after(runs[-1].ended_at if runs else retry.failed_at)
-
-    async def _plan_retry(self, step: Step, policy: RetryPolicy, error: Exception) -> bool:
-        earlier = await self._retries_of(step)
-        rules = copy.copy(self._run.task)
-        rules.defaults = replace(rules.defaults, retry=policy)
-        rules.fatal = (FatalError, *policy.never_for)
-        if isinstance(retry := decide(self._journal.job, error, rules, len(earlier) + 1, None), Retry):
-            now = await self._journal.now()
-            overdue = await self._time_overdue(earlier[-1]) if earlier and policy.max_age else timedelta()
-            if policy.max_age is None or not earlier or now - earlier[0].failed_at - overdue < policy.max_age:
-                step.failed_at = now
-                step.planned_retry = replace(retry, failure=as_retried(retry.failure, step.name))
-                text = cut(retry.failure.text, MAX_RETRY_TEXT_CHARACTERS)
-                period = _period_of(policy, len(earlier) + 1, retry.delay)
-                planned = StepRetry(
-                    self._journal.job.fence, now, now + retry.delay, is_unanswered(error), period, overdue, text
-                )
-                if not _only_repeats(planned, earlier):
-                    self._journal.note("retry", step.name, as_entry(planned), error_type=type(error).__qualname__)
-                self._run.report_step_retry(step.name, retry.delay, error)
-                return True
-        self._run.given_up += (GivenUp(error, any(each.is_timeout for each in earlier)),)
-        return False
-
-    async def _time_overdue(self, retry: StepRetry) -> timedelta:
-        """Return how long this and the earlier retries were due, while other steps kept their runs from ending."""
-        if not self._run.dependencies or retry.period is not None:
-            return retry.overdue
-        late = (run.ended_at - retry.until for run in await self._journal.earlier_runs() if run.fence == retry.fence)
-        return retry.overdue + max([timedelta(), *late])
 
     # Results
 
@@ -598,20 +534,6 @@ class Steps:
         wait.add_done_callback(self._waits.discard)
         work.add_done_callback(lambda _: _end(wait))
         return wait
-
-
-def _period_of(policy: RetryPolicy, attempt: int, delay: timedelta) -> timedelta | None:
-    """Return the steady pause of endless retries, unless the error has asked for a longer `delay`."""
-    if policy.max_attempts is not None or attempt <= MAX_EQUAL_RETRY_NOTES:
-        return None
-    period = policy.wait_after(attempt)
-    is_steady = period == policy.wait_after(attempt - MAX_EQUAL_RETRY_NOTES)
-    return period if is_steady and delay <= period * (1 + policy.jitter) else None
-
-
-def _only_repeats(retry: StepRetry, earlier: list[StepRetry]) -> bool:
-    is_first_timeout = retry.is_timeout and not any(each.is_timeout for each in earlier)
-    return retry.period is not None and retry.period == earlier[-1].period and not is_first_timeout
 
 
 def _end(wait: asyncio.Future[None]) -> None:
