@@ -133,7 +133,7 @@ from acemq.patterns.ordered.consumer import OrderedConsumer
 from acemq.patterns.ordered.partition import Halt, HeldKey, OrderedCounters, PartitionFailure
 from acemq.patterns.ordered.queue import OrderedQueue
 from acemq.patterns.outbox import BoundOutbox, BoundSyncOutbox, Outbox
-from acemq.patterns.outbox.publisher import RelayCounters, RelaySweep
+from acemq.patterns.outbox.counters import RelayCounters, RelaySweep
 from acemq.patterns.outbox.relay import OutboxRelay, RelayState
 from acemq.patterns.pipeline import Pipeline, PipelineCounters, RunningPipeline, SlipForm, StepOptions
 from acemq.patterns.replay import MessageFault, Replay, ReplayResult, ReplayStopReason

@@ -31,7 +31,8 @@ from acemq.core.routes import Itinerary, RoutingSlip
 from acemq.core.topology import check_key
 from acemq.core.transport import PARTITION_KEY, Outgoing
 from acemq.errors import ConfigurationError
-from acemq.patterns.outbox.publisher import OutboxPublisher, RelaySweep
+from acemq.patterns.outbox.counters import RelaySweep
+from acemq.patterns.outbox.publisher import OutboxPublisher
 from acemq.patterns.outbox.relay import OutboxRelay
 from acemq.patterns.routing_slip import first_address
 from acemq.stores import OutboxAddingMany, OutboxDelaying, OutboxRecord, OutboxStore, OutboxWriter

@@ -43,6 +43,7 @@ from acemq.core.publishing import publish_error
 from acemq.core.telemetry import OUTBOX_RETIRED, OUTBOX_RETRYING, Diagnostic
 from acemq.core.transport import MessageRefused, Outgoing, Published, PublishResult
 from acemq.errors import AcemqError, PublishRefusedError
+from acemq.patterns.outbox.counters import RelayCounters, RelaySweep
 from acemq.patterns.outbox.outages import MAX_HOLD_SECONDS, OUTAGE_PAUSE, RelayOutages, destination_of, is_outage
 from acemq.patterns.outbox.suspects import MAX_REMEMBERED_RECORDS, RelaySuspects
 from acemq.patterns.outbox.targets import RelayTargets
@@ -68,38 +69,6 @@ MAX_ROUNDS_SECONDS = 1.0
 """A pass begins no further round after this time, because its other keys and a close wait for its mark."""
 DUE_CHECK_SECONDS = 0.9
 """Time between two searches for delayed records: each poll at the default interval, not each fetch of a busy relay."""
-
-
-class RelaySweep(msgspec.Struct, frozen=True):
-    """Result of one pass, or of `Outbox.sweep`."""
-
-    published: int = 0
-    failed: int = 0
-    """Records with one more attempt, and retired ones."""
-    given_back: int = 0
-    """Records that were not tried, or that the broker has not answered. They used no attempt."""
-    errors: tuple[BaseException, ...] = ()
-    """Errors of the failed records, and of the store while it marked records."""
-
-    def __add__(self, other: RelaySweep) -> RelaySweep:
-        return RelaySweep(
-            self.published + other.published,
-            self.failed + other.failed,
-            self.given_back + other.given_back,
-            self.errors + other.errors,
-        )
-
-
-class RelayCounters(msgspec.Struct):
-    """Numbers of a relay since it was created."""
-
-    published: int = 0
-    failed: int = 0
-    given_back: int = 0
-    sweeps: int = 0
-    """Number of fetches, including those that found no record."""
-    lease_lost: int = 0
-    """Records that were marked too late. Another relay had fetched them, and publishes them again."""
 
 
 class _Failure(msgspec.Struct, frozen=True):

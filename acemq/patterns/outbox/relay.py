@@ -25,7 +25,8 @@ from acemq.core.telemetry import OUTBOX_FAILED, Diagnostic
 from acemq.core.telemetry.gauges import OutboxReading
 from acemq.core.transport import Phase
 from acemq.errors import ConfigurationError, TopologyError
-from acemq.patterns.outbox.publisher import Handover, OutboxPublisher, RelayCounters, RelaySweep, call_store
+from acemq.patterns.outbox.counters import RelayCounters, RelaySweep
+from acemq.patterns.outbox.publisher import Handover, OutboxPublisher, call_store
 from acemq.stores import (
     OutboxBatch,
     OutboxDiagnosing,
