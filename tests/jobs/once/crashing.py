@@ -13,6 +13,8 @@ import time
 from contextlib import closing, suppress
 from pathlib import Path
 
+from sqlalchemy.exc import OperationalError
+
 from tests.jobs.databases import execute
 from tests.jobs.once.bank import Bank, current_label
 
@@ -61,8 +63,15 @@ async def work(bank, is_first):
         # With a long lease, a worker that comes back believes in its job, and only the fence stops it.
         lease = 10 if waits_for_lock else 600
         async with jobs.work("default", concurrency=1, poll=0.1, heartbeat=lease / 5, heartbeat_timeout=lease):
-            while await asyncio.to_thread(execute, url, "SELECT id FROM acemq_jobs WHERE queue = 'default'"):
+            while await asyncio.to_thread(may_have_jobs):
                 await asyncio.sleep(0.5)
+
+
+def may_have_jobs():
+    try:
+        return execute(url, "SELECT id FROM acemq_jobs WHERE queue = 'default'")
+    except OperationalError:  # The process has frozen within this login, and the server has given up.
+        return True
 
 
 def is_file_locked():

@@ -10,7 +10,6 @@ import acemq
 from acemq import Ack, App, CapabilityError, From, Message, RetryPolicy, Routes, RoutingSlip, Topology, UnitOfWork
 from acemq.app.app import program_of
 from acemq.transports.kafka.reader import COMMIT_SECONDS
-from tests.docs.test_readme import run_the_bank
 from tests.examples.test_flights import lines_of, run
 from tests.transports.kafka.client import Inbox
 from tests.waiting import LIMIT, until, until_async
@@ -285,11 +284,6 @@ async def test_the_applied_topology_of_an_app_is_what_the_app_uses(mq, url, othe
     assert other.topics() == {"acemq.topology": 1, "payments": 2, "fraud.retry": 2, "ledger": 3, "ledger.retry": 3}
     async with app.lifespan():
         assert not (await mq.plan(program_of(app).topology)).missing
-
-
-@pytest.mark.slow
-async def test_the_service_of_the_readme(url, snippet, monkeypatch):
-    await run_the_bank(url, snippet, monkeypatch)
 
 
 @pytest.mark.slow

@@ -1,0 +1,10 @@
+"""The README on Kafka. The sets of versions lack the tools of the manual, so this is a file of its own."""
+
+import pytest
+
+from tests.docs.test_readme import run_the_bank
+
+
+@pytest.mark.slow
+async def test_the_service_of_the_readme(url, snippet, monkeypatch):
+    await run_the_bank(url, snippet, monkeypatch)
