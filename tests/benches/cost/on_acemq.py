@@ -119,7 +119,7 @@ async def jobs(meter):
         "empty step": empty_steps,
         "step that commits": writing_steps,
     }
-    async with acemq.Jobs(acemq.DbJobStore(plain_url(meter), create_schema=True)) as jobs:
+    async with acemq.Jobs(acemq.DbJobStore(meter.engine, create_schema=True)) as jobs:
         tasks = {row: jobs.task(function.__name__)(function) for row, function in rows.items()}
         for row, task in tasks.items():
             await jobs.enqueue_many([task.call(Order(number, "a")) for number in range(LAPS if "job" in row else 1)])

@@ -91,6 +91,8 @@ class FastSteps:
         self._inserting = KeptAsyncpgConnection(database, keeps=is_own)
         self._fetching = KeptAsyncpgConnection(database, keeps=keeps)
         self._settling = KeptAsyncpgConnection(database, keeps=keeps)
+        # On a program's engine, only the worker's connections are kept, and a settlement may wait for a lock.
+        self._recording = self._inserting if is_own else self._fetching
         self._channel = channel
         self._can_settle = False
         self._expects_locks = False
@@ -251,7 +253,7 @@ class FastSteps:
             (job.id, job.fence, name, result.payload, result.content_type, is_progress(name))
             for job, name, result in steps
         ]
-        recorded = {number for (number,) in await self._inserting.fetch(self._record_steps, *_columns(rows, 6))}
+        recorded = {number for (number,) in await self._recording.fetch(self._record_steps, *_columns(rows, 6))}
         return [place + 1 in recorded for place in range(len(steps))]
 
     async def steps(self, ids: Sequence[str]) -> Sequence[Row]:

@@ -297,7 +297,7 @@ renewed AS (
   UPDATE {jobs} SET attempt = 1, interruptions = 0
   WHERE id = ANY (ARRAY(SELECT id FROM held WHERE has_failed AND is_progress)))
 SELECT number FROM held"""
-"""Returns the numbers of the recorded steps, from 1. Enqueues share its connection, so it leaves out a locked job."""
+"""Returns the numbers of the recorded steps, from 1. It shares its connection, so it leaves out a locked job."""
 
 STEPS = "SELECT * FROM {steps} WHERE job_id = ANY ($1::text[])"
 
