@@ -26,7 +26,6 @@ PLACE: ContextVar[Place] = ContextVar("place")
 @pytest.mark.on_each_server
 @pytest.mark.parametrize("kind", ["memory", "redis", *DATABASES])
 @IDEMPOTENCY.parametrize
-@pytest.mark.sampled(22)
 async def test_idempotency(case: str, kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
     async with movable_place(kind, request, tmp_path) as place:
         PLACE.set(place)

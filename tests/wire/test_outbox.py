@@ -38,7 +38,6 @@ PLACE: ContextVar[Place] = ContextVar("place")
 @pytest.mark.on_each_server
 @pytest.mark.parametrize("kind", ["memory", *DATABASES])
 @OUTBOX.parametrize
-@pytest.mark.sampled(35)
 async def test_outbox(case: str, kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
     if kind == "memory":
         PLACE.set(Place())

@@ -13,7 +13,6 @@ from datetime import timedelta
 from typing import Any, cast
 from unittest.mock import patch
 
-import pytest
 from opentelemetry import metrics, trace
 from opentelemetry.sdk.metrics import MeterProvider
 from opentelemetry.sdk.metrics.export import Histogram, InMemoryMetricReader, Metric, Sum
@@ -43,7 +42,6 @@ TELEMETRY = Suite(
 
 
 @TELEMETRY.parametrize
-@pytest.mark.sampled(13)
 async def test_telemetry(case: str) -> None:
     await TELEMETRY.check(case)
 
