@@ -176,6 +176,11 @@ _MAIN = {
         "consume and acknowledge, PostgreSQL, of procrastinate": "PostgreSQL: consume",
     },
     "jobs": {"work off a backlog, 200 at once, of pgqueuer": "PostgreSQL: run jobs, 200 at once"},
+    "steps": {
+        "empty steps of a lone workflow, of DBOS": "PostgreSQL: empty steps of a lone workflow",
+        "steps that insert a row in their transaction, of DBOS": "PostgreSQL: steps with `once`",
+        "steps that insert a row in their transaction, of SQLite, without once": "SQLite: steps with `once`",
+    },
     "django": {
         "work off Django tasks with one query, 2 worker processes, of Celery on Redis": "PostgreSQL: run Django tasks"
     },
