@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache
 from itertools import islice, takewhile
+from operator import methodcaller
 from typing import Any, cast
 
 import msgspec
@@ -167,6 +168,12 @@ def _restore_oddities(record: NewRecord, oddities: Any) -> None:
 
 # Reading
 
+_headers_of = methodcaller("headers")
+"""For a name that is not UTF-8, the client sets an error, but returns a half-made list, whose use ends the process.
+
+Python stops looking for such an error once it has optimized a plain call. In a call of this kind, it always looks.
+"""
+
 
 def routing_key_of(message: Message, default: str) -> str:
     for name, value in reversed(_pairs_of(message) or ()):
@@ -214,7 +221,7 @@ def to_delivery(message: Message, origin: Origin, receipt: object, count: int, *
 def _pairs_of(message: Message) -> Sequence[tuple[str, bytes | None]] | None:
     """Return the headers. `None`: a name is not UTF-8, and so the client gives none of them."""
     try:
-        return cast("list[tuple[str, bytes | None]]", message.headers() or [])
+        return cast("list[tuple[str, bytes | None]]", _headers_of(message) or [])
     except (UnicodeDecodeError, SystemError):
         message.set_headers([(_IN_JSON, None)])  # The client would keep its half-made list. This one is a fault, too.
         return None
