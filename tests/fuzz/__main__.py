@@ -23,6 +23,7 @@ TARGETS = {
     "control": ("patterns/control/*",),
     "cron": ("jobs/cron/*",),
     "cursors": ("deck/fields", "deck/addresses", "deck/access", "jobs/admin/readers", "jobs/values/*"),
+    "kafka": ("transports/kafka/progress",),
     "sqs": ("transports/aws/envelope", "transports/aws/filters", "core/headers"),
     "urls": (
         "_util/urls",

@@ -20,6 +20,7 @@ from acemq.jobs.stores.registry import backend_of
 from acemq.stores.sql import DbOutboxStore
 from acemq.stores.sql.source import EngineSource
 from acemq.transports import aws, memory, rabbitmq, redis, sql  # noqa: F401 (the runner instruments at import)
+from acemq.transports.kafka import options as kafka_options
 from acemq.transports.rabbitmq import address as amqp_address
 from tests.fuzz.inputs import joined, texts
 
@@ -32,7 +33,7 @@ _ENDS_EARLY = re.compile(r"@[^/?]*[/?]")
 _FORBIDDEN_EVENTS = ("socket.connect", "socket.get", "socket.send", "sqlite3.connect")
 SCHEMES = (
     *("amqp", "amqps", "memory", "sqs", "redis", "rediss+sentinel", "redis+cluster", "sqlite", "sqlite+aiosqlite"),
-    *("postgres", "postgresql+asyncpg", "postgresql+psycopg", "mysql", "mariadb+pymysql"),
+    *("postgres", "postgresql+asyncpg", "postgresql+psycopg", "mysql", "mariadb+pymysql", "kafka", "kafkas"),
 )
 
 SEEDS = [
@@ -46,6 +47,7 @@ SEEDS = [
     joined("mariadb+pymysql", "p%w", "[::1]:3306/shop?ssl-mode=REQUIRED&connect_timeout=5&charset=utf8mb4"),
     joined("sqlite", "", "/shop.db?timeout=5&durability=process&keep_dead_letters=60"),
     joined("sqs", "", "eu-west-1?endpoint=http://localhost:4566&wait=20&account=123456789012"),
+    joined("kafkas", "p,w", "localhost:9093,[::1]?sasl=scram-sha-512&prefix=shop.&session_timeout=6&linger.ms=5"),
     joined("memory", "", "shop"),
 ]
 _KEYS = [*TLS_KEYS, *sql_address.ACEMQ_OPTIONS, "password", "sslpassword", "host", "port", "ssl", "replicas", "timeout"]
@@ -104,6 +106,8 @@ def _as_command(url):
 def _password_of(url):
     if read_scheme(url)[0].startswith("amqp"):
         return amqp_address.parse(url).password
+    if read_scheme(url)[0].startswith("kafka"):
+        return kafka_options.read_url(url, {})[1].credentials.password
     if backend_of(url) == "redis":
         return redis_address.parse(url)[0].credentials.password
     return sql_address.parse(url)[0].url.password

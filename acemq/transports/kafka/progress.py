@@ -20,7 +20,8 @@ MAX_NOTE_BYTES = 4_000
 """A little less than the default of the broker's `offset.metadata.max.bytes`."""
 _VERSION = "acemq1 "
 _ID_LENGTH = 8
-_MAX_OPEN = 10_000_000
+_MAX_OPEN = 1_000_000
+_MAX_NUMBER = 10**15
 _decode = msgspec.json.Decoder(list[int]).decode
 
 
@@ -66,14 +67,15 @@ class FeedProgress(msgspec.Struct):
             runs = list(zip(numbers[::3], numbers[1::3], numbers[2::3], strict=True))
         except (ValueError, msgspec.DecodeError):
             return FeedProgress(commit.offset)
-        if min([span, *numbers]) < 0 or sum(numbers[1::3]) > _MAX_OPEN:
+        if not all(0 <= each < _MAX_NUMBER for each in (span, *numbers)) or sum(numbers[1::3]) > _MAX_OPEN:
             return FeedProgress(commit.offset)
         progress = FeedProgress(commit.offset + span, {}, bool(is_owned))
         behind = commit.offset
         for gap, length, count in runs:
             progress.open |= dict.fromkeys(range(behind + gap, behind + gap + length), count)
             behind += gap + length
-        return progress
+        is_consistent = progress.first == commit.offset and behind <= progress.end
+        return progress if is_consistent else FeedProgress(commit.offset)
 
     def _runs(self) -> list[list[int]]:
         runs: list[list[int]] = []

@@ -64,7 +64,8 @@ def test_a_note_that_would_be_too_long_calls_no_open_record_finished():
 
 
 @pytest.mark.parametrize(
-    "note", ["", "host-7", "acemq2 id [1,9]", "acemq1 id [1]", "acemq1 id [1,9,0]", "acemq1 id [1,-9]"]
+    "note",
+    ["", "host-7", "acemq2 id [1,9]", "acemq1 id [1]", "acemq1 id [1,9,0]", "acemq1 id [1,-9]", "acemq1 id [1,9]"],
 )
 def test_of_another_programs_commit_only_the_offset_counts(note):
     assert FeedProgress.from_commit(Commit(7, note), "id") == FeedProgress(7)
