@@ -287,9 +287,7 @@ async def test_what_cannot_be_mended_by_trying_halts_at_once(ledger: OrderedQueu
 async def test_in_progress_release_and_a_delay_of_ones_own_wait_in_place(
     ledger: OrderedQueue[Entry], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from acemq.patterns.ordered import processor
-
-    monkeypatch.setattr(processor, "MIN_RETRY_DELAY", A_MOMENT)
+    monkeypatch.setattr("acemq.patterns.ordered.attempts.MIN_RETRY_DELAY", A_MOMENT)
     answers = Answers(
         Ack.in_progress(A_MOMENT), Ack.release(), Ack.retry("later", delay=A_MOMENT), Ack.release(), ValueError("x")
     )

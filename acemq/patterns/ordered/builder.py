@@ -186,7 +186,7 @@ async def _declare_reader(described: Ordered[T], source: ForeignTopic) -> Ordere
 
 async def check_keys_stay(described: Ordered[T]) -> None:
     """Raise `PartitionCountError` if creating the missing partitions would move keys, unless that is allowed."""
-    if described.holding is not None:
+    if described.holding is not None and described.source is None:
         runtime = runtime_of(described.connection)
         queues = queues_of(described.name, described.count)
         if not await runtime.topology.exists(queues[-1]) and await runtime.topology.exists(queues[0]):

@@ -78,7 +78,7 @@ class PartitionConsumer(Consumer):
 
     def behind_halt(self, ready: int) -> int:
         """Return how many messages wait behind the halted one, if the broker has so many ready."""
-        return max(self.held + len(self.head.in_work) + ready - 1, 0)
+        return max(self.held + len(self.head.attempts.in_work) + ready - 1, 0)
 
     @property
     def held_keys(self) -> list[HeldKey]:
@@ -104,7 +104,7 @@ class PartitionConsumer(Consumer):
 
     @property
     def holders(self) -> Mapping[Message[Any], asyncio.Task[Any]]:
-        return {**self.head.in_work, **self._running_from_table}
+        return {**self.head.attempts.in_work, **self._running_from_table}
 
     def held_by(self, message: Message[Any]) -> str:
         partition = self.head.partition
@@ -154,6 +154,7 @@ class OrderedConsumer(Closable):
         closed: Callable[[], object],
         holding: KeyHolding | None = None,
         has_once: bool = False,
+        reads_topic: bool = False,
     ) -> None:
         self.name = name
         self._runtime = runtime_of(connection)
@@ -161,6 +162,7 @@ class OrderedConsumer(Closable):
         self._closed = closed
         self._holding = holding
         self._has_once = has_once
+        self._chosen_count = None if reads_topic else len(queues)
         self._fence: HeldFence | None = None
         self._served = served = ServedPartitions(self._runtime, name, queues, lambda at: opening(at, self._fence))
         self._own = served.consumers
@@ -237,7 +239,7 @@ class OrderedConsumer(Closable):
 
     async def _check_held_keys(self, holding: KeyHolding) -> None:
         """Refuse a build that would pass held messages. Where they can still appear, each takeover asks again."""
-        has_table = await check_held_keys(self._runtime, holding, self.name, len(self.queues), serves=True)
+        has_table = await check_held_keys(self._runtime, holding, self.name, self._chosen_count, serves=True)
         # Without an answer, only a handler that needs the database anyway is made to wait for it.
         may_have_table = self._has_once if has_table is None else has_table
         is_harness = isinstance(self._runtime.clock, MovableClock)

@@ -4,11 +4,11 @@ A failed message is neither settled nor republished. Its worker keeps it, so the
 `concurrency=` there are several workers, and only the messages of its key wait. An example with two attempts and a
 handler that always raises:
 
-    1. `_try_once` runs the handler. The decision is a retry, so `_keep_in_place` has `Failures` start a timer.
+    1. `PartitionAttempts.try_once` runs the handler. The decision is a retry, so it has `Failures` start a timer.
     2. `_wait_until_due` returns when that timer has fired.
-    3. `_try_once` fails again. The attempts are used up, so the partition halts.
+    3. `try_once` fails again. The attempts are used up, so the partition halts.
     4. `_wait_until_due` waits for the next try by the partition itself, or for `skip` or `try_again` of an operator.
-    5. `_try_once` runs again, or `_skip` dead-letters the message.
+    5. `try_once` runs again, or `PartitionAttempts.skip` dead-letters the message.
     6. When the message is settled, `Failures` forgets it, and the next message starts.
 
 A worker leaves its message only when that is settled, back in the buffer, or returned with all messages behind it.
@@ -18,55 +18,37 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import time
 from collections.abc import AsyncGenerator, Collection
 from contextlib import asynccontextmanager
 from datetime import timedelta
 from typing import Any
 
-from msgspec.structs import replace
-from opentelemetry.trace import Span
-
 from acemq._util.aio import Deadline, is_cancelled
-from acemq.core.ack import Ack
 from acemq.core.clock import ClockWait
 from acemq.core.consuming import (
     CLOSING,
     AtomicBatches,
-    Case,
     ConsumerState,
-    Decision,
     MessageProcessor,
     Processor,
-    decide,
-    give_up,
 )
-from acemq.core.message import Message
 from acemq.core.telemetry import OWNER_CHANGED, Diagnostic
 from acemq.core.transport import (
     Delivery,
     SubscriptionPhase,
     SubscriptionState,
 )
-from acemq.errors import DecodeError
-from acemq.patterns.ordered.failures import KEEPS_PLACE, FailedMessage, Failures
+from acemq.patterns.ordered.attempts import MIN_RETRY_DELAY, PartitionAttempts
+from acemq.patterns.ordered.failures import FailedMessage, Failures
 from acemq.patterns.ordered.head_queue import PartitionSubscription
-from acemq.patterns.ordered.held.gate import BEHIND_HELD
-from acemq.patterns.ordered.held.intake import WAITS_IN_TABLE, awaits_table
 from acemq.patterns.ordered.held.worker import HeldWorker
-from acemq.patterns.ordered.partition import Halt, PartitionContext, PartitionFailure
+from acemq.patterns.ordered.partition import Halt, PartitionContext
 from acemq.patterns.ordered.redelivery import Redelivery
 from acemq.patterns.ordered.samples import PartitionLoad, RunSamples
 from acemq.patterns.ordered.scheduler import KeyScheduler
 from acemq.patterns.ordered.stop_marks import StopMarks
 
 log = logging.getLogger("acemq")
-
-MIN_RETRY_DELAY = timedelta(seconds=1)
-"""Pause before a redelivery, and after `Ack.release()` or a postponement without a delay. It prevents a busy loop.
-
-A retry after a failure has its own delay, which may be shorter.
-"""
 
 
 class PartitionProcessor(Processor):
@@ -83,14 +65,11 @@ class PartitionProcessor(Processor):
         self.excuse = messages.poison.excuse
         """Notes that no crash has caused the high count of a delivery."""
         self.samples = RunSamples(messages.env, partition)
-        self.in_work: dict[Message[Any], asyncio.Task[Any]] = {}
-        """The messages that are being claimed, handled or acknowledged, each with its worker."""
         self.held_worker = None if partition.gate is None else HeldWorker(messages, partition, partition.gate)
         self._fence = None if partition.fence is None else partition.fence.of(partition.number, messages)
         self._messages = messages
-        self._admission = messages.admission
         self._runner = messages.runner
-        self._admission.declared_queue = partition.name
+        messages.admission.declared_queue = partition.name
         self._subscriber = messages.subscriber
         self._settlements = messages.settlements
         self._settler = messages.settler
@@ -100,6 +79,14 @@ class PartitionProcessor(Processor):
         self._queue = messages.subscriber.queue
         self._reported_ownership = False
         self._failures = Failures(messages, partition, self._wake)
+        self.attempts = PartitionAttempts(
+            messages,
+            partition,
+            failures=self._failures,
+            samples=self.samples,
+            held_worker=self.held_worker,
+            redeliver=self._redeliver,
+        )
         self._scheduler = None if partition.permits is None else KeyScheduler(messages, partition.hashes)
         self._batches = AtomicBatches(messages, partition.batch_size) if partition.batch_size > 1 else None
         self._redelivery = Redelivery(messages, MIN_RETRY_DELAY)
@@ -228,12 +215,12 @@ class PartitionProcessor(Processor):
                 self.excuse(delivery)
                 await self._give_back(None, delivery)
                 return
-            if self._batches is not None and await self._try_in_batch(self._batches, delivery, worker):
+            if self._batches is not None and await self.attempts.try_in_batch(self._batches, delivery, worker):
                 return
             failed = self._failures.recognise(delivery) if self._failures.by_key else None
             while failed is None or await self._wait_until_due(failed, delivery):
                 if self._scheduler is None and failed is None and self._messages.poison.isolated is None:
-                    stays = await self._try_once(delivery, worker, 1)
+                    stays = await self.attempts.try_once(delivery, worker, 1)
                 else:
                     stays = await self._try_with_permit(delivery, worker, failed)
                 if not stays:
@@ -254,20 +241,6 @@ class PartitionProcessor(Processor):
             self._busy_workers -= 1
             if self._busy_workers == 1 and self._others_ended is not None and not self._others_ended.done():
                 self._others_ended.set_result(None)
-
-    async def _try_in_batch(self, batches: AtomicBatches, delivery: Delivery, worker: asyncio.Task[Any]) -> bool:
-        """Return whether the delivery was part of a batch. It is then acknowledged, or back in its place."""
-        if self._failures.by_key or (batch := batches.gather(delivery, worker)) is None:
-            return False
-        sampled = self.samples.begin(batch[0]) if self.samples.wanted else None
-        self.in_work[batch[0]] = worker
-        try:
-            await batches.process(batch, worker)
-        finally:
-            del self.in_work[batch[0]]
-            if sampled is not None:
-                self.samples.end(sampled)
-        return True
 
     async def _try_with_permit(
         self, delivery: Delivery, worker: asyncio.Task[Any], failed: FailedMessage | None
@@ -296,188 +269,15 @@ class PartitionProcessor(Processor):
                 await self._stop_marks.excuse_after_stop(delivery)
                 if not self._may_start(delivery, None):
                     return False
-            return await self._try_safely(delivery, worker, 1)
+            return await self.attempts.try_safely(delivery, worker, 1)
         self.excuse(delivery)  # it has failed here without a crash, or an operator has decided
         failed.is_handled = True
         try:
             if failed.skipping is not None:
-                return await self._skip(failed, delivery)
-            return await self._try_safely(delivery, worker, failed.tries + 1)
+                return await self.attempts.skip(failed, delivery)
+            return await self.attempts.try_safely(delivery, worker, failed.tries + 1)
         finally:
             failed.is_handled = False
-
-    async def _try_safely(self, delivery: Delivery, worker: asyncio.Task[Any], attempt: int) -> bool:
-        """Try a message. If it is a suspect, a crash takes no message of another consumer with it."""
-        if self._messages.poison.isolated is None:
-            return await self._try_once(delivery, worker, attempt)
-        with self._subscriber.count_resets.trial_in_place(delivery):
-            return await self._try_once(delivery, worker, attempt)
-
-    async def _try_once(self, delivery: Delivery, worker: asyncio.Task[Any], attempt: int) -> bool:
-        """Try a message once. Return whether it stays in its place, for a retry or by a halt."""
-        message = self._admission.check(delivery)
-        if isinstance(message, Decision):
-            return await self._settle_or_halt_unhandled(message, delivery)
-        message.count_as(attempt)
-        if self._admission.is_async and (failure := await self._messages.try_decoding(message)) is not None:
-            return await self._fail_decoding(failure, message)
-
-        span, began = self._messages.start_observing(message)
-        sampled = self.samples.begin(message) if self.samples.wanted else None
-        self.in_work[message] = worker
-        try:
-            decision = await self._run_handler(message, span, began, worker)
-            if decision is not None and self.held_worker is not None and self._may_hold(decision, delivery):
-                decision = await self.held_worker.intake.hold(message, self._settler.recorder.redact(decision))
-        finally:
-            del self.in_work[message]
-            if sampled is not None:
-                self.samples.end(sampled)
-        if decision is None:
-            return False
-        return await self._settle_or_block(decision, message, span, began)
-
-    async def _run_handler(
-        self, message: Message[Any], span: Span | None, began: float, worker: asyncio.Task[Any]
-    ) -> Decision | None:
-        """Return the decision to apply. `None`: the message is acknowledged, or its handler has outlived the stop."""
-        guard = self._messages.guard
-        if guard is not None:
-            return await self._messages.handle_idempotently(guard, message, span, worker, self._decide)
-        result = await self._runner.run(message, span, worker)
-        if self._subscriber.state is ConsumerState.CLOSED:
-            return None
-        if not self._settlements.record_if_plain(result, message, span, began):
-            return WAITS_IN_TABLE if result is BEHIND_HELD else self._decide(result, message)
-        await self._settlements.acknowledge(message.delivery)
-        if self._failures.by_key:
-            self._failures.note_settled(message.delivery, is_skipped=False)
-        return None
-
-    def _may_hold(self, decision: Decision, delivery: Delivery) -> bool:
-        if KEEPS_PLACE.get(decision.outcome.case) != "halt":
-            return decision is WAITS_IN_TABLE
-        failed = self._failures.of(delivery)
-        is_skipped = failed is not None and failed.skipping is not None
-        return not (is_skipped or self._settlements.is_taken_back(delivery))
-
-    async def _settle_or_block(
-        self, decision: Decision, message: Message[Any], span: Span | None, began: float
-    ) -> bool:
-        """Settle the message, or keep it in its place. Return whether it blocks the partition."""
-        effect = KEEPS_PLACE.get(decision.outcome.case)
-        is_skipped = effect == "halt" and self.partition.failure is PartitionFailure.SKIP
-        if effect is None or is_skipped or self._settlements.is_taken_back(message.delivery):
-            await self._settle_and_unblock(decision, message, span, began, is_skipped=is_skipped)
-            return False
-        decision = self._settler.recorder.redact(decision)
-        failed = self._keep_in_place(message, decision)
-        self._messages.record_try(message, decision, span, began, attempt=failed.tries, halts=effect == "halt")
-        return True
-
-    async def _skip(self, failed: FailedMessage, delivery: Delivery) -> bool:
-        """Apply the decision that has halted the partition, for an operator. Return whether it is still blocked."""
-        decision = failed.decision
-        assert decision is not None
-        if decision.outcome.case in (Case.DELIVERY_LIMIT, Case.UNDECODABLE):
-            # It is not decoded again: that has failed, or may be what crashes the process.
-            return await self._settle_or_halt_unhandled(decision, delivery)
-        message = self._admission.check(delivery)
-        if isinstance(message, Decision):
-            return await self._settle_or_halt_unhandled(message, delivery)
-        if self._admission.is_async and isinstance(failure := await self._messages.try_decoding(message), DecodeError):
-            return await self._fail_decoding(failure, message)
-        message.count_as(failed.tries)
-        await self._settle_and_unblock(decision, message, is_skipped=True)
-        return False
-
-    async def _fail_decoding(self, failure: DecodeError | Ack, message: Message[Any]) -> bool:
-        """Deal with a message that has got no payload. Return whether it blocks the partition."""
-        if isinstance(failure, DecodeError):
-            return await self._settle_or_halt_unhandled(give_up(Case.UNDECODABLE, failure), message.delivery)
-        if self._subscriber.state is ConsumerState.CLOSED:
-            return False
-        # The store of a codec cannot be reached, so the message waits as if its handler had put it off.
-        return await self._settle_or_block(self._decide(failure, message), message, None, time.perf_counter())
-
-    async def _settle_or_halt_unhandled(self, decision: Decision, delivery: Delivery) -> bool:
-        """Settle a message that reaches no handler. Return true if it halts the partition in its place instead."""
-        message: Message[Any] = Message(None, delivery, self._clock)
-        case = decision.outcome.case
-        partition = self.partition
-        failed = self._failures.of(delivery)
-        is_skipped = failed is not None and failed.skipping is not None
-        needs_operator = case is Case.DELIVERY_LIMIT or (case is Case.UNDECODABLE and not partition.interop)
-        if needs_operator and not is_skipped and partition.failure is not PartitionFailure.SKIP:
-            # In another queue it would not stop the next process from handling the messages behind it.
-            decision = self._settler.recorder.redact(decision)
-            self._failures.halt(self._failures.keep(message), decision, partition.key_in(message))
-            return True
-        await self._settle_and_unblock(decision, message, is_skipped=is_skipped or case is Case.DELIVERY_LIMIT)
-        return False
-
-    def _decide(self, result: object, message: Message[Any]) -> Decision:
-        # Attempts are counted here, as the message stays unchanged in its place.
-        failed = self._failures.of(message.delivery) if self._failures.by_key else None
-        policy = self._settler.policy
-        age = None if policy.max_age is None else message.age
-        return decide(result, 1 if failed is None else failed.tries + 1, policy, age, self._runner.handler)
-
-    async def _settle_and_unblock(
-        self,
-        decision: Decision,
-        message: Message[Any],
-        span: Span | None = None,
-        began: float = 0.0,
-        *,
-        is_skipped: bool,
-    ) -> None:
-        """Return when the message is settled, so that no other starts before. If that fails, it is delivered again."""
-        if decision.outcome.copy != "none" and not self.partition.interop:
-            decision = replace(decision, attempt=message.attempt)
-        move = self._settlements.start(
-            decision, message, span or self._messages.open_span(message), began or time.perf_counter()
-        )
-        await asyncio.wait({move})
-        if move.cancelled() and move.cancelling():
-            return
-        if move.cancelled() or move.exception() is not None:
-            await self._redeliver(message.delivery)
-        elif move.result():
-            self._failures.note_settled(message.delivery, is_skipped=is_skipped)
-
-    def _keep_in_place(self, message: Message[Any], decision: Decision) -> FailedMessage:
-        """Halt the partition, or set the time of the next try."""
-        failed = self._failures.keep(message)
-        case = decision.outcome.case
-        if case not in (Case.IN_PROGRESS, Case.RELEASED):
-            failed.tries += 1
-        if failed.skipping is not None:
-            return failed  # an operator has decided during this try
-        if KEEPS_PLACE[case] == "halt":
-            self._failures.halt(failed, decision, self.partition.key_in(message), is_passing=awaits_table(decision))
-            return failed
-        if case is Case.RETRY:
-            self._failures.retry_after(failed, self._settler.policy.jittered(decision.delay))
-        else:
-            self._failures.retry_after(failed, decision.delay or MIN_RETRY_DELAY)
-        failed.reason = self._reason_to_wait(message, decision, failed.tries)
-        return failed
-
-    def _reason_to_wait(self, message: Message[Any], decision: Decision, tries: int) -> str:
-        if decision.outcome.case is Case.RETRY:
-            return f"attempt {tries} has failed, and it is tried again in its place: {decision.reason}"
-        if self._admission.registry_problem is not None:
-            return self._admission.registry_problem
-        if self._runner.outage is not None:
-            return self._runner.outage
-        if self._runner.claim_failures.in_a_row:
-            return "the idempotency store fails"
-        if self._runner.claim_failures.has_waits:
-            return "another transaction has its idempotency claim; that handler is slow, or its process is frozen"
-        if message.is_over:
-            return "its handler has put it off, or has lost its idempotency claim"
-        return "another consumer has its idempotency claim; if that has crashed, the claim ends with its lease"
 
     # Waiting
 

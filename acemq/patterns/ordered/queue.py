@@ -418,6 +418,7 @@ class OrderedQueue(Generic[T]):
                 closed=lambda: alone.pop(self.name, None),
                 holding=self._described.holding,
                 has_once=atomic_handler(handler) is not None,
+                reads_topic=self._described.source is not None,
             )
             self._consumer = alone[self.name] = consumer
             await consumer.start()

@@ -24,8 +24,14 @@ ANSWER_SECONDS = 10.0
 ASK_AGAIN_SECONDS = 5.0
 
 
-async def check_held_keys(runtime: Runtime, holding: KeyHolding, name: str, count: int, *, serves: bool) -> bool | None:
-    """Refuse a build that does not fit the held keys. Return whether it can read a table. `None`: it is unknown."""
+async def check_held_keys(
+    runtime: Runtime, holding: KeyHolding, name: str, count: int | None, *, serves: bool
+) -> bool | None:
+    """Refuse a build that does not fit the held keys. Return whether it can read a table. `None`: it is unknown.
+
+    There is no `count` if another program chooses the number of partitions, because no build could then go back. A held
+    key that has moved keeps its order: the owners of both partitions run its rows from the first one.
+    """
     try:
         keys = await _stored_keys(holding, name)
     except Exception as error:  # An `App` starts while its database is away.
@@ -33,7 +39,8 @@ async def check_held_keys(runtime: Runtime, holding: KeyHolding, name: str, coun
         return None
     if keys and serves and holding.at_most is None:
         raise ConfigurationError(_refusal(name, keys))
-    if found := next((each.first.partitions for each in keys or () if each.first.partitions != count), None):
+    found = next((each.first.partitions for each in keys or () if each.first.partitions != count), None)
+    if count is not None and found:
         raise PartitionCountError(
             f"ordered queue {name!r} has held keys from {found} partitions, so it cannot have {count} now. Go back to "
             f"{found}, and wait until `acemq ordered ls` shows no held key",
