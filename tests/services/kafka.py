@@ -29,8 +29,11 @@ GUEST = "guest"
 
 _ASK_FOR_VERSIONS = bytes.fromhex("0000000a0012000000000001ffff")
 _LOGIN_MODULES = "org.apache.kafka.common.security"
-_PROTOCOLS = {"PLAIN": "PLAINTEXT", "SASL": "SASL_PLAINTEXT", "TLS": "SSL", "ASTRAY": "PLAINTEXT"}
-"""The listeners of a node. `ASTRAY` advertises a port on which nothing listens."""
+_PROTOCOLS = {"PLAIN": "PLAINTEXT", "SASL": "SASL_PLAINTEXT", "TLS": "SSL", "STRICT": "SASL_SSL", "ASTRAY": "PLAINTEXT"}
+"""The listeners of a node.
+
+`STRICT` demands a client certificate and SCRAM-SHA-256. `ASTRAY` advertises a port on which nothing listens.
+"""
 
 
 def _program(name: str, package: str) -> str:
@@ -93,6 +96,8 @@ class Kafka(LocalServer):
         (self.dead_port,) = free_ports(1)
         self.address = f"{LOOPBACK}:{self.ports['PLAIN']}"
         self.ca_file = str(self.home / "ca.pem")
+        self.client_file = str(self.home / "client.pem")
+        """A client certificate with its key."""
         whole = {**self._network(node, controllers), **self._security(), **self._storage(len(controllers)), **settings}
         (self.home / "server.properties").write_text("".join(f"{name}={value}\n" for name, value in whole.items()))
 
@@ -109,8 +114,8 @@ class Kafka(LocalServer):
 
     def start(self) -> None:
         if not (self.home / "data").exists():
-            scram = f"SCRAM-SHA-512=[name={ADMIN},password={PASSWORD}]"
-            self._run("kafka.tools.StorageTool", "format", "-t", "A" * 21 + "w", "-c", "server.properties", "-S", scram)
+            users = [f"--add-scram=SCRAM-SHA-{bits}=[name={ADMIN},password={PASSWORD}]" for bits in (256, 512)]
+            self._run("kafka.tools.StorageTool", "format", "-t", "A" * 21 + "w", "-c", "server.properties", *users)
         super().start()
 
     def _run(self, *arguments: str, stdin: str = "") -> str:
@@ -144,6 +149,7 @@ class Kafka(LocalServer):
     def _security(self) -> dict[str, object]:
         authority = trustme.CA()
         authority.cert_pem.write_to_path(self.ca_file)
+        authority.issue_cert("shop.test").private_key_and_cert_chain_pem.write_to_path(self.client_file)
         issued = authority.issue_cert(LOOPBACK)
         key = serialization.load_pem_private_key(issued.private_key_pem.bytes(), None).private_bytes(
             serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
@@ -159,6 +165,11 @@ class Kafka(LocalServer):
             "ssl.keystore.location": self.home / "server.pem",
             "sasl.enabled.mechanisms": ",".join(modules).upper(),
             **{f"listener.name.sasl.{way}.sasl.jaas.config": f"{_LOGIN_MODULES}.{modules[way]};" for way in modules},
+            "ssl.truststore.type": "PEM",
+            "ssl.truststore.location": self.ca_file,
+            "listener.name.strict.ssl.client.auth": "required",
+            "listener.name.strict.sasl.enabled.mechanisms": "SCRAM-SHA-256",
+            "listener.name.strict.scram-sha-256.sasl.jaas.config": f"{_LOGIN_MODULES}.{modules['scram-sha-512']};",
             "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "super.users": f"User:ANONYMOUS;User:{ADMIN}",
         }

@@ -39,6 +39,7 @@ class Exchange(msgspec.Struct, frozen=True):
     ordered: bool = False
     partitions: int | None = None
     outside_readers: bool = False
+    retention: timedelta | None = None
 
 
 class ForeignTopic(msgspec.Struct, frozen=True):

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from acemq._util.builders import builder
 from acemq._util.checks import check_count, check_option_types, check_switch
-from acemq.core.clock import Duration
+from acemq.core.clock import Duration, optional_duration
 from acemq.core.headers import HeaderValue
 from acemq.core.topology.names import (
     check_key,
@@ -79,11 +79,13 @@ class Topology(msgspec.Struct, frozen=True):
         ordered: bool = False,
         partitions: int | None = None,
         outside_readers: bool = False,
+        retention: Duration | None = None,
     ) -> Topology:
         """Add an exchange.
 
-        `partitions` and `outside_readers` are for a broker that stores an exchange as a topic, and others ignore them.
+        The options from `partitions` on are for a broker that stores an exchange as a topic, and others ignore them.
         With `outside_readers`, other programs read that topic, so a message without a matching binding is stored, too.
+        `retention` is the time for which a new topic keeps each message, read or not. Default: that of the broker.
         """
         check_name("exchange", name)
         check_option_types({"durable": durable, "ordered": ordered}, QueueOptions)
@@ -92,7 +94,8 @@ class Topology(msgspec.Struct, frozen=True):
         check_switch("outside_readers", outside_readers)
         if partitions is not None:
             check_count("partitions", partitions, most=MAX_PARTITIONS)
-        return self | Topology(exchanges=(Exchange(name, kind, durable, ordered, partitions, outside_readers),))
+        kept = optional_duration("retention", retention)
+        return self | Topology(exchanges=(Exchange(name, kind, durable, ordered, partitions, outside_readers, kept),))
 
     def queue(self, name: str, **options: Unpack[QueueOptions]) -> Topology:
         """Add a queue. Its name has at most 255 bytes, or 248 if it is consumed, as `{queue}.parked` must fit.

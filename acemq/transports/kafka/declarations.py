@@ -40,6 +40,8 @@ class Declarations:
         self._options, self._admin, self._registry = options, admin, registry
         self._private: dict[str, list[Entry]] = {}
         """The entries of each private queue of this connection."""
+        self._counts: dict[str, int] = {}
+        """The most partitions with which this connection has declared each ordered queue."""
 
     async def apply(self, topology: Topology, mode: ApplyMode) -> Sequence[Finding]:
         registry = self._registry
@@ -57,7 +59,18 @@ class Declarations:
             self._check_bindings(layout)
             await self._create_owners(layout, topics)
             await self._create_readers(layout)
+        for queue, entry in layout.queues:
+            if queue.part_of is not None:
+                self._counts[entry.name] = max(entry.partitions, self._counts.get(entry.name, 0))
         return as_created(findings)
+
+    def as_declared(self, entry: QueueEntry) -> QueueEntry:
+        """Return an entry with the partitions that this connection knows, and so consumes.
+
+        Another process may have added more. If the group gives one of those to this process, a known one serves it.
+        """
+        count = self._counts.get(entry.name, entry.partitions)
+        return replace(entry, partitions=count) if entry.is_split and count < entry.partitions else entry
 
     async def exists(self, name: str, kind: Kind) -> bool:
         registry = self._registry

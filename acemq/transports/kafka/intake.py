@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable
 from functools import cache
 from math import inf
@@ -25,9 +25,15 @@ from .tables import Tables
 class Intake:
     """Adds the fetched records of one queue to their feeds, in their order."""
 
-    def __init__(self, entry: QueueEntry, registry: Registry, tables: Tables, on_added: Callable[[Feed], None]) -> None:
-        self.passed_over = 0
-        """Records of exchanges that no binding of the queue has matched."""
+    def __init__(
+        self,
+        entry: QueueEntry,
+        registry: Registry,
+        tables: Tables,
+        unmatched: Counter[str],
+        on_added: Callable[[Feed], None],
+    ) -> None:
+        self._unmatched = unmatched
         self._entry, self._registry, self._tables, self._on_added = entry, registry, tables, on_added
         self._waiting: deque[tuple[Feed, list[Message], int]] = deque()
         self._has_work = TimedEvent()
@@ -73,7 +79,8 @@ class Intake:
             await self._registry.refresh()
             self._checked = fetched
             wanted = self._bound(feed, messages)
-        self.passed_over += len(messages) - len(wanted)
+        if self._entry.kind == "work":  # Each private queue has a new name, so their counts would pile up.
+            self._unmatched[self._entry.name] += len(messages) - len(wanted)
         return wanted
 
     def _bound(self, feed: Feed, messages: list[Message]) -> list[Message]:

@@ -143,6 +143,8 @@ class TopicLayout:
             count, settings = 1, _SHORT_LIVED
         else:
             count, settings = exchange.partitions or self._options.partitions, self._sized
+        if exchange.retention is not None:
+            settings = settings | {"retention.ms": str(exchange.retention // timedelta(milliseconds=1))}
         entry = ExchangeEntry(
             name=exchange.name,
             kind=exchange.kind,

@@ -35,6 +35,7 @@ class KafkaParts:
         self.own_loop = OwnLoop()
         self.lost = Counter[str]()
         """Offsets that retention has deleted before they were read, by queue."""
+        self.unmatched = Counter[str]()
         self.clients = Clients(address, options)
         self.cluster = Cluster(self.clients, self._report_change)
         self.admin = Admin(self.cluster)
@@ -44,7 +45,12 @@ class KafkaParts:
         self.declarations = Declarations(options, self.admin, self.registry)
         self.positions = Positions(self.admin, self.registry, self.tables, self.writer)
         self.publisher = KafkaPublisher(
-            options.max_message, self.cluster, self.registry, self.declarations, self.writer
+            options.max_message,
+            self.cluster,
+            admin=self.admin,
+            registry=self.registry,
+            declarations=self.declarations,
+            writer=self.writer,
         )
         self.readers = Readers(self)
         self._on_change = on_change

@@ -84,6 +84,7 @@ class KafkaTransport(LifeCycle[KafkaParts]):
             outstanding=self._parts.writer.outstanding,
             lost=dict(self._parts.lost),
             recent_loss=self._parts.recent_loss,
+            unmatched=dict(self._parts.unmatched),
         )
 
     def _make_parts(self) -> KafkaParts:

@@ -25,13 +25,16 @@ from acemq.core.transport import (
 from acemq.errors import AcemqError, CapabilityError
 from acemq.transports.base.routing import ROUTE_CACHE_SIZE
 
-from .admin import Topic
+from .admin import Admin, Topic
 from .cluster import Cluster
 from .declarations import Declarations
 from .layout import DIRECT_EXCHANGES
 from .producer import RecordWriter, refused
 from .records import NewRecord, as_letter, to_record
 from .registry import Registry
+
+_COUNT_SECONDS = 5.0
+"""Time for which secret keys use a topic's number of partitions. For plain keys, the client asks as often."""
 
 
 class _Route(msgspec.Struct, frozen=True, kw_only=True):
@@ -48,12 +51,20 @@ class KafkaPublisher:
     """Routes by the registry as last read. Before it calls a message unroutable, it asks the cluster."""
 
     def __init__(
-        self, limit: int, cluster: Cluster, registry: Registry, declarations: Declarations, writer: RecordWriter
+        self,
+        limit: int,
+        cluster: Cluster,
+        *,
+        admin: Admin,
+        registry: Registry,
+        declarations: Declarations,
+        writer: RecordWriter,
     ) -> None:
-        self._limit = limit
+        self._limit, self._admin = limit, admin
         self._cluster, self._registry, self._declarations, self._writer = cluster, registry, declarations, writer
         self._routes: dict[tuple[str, str], _Route] = {}
         self._foreign: dict[str, Topic] = {}
+        self._counts: dict[str, int] = {}
         self._loop = asyncio.get_running_loop()
         registry.listeners.add(self._routes.clear)
 
@@ -66,7 +77,7 @@ class KafkaPublisher:
                 return [refused(error)] * len(batch)
         prepared = [self._prepare(out) for out in batch]
         if unknown := [at for at, each in enumerate(prepared) if each is None]:
-            errors = await self._look_up({_name_of(batch[at]) for at in unknown}, deadline - self._loop.time())
+            errors = await self._look_up([batch[at] for at in unknown], deadline - self._loop.time())
             for at in unknown:
                 prepared[at] = self._prepare(batch[at]) or self._undeliverable(batch[at], errors)
         records = [each for each in prepared if type(each) is NewRecord]
@@ -80,7 +91,7 @@ class KafkaPublisher:
         return [each if isinstance(each, PublishResult) else next(results) for each in prepared]
 
     def _prepare(self, out: Outgoing) -> NewRecord | PublishResult | None:
-        """Return the record, or its refusal. `None`: no reader of the message is known."""
+        """Return the record, or its refusal. `None`: its reader, or the partition of its secret key, is unknown."""
         if out.delay:
             return refused(CapabilityError("kafka", "delayed publishes", f"delay={out.delay}"))
         if out.expires_in is not None:
@@ -100,7 +111,9 @@ class KafkaPublisher:
         if route.number is not None:
             record.partition = route.number
         elif type(key_hash := out.headers.get(PARTITION_KEY)) is int:
-            record.partition = key_hash % route.count
+            if route.topic not in self._counts:
+                return None
+            record.partition = key_hash % self._counts[route.topic]
         return as_letter(record, new_id()) if route.has_letters else record
 
     def _find_route(self, out: Outgoing) -> _Route | None:
@@ -139,8 +152,9 @@ class KafkaPublisher:
         )
         return _Route(topic=entry.topic, count=entry.partitions, with_routing_key=True, has_reader=has_reader)
 
-    async def _look_up(self, names: set[str], within: float) -> dict[str, AcemqError]:
-        """Ask the cluster for these destinations. Return the error of each that could not be asked for."""
+    async def _look_up(self, batch: list[Outgoing], within: float) -> dict[str, AcemqError]:
+        """Ask the cluster for the destinations. Return the error of each that could not be asked for."""
+        names = set(map(_name_of, batch))
         errors: dict[str, AcemqError] = {}
         try:
             async with asyncio.timeout(within):
@@ -151,6 +165,7 @@ class KafkaPublisher:
                         await self._look_for_topic(name)
                     except AccessDenied as error:
                         errors[name] = error
+                await self._count_partitions([out for out in batch if type(out.headers.get(PARTITION_KEY)) is int])
         except TimeoutError:
             return dict.fromkeys(names, self._too_late(within))
         except AcemqError as error:
@@ -161,6 +176,15 @@ class KafkaPublisher:
         is_known = name in self._foreign or self._registry.place_of(name) is not None
         if not is_known and (topic := await self._declarations.foreign_topic(name)) is not None:
             self._foreign[name] = topic
+
+    async def _count_partitions(self, batch: list[Outgoing]) -> None:
+        """A topic that is missing or denied keeps its known number, so that the write reports the cause."""
+        known = {route.topic: route.count for out in batch if (route := self._find_route(out)) is not None}
+        found = await self._admin.topics(known, only_allowed=True)
+        for topic, count in known.items():
+            if topic not in self._counts:
+                self._loop.call_later(_COUNT_SECONDS, self._counts.pop, topic)
+            self._counts[topic] = found[topic].count if topic in found else count
 
     def _undeliverable(self, out: Outgoing, errors: dict[str, AcemqError]) -> PublishResult:
         name = _name_of(out)

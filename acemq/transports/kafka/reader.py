@@ -73,7 +73,7 @@ class QueueReader:
         """By topic id and number, the new beginning of partitions that end before their committed offset."""
         self._failure: str | None = None
         self._is_outdated = TimedEvent()
-        self._intake = Intake(entry, parts.registry, parts.tables, self.advance)
+        self._intake = Intake(entry, parts.registry, parts.tables, parts.unmatched, self.advance)
         self._fetcher = Fetcher(parts.clients, entry.group)
         self._member: GroupMember | None = None
         if entry.kind == "private":
@@ -208,9 +208,6 @@ class QueueReader:
 
     async def _note_position(self, feeds: Collection[Feed]) -> None:
         if feeds and self.entry.kind == "work" and self.entry.name in self._parts.registry.queues:
-            log.debug(
-                "%r has passed over %d records that no binding matches", self.entry.name, self._intake.passed_over
-            )
             try:
                 await self._parts.positions.note_handled(self.entry, feeds)
             except AcemqError as error:

@@ -54,7 +54,7 @@ class Readers:
         if exclusive and entry.partitions > 1 and not entry.is_split:
             advice = f"Declare {queue!r} with partitions=1, or use an ordered queue"
             raise CapabilityError("kafka", "exclusive consumers of several partitions", "exclusive=True", advice)
-        reader = await self._reader_of(entry)
+        reader = await self._reader_of(self._parts.declarations.as_declared(entry))
         return KafkaSubscription(self._parts, reader, queue, sink, prefetch=prefetch, exclusive=exclusive)
 
     async def _reader_of(self, entry: QueueEntry) -> QueueReader:

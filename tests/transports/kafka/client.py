@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import itertools
+
 from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, Producer, TopicPartition
 from confluent_kafka import admin as kafka
 
@@ -9,6 +11,7 @@ from tests.services.kafka import GUEST
 from tests.waiting import until
 
 SECONDS = 30
+_ITERATIONS = itertools.count(4_096)
 
 
 def results(futures):
@@ -95,6 +98,20 @@ class OtherProgram:
 
     def forget_group(self, group):
         results(self.admin.delete_consumer_groups([self.prefix + group]))
+
+    def group(self, name):
+        (found,) = results(self.admin.describe_consumer_groups([self.prefix + name]))
+        return found
+
+    def set_guests_password(self, password):
+        """This is the password for SCRAM-SHA-512. The number of iterations tells when the node has the change."""
+        way = kafka.ScramCredentialInfo(kafka.ScramMechanism.SCRAM_SHA_512, next(_ITERATIONS))
+        change = kafka.UserScramCredentialUpsertion(GUEST, way, password.encode())
+        results(self.admin.alter_user_scram_credentials([change]))
+        while True:
+            guest = self.admin.describe_user_scram_credentials().result(SECONDS).get(GUEST)
+            if guest is not None and guest.scram_credential_infos[0].iterations == way.iterations:
+                return
 
     def allow_guest(self, kind, beginning, *operations):
         """Grant rights on the topics or groups whose names have this beginning."""

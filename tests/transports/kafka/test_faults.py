@@ -18,6 +18,7 @@ from acemq.core.connection import runtime_of
 from acemq.testing.conformance import TcpFaults
 from acemq.transports.kafka import fetcher, reader
 from tests.transports.kafka.client import Inbox, advertised
+from tests.transports.kafka.worker import MAX_DELIVERIES
 from tests.waiting import LIMIT_SECONDS, until, until_async
 
 pytestmark = pytest.mark.slow
@@ -62,6 +63,61 @@ async def test_a_message_that_kills_its_process_is_dead_lettered_and_no_other(mq
     assert [each.value() for each in other.read("orders.dlq")] in ([b"kill"], [b'"kill"'])
     assert set(workers.started) == set(texts)
     assert workers.started.count("kill") <= 4  # The first crash comes before any commit.
+
+
+@pytest.mark.timeout(180)
+async def test_a_message_that_kills_its_process_halts_its_partition(mq, other, workers, monkeypatch):
+    ledger = await ledger_of(mq)
+    for text in ("before", "kill", "behind"):
+        await ledger.send(text, key="a", message_id=text)
+    process = workers.start("ledger")
+
+    def is_halted():
+        nonlocal process
+        if process.poll() is not None:
+            process = workers.start("ledger")
+        return "halted" in workers.started
+
+    await until(is_halted, within=150)
+    process.stdin.close()
+    assert set(workers.started) == {"before", "kill", "halted"}
+    monkeypatch.setattr("acemq.core.consuming.consumer.DEFAULT_MAX_DELIVERIES", MAX_DELIVERIES)
+    async with ledger.consume((inbox := Inbox()).handle):
+        await until(lambda: ledger.halted_partitions)
+        assert await ledger.skip(0) == "kill"
+        await inbox.has(1)
+    assert inbox.payloads == ["behind"]
+    assert len(other.read("ledger.dlq")) == 1
+
+
+async def test_the_hourly_note_keeps_the_position_of_a_killed_process_when_kafka_forgets_its_group(mq, other, workers):
+    ledger = await ledger_of(mq)
+    await ledger.send_many("abc")
+    killed = workers.start("ledger")  # Its hour lasts a second.
+    await until(lambda: any(b'"offset":3' in each.value() for each in other.read("acemq.topology")))
+    killed.kill()
+    await until(lambda: other.group("ledger").state.name == "EMPTY")
+    other.forget_group("ledger")
+    await ledger.send("d")
+    async with ledger.consume((inbox := Inbox()).handle):
+        await inbox.has(1)
+    assert inbox.payloads == ["d"]
+
+
+async def test_a_body_that_an_old_build_cannot_decode_reaches_the_new_build_when_the_old_one_stops(mq, url, other):
+    old = await mq.ordered("ledger", int).partitions(2).declare()
+    for number in (0, 1):
+        other.write("ledger", "0.5", "1", partition=number)
+    async with acemq.connect(url) as second:
+        new = await second.ordered("ledger", float).partitions(2).declare()
+        async with old.consume(Inbox().handle) as consumer:
+            await until(lambda: len(old.halted_partitions) == 2)
+            await new.consume((inbox := Inbox()).handle)
+            await inbox.has(2)
+            await until(lambda: consumer.offered_queues or len(inbox) == 4)
+        await inbox.has(4)
+    for queue in new.queues:
+        assert [each.payload for each in inbox if each.queue == queue] == [0.5, 1]
 
 
 async def test_a_frozen_process_starts_nothing_when_it_comes_back(mq, workers):

@@ -2,12 +2,27 @@
 
 import asyncio
 import time
+from contextlib import closing
 
 import pytest
-from confluent_kafka import Producer
+from confluent_kafka import Consumer, Producer
 
-from acemq import Ack, App, ConfigurationError, EncryptedCodec, From, JsonCodec, Keyring, Message, Topology
-from tests.transports.kafka.client import SECONDS, Inbox, OtherProgram
+import acemq
+from acemq import (
+    Ack,
+    App,
+    ConfigurationError,
+    EncryptedCodec,
+    From,
+    JsonCodec,
+    Keyring,
+    Message,
+    RetryPolicy,
+    Topology,
+    UnitOfWork,
+)
+from acemq.testing.conformance import TcpFaults
+from tests.transports.kafka.client import SECONDS, Inbox, OtherProgram, advertised
 from tests.waiting import until, until_async
 
 pytestmark = pytest.mark.full
@@ -77,6 +92,20 @@ async def test_a_reader_takes_over_a_stopped_group(mq, other):
     assert (inbox.payloads, other.offsets("legacy", "payments")) == ([1, 2], {0: 3})
 
 
+@pytest.mark.slow
+async def test_a_reader_waits_until_the_consumers_of_another_library_have_left_its_group(mq, other, caplog):
+    topic, group = other.create("payments"), f"{other.prefix}legacy"
+    fraud = await reader(mq, other, group=group)
+    with closing(Consumer(other.settings | {"group.id": group, "enable.auto.commit": False})) as legacy:
+        legacy.subscribe([topic])
+        await until(lambda: legacy.poll(0) is None and legacy.assignment())
+        other.write("payments", b"1")
+        await fraud.consume((inbox := Inbox()).handle)
+        await until(lambda: "Stop the consumers of other libraries" in caplog.text)
+        assert inbox == []
+    await inbox.has(1)
+
+
 async def test_the_keys_of_another_program_run_at_once_and_each_in_order(mq, other):
     other.create("payments")
     other.write_each("payments", [{"key": bytes([255, number % 2]), "value": str(number)} for number in range(6)])
@@ -115,6 +144,23 @@ async def test_a_copy_keeps_what_is_odd_about_a_record_and_gets_the_time_of_now(
     async with fraud.consume(reject):
         await until(lambda: len(seen) == 2)
     assert seen[1].id == seen[0].id
+
+
+async def test_a_record_with_a_header_whose_name_is_not_utf_8_is_parked(kafka, url, other):
+    def damage(piece, port):
+        """Python's client cannot write such a name."""
+        return piece.replace(advertised(kafka.ports["PLAIN"]), advertised(port)).replace(b"Koln", b"K\xf6ln")
+
+    with TcpFaults(url, readdress=damage) as network:
+        async with acemq.connect(network.url) as mq:
+            await mq.declare(Topology().queue("orders", partitions=1))
+            other.write("orders", *[b"2"] * 200)  # Python optimizes the code that reads headers.
+            other.write_each("orders", [{"value": "1", "headers": {"Koln": "yes"}}, {"value": "2"}])
+            async with mq.consume("orders", int, (inbox := Inbox()).handle):
+                await until(lambda: other.offsets("orders", "orders") == {0: 202})
+    (parked,) = other.read("orders.parked")
+    assert (inbox.payloads, parked.value()) == ([2] * 201, b"1")
+    assert b"header" in dict(parked.headers())["x-acemq-error"]
 
 
 async def test_a_record_that_cannot_be_decoded_halts_its_partition(mq, other):
@@ -169,6 +215,71 @@ async def test_an_added_partition_is_read_from_its_start_and_reported(mq, other,
     assert inbox.payloads == [1, 2]
     assert "keys of ordered queue 'fraud' have moved" in caplog.text
     assert await (await reader(mq, other)).depths() == {0: 0, 1: 0}
+
+
+async def test_a_reader_serves_a_partition_that_only_another_process_has_declared(mq, url, other):
+    other.create("payments")
+    fraud = await reader(mq, other)
+    other.grow("payments", 2)
+    async with acemq.connect(url) as newer:
+        await reader(newer, other)
+    other.write("payments", b"1", partition=1)
+    async with fraud.consume((inbox := Inbox()).handle):
+        await inbox.has(1)
+
+
+@pytest.mark.slow
+async def test_a_held_key_keeps_its_order_when_another_team_moves_it_to_a_new_partition(url, other, engine):
+    topic, booked, bad = other.create("payments"), [], {0}
+
+    async def book(number: int, unit: UnitOfWork) -> None:
+        if number in bad:
+            raise ValueError("not yet")
+        booked.append(number)
+
+    def service():
+        app = App(url, database=engine, control="off")
+        fraud = app.ordered("fraud", int).reading(topic).hold_keys(at_most=5)
+        fraud.consume(retry=RetryPolicy.none())(app.once()(book))
+        return app, fraud
+
+    app, _ = service()
+    await app.create_tables()
+    async with app.lifespan():
+        other.write("payments", b"0", b"1", key="a")
+        await until(lambda: other.offsets("fraud", "payments") == {0: 2})
+    other.grow("payments", 2)
+    other.write("payments", b"2", b"3", key="a", partition=1)
+    app, fraud = service()
+    async with app.lifespan():
+        await until(lambda: other.offsets("fraud", "payments") == {0: 2, 1: 2})
+        bad.clear()
+        queue = await fraud.declared()
+        queue.resume()
+        await until(lambda: len(booked) >= 4 and not queue.held_keys)
+    assert booked == [0, 1, 2, 3]
+
+
+@pytest.mark.slow
+async def test_a_secret_key_follows_a_topic_that_gets_more_partitions(url, other, engine):
+    other.create("payments")
+    app = App(url, database=engine, codec=SECRET, control="off")
+    outbox = app.outbox()
+
+    async def reaches(partition):
+        async with engine.begin() as transaction:
+            await outbox.bind(transaction).send("payments", 1, key="amy")
+        await until_published(outbox)
+        return partition in {each.partition() for each in other.read("payments") if each.key() is None}
+
+    await app.create_tables()
+    async with app.lifespan():
+        assert await reaches(0)
+        other.grow("payments", 7)
+        other.write("payments", b"2", key="amy")
+        (theirs,) = (each.partition() for each in other.read("payments") if each.key())
+        assert theirs != 0
+        await until_async(lambda: reaches(theirs))
 
 
 async def test_a_queue_keeps_its_position_when_kafka_forgets_its_group(mq, other):

@@ -3,6 +3,7 @@
 import asyncio
 import time
 from dataclasses import dataclass
+from datetime import timedelta
 
 import pytest
 
@@ -181,6 +182,14 @@ async def test_an_old_build_does_not_drop_what_a_new_build_has_bound(mq, url):
         await inbox.has(2)
     assert sorted(inbox.payloads) == ["b", "c"]
     assert (await mq.depth("mail")).ready == 0
+    assert mq.state.unmatched == {"mail": 2}
+
+
+@pytest.mark.full
+async def test_an_exchange_gets_its_declared_retention(mq, other):
+    await mq.declare(Topology().exchange("news", "topic", retention=timedelta(days=30)))
+    async with mq.subscribe("news", "a.*", int, Inbox().handle, group="mail"):
+        assert other.settings_of("news")["retention.ms"] == "2592000000"
 
 
 @pytest.mark.full

@@ -1,4 +1,4 @@
-"""A process that notes each text that it starts to handle. It hangs at `hang`, and dies at `kill`."""
+"""A process that notes each text that it starts to handle, and a halt. It hangs at `hang`, and dies at `kill`."""
 
 import asyncio
 import os
@@ -7,6 +7,10 @@ import subprocess
 import sys
 
 import acemq
+from acemq.core.consuming import consumer
+from acemq.transports.kafka import reader
+
+MAX_DELIVERIES = 3
 
 
 class Workers:
@@ -39,12 +43,20 @@ async def main(url, path, kind, seconds):
             os.kill(os.getpid(), signal.SIGKILL)
         await asyncio.sleep(3600 if message.payload == "hang" else float(seconds))
 
+    reader.NOTE_SECONDS = 1
+    consumer.DEFAULT_MAX_DELIVERIES = MAX_DELIVERIES  # An ordered queue has no such option.
     async with acemq.connect(url) as mq:
+        ending = asyncio.create_task(asyncio.to_thread(sys.stdin.read))
         if kind == "queue":
-            await mq.consume("orders", str, handle, max_deliveries=3)
+            await mq.consume("orders", str, handle, max_deliveries=MAX_DELIVERIES)
         else:
-            await (await mq.ordered("ledger", str).partitions(1).declare()).consume(handle, concurrency=8)
-        await asyncio.to_thread(sys.stdin.read)
+            ledger = await mq.ordered("ledger", str).partitions(1).declare()
+            await ledger.consume(handle, concurrency=8)
+            while not ending.done():
+                await asyncio.wait({ending}, timeout=0.1)
+                if ledger.halted_partitions:
+                    os.write(notes, b"halted\n")
+        await ending
 
 
 if __name__ == "__main__":
