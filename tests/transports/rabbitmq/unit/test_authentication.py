@@ -15,7 +15,7 @@ from acemq.core.transport import NotConnected
 from acemq.errors import SecurityError
 from acemq.transports.rabbitmq.address import parse
 from acemq.transports.rabbitmq.authentication import Authenticator
-from tests.waiting import LIMIT_SECONDS
+from tests.waiting import LIMIT_SECONDS, until
 
 
 class Vault:
@@ -102,9 +102,10 @@ async def test_a_plain_function_is_asked_in_a_thread() -> None:
 
 async def test_a_source_that_hangs_holds_back_nobody(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(credentials, "ANSWER_SECONDS", 0.05)
-    answers, before = threading.Event(), threading.active_count()
+    answers, callers = threading.Event(), []
 
     def hangs() -> Credentials:
+        callers.append(threading.current_thread())
         answers.wait(LIMIT_SECONDS)
         return Credentials("svc", "pw")
 
@@ -112,7 +113,9 @@ async def test_a_source_that_hangs_holds_back_nobody(monkeypatch: pytest.MonkeyP
     for _ in range(3):
         with pytest.raises(NotConnected, match="no answer within"):
             await one.credentials("publish")
-    assert threading.active_count() == before + 1
+    await until(lambda: callers)
+    assert len(callers) == 1
+    monkeypatch.setattr(credentials, "ANSWER_SECONDS", LIMIT_SECONDS)
     answers.set()
     assert await one.credentials("publish") == Credentials("svc", "pw")
 
