@@ -9,7 +9,8 @@ from typing import Any
 from sqlalchemy import Engine
 
 from acemq._drivers import django
-from acemq.app.outbox import AppOutbox, outbox_on
+from acemq._drivers.sql.joining import url_identity
+from acemq.app.outbox import AppOutbox
 from acemq.app.program import Program
 from acemq.core.clock import Duration
 from acemq.core.message import Message, callable_name
@@ -66,10 +67,20 @@ def work_source(
         check_same(inbox.engine, "inbox= is on")
 
     def outbox_in(engine: Engine) -> Outbox | None:
-        found = named or outbox_on(program, engine)
+        found = named or _outbox_on(program, engine)
         return None if found is None else found.current()
 
     return OnceDatabase(inbox, session, outbox_in)
+
+
+def _outbox_on(program: Program, engine: Engine) -> AppOutbox | None:
+    """Return the first outbox of an `App` that is in the database of this engine."""
+    for outbox in program.outboxes:
+        if isinstance(outbox.store, DbOutboxStore):
+            url = outbox.store.location.url
+            if url is engine.url or url_identity(url) == url_identity(engine.url):
+                return outbox
+    return None
 
 
 def _outbox_in_django(program: Program, alias: str, named: AppOutbox | None) -> Outbox | None:

@@ -16,8 +16,6 @@ from acemq.patterns.outbox import BoundOutbox, BoundSyncOutbox, Outbox
 from acemq.stores import OutboxStore
 
 if TYPE_CHECKING:
-    from sqlalchemy import Engine
-
     from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 
 _WRITING_OPTIONS = ("name", "codec", "interceptors", "correlate", "interop", "clock", "on_diagnostic", "error_text")
@@ -76,16 +74,3 @@ class AppOutbox:
             with suppress(AcemqError):  # A process that only writes may lack the broker's extra, or its secrets.
                 return AceMQ(url, **kept)
         return AceMQ("memory://", **kept)
-
-
-def outbox_on(program: Program, engine: Engine) -> AppOutbox | None:
-    """Return the first outbox of an `App` that is in the database of this engine."""
-    from acemq._drivers.sql.joining import url_identity  # SQLAlchemy is optional.
-    from acemq.stores.sql import DbOutboxStore
-
-    for outbox in program.outboxes:
-        if isinstance(outbox.store, DbOutboxStore):
-            url = outbox.store.location.url
-            if url is engine.url or url_identity(url) == url_identity(engine.url):
-                return outbox
-    return None

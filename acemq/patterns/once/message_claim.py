@@ -37,6 +37,9 @@ from acemq.stores import IdempotencyClaim
 from acemq.stores.sql import DbIdempotencyStore
 from acemq.stores.sql.refusals import OnceClaim, with_claimant
 
+_is_accepted_in_time = in_time(is_accepted)
+_is_success_in_time = in_time(is_success)
+
 
 class MessageClaim:
     """A `Claim` whose rows in the inbox are the first writes of the transaction. It serves one run."""
@@ -58,7 +61,7 @@ class MessageClaim:
         self._key, self._message = next(iter(by_key.items()))
         self.claimed: list[Message[Any]] = []
         """The messages that are no duplicates, in their order."""
-        self.may_commit = in_time(self.is_success)
+        self.may_commit = _is_accepted_in_time if encode_result is None else _is_success_in_time
         self._stages = function.stages()
         self._work = database.new_work(function, self._stages)
         self._encode_result = encode_result

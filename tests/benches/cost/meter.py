@@ -1,6 +1,7 @@
 """Counts the calls and round trips of each lap, and has the work that both programs do."""
 
 import asyncio
+import gc
 import json
 import os
 import sys
@@ -48,12 +49,13 @@ class Meter:
     async def row(self, name):
         """The block calls `lap` until `is_over` is set."""
         self._laps, self.is_over = [Counter()], asyncio.Event()
+        self._garbage = []
         yield
         # An answer may come one lap late, so laps count in pairs. A timer adds to some, and to more on a busy machine.
         pairs = [first + second for first, second in pairwise(self._laps[WARM_LAPS:LAPS])]
         trips = sorted(pair.pop("trips", 0) for pair in pairs)[len(pairs) // 3]
         calls = sorted(pairs, key=Counter.total)[len(pairs) // 3]
-        self.rows[name] = {"calls": calls.total() / 2, "trips": trips / 2}
+        self.rows[name] = {"calls": calls.total() / 2, "trips": trips / 2, "garbage": self._garbage}
         if name in os.environ.get("ACEMQ_COST_ROWS", "").split(";"):
             print(
                 name, *(f"{count / 2:6} {place}" for place, count in sorted(calls.items())), sep="\n", file=sys.stderr
@@ -62,6 +64,11 @@ class Meter:
     def lap(self):
         sys.setprofile(None)
         self._laps.append(Counter())
+        if len(self._laps) == WARM_LAPS:
+            gc.collect()
+            gc.set_debug(gc.DEBUG_SAVEALL)
+        elif len(self._laps) == LAPS + 1:
+            self._garbage = _classes_in_cycles()
         if len(self._laps) > LAPS:
             self.is_over.set()
         elif len(self._laps) > WARM_LAPS:
@@ -88,6 +95,15 @@ class Meter:
             self._laps[-1][f"{code.co_filename} {code.co_qualname}"] += 1
         elif code.co_qualname == "_SelectorSocketTransport.write":
             self._laps[-1]["trips"] += frame.f_locals["self"].get_extra_info("peername")[1] == self.engine.url.port
+
+
+def _classes_in_cycles():
+    """Return the classes of acemq of which most laps have left an object to the garbage collector."""
+    gc.collect()
+    gc.set_debug(0)
+    counts = Counter(f"{type(each).__module__}.{type(each).__name__}" for each in gc.garbage)
+    gc.garbage.clear()
+    return [name for name, count in counts.items() if name.startswith("acemq.") and count > LAPS / 2]
 
 
 def measure(program):
