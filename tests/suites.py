@@ -18,6 +18,11 @@ _SERVER_OR_DRIVER = re.compile(
 )
 
 
+def further_cases(*values: object) -> list[object]:
+    """Return parameters whose cases `make test` leaves to the rotating part."""
+    return [pytest.param(each, marks=pytest.mark.further_case) for each in values]
+
+
 def pytest_configure(config: pytest.Config) -> None:
     if not hasattr(config, "workerinput"):  # xdist's controller gets all reports
         config.pluginmanager.register(_Seconds())

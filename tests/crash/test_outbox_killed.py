@@ -81,6 +81,7 @@ async def nothing_pending(place: Sql) -> bool:
 @pytest.mark.timeout(120)
 @EACH
 @pytest.mark.parametrize("step", ["after claim", "after publish", "before mark", "after mark"])
+@pytest.mark.sampled(1)
 async def test_a_relay_killed_at_each_step_publishes_everything_with_the_same_ids(
     place: Sql, mq: AceMQ, announced: str, rabbit_url: str, workers: Workers, step: str
 ) -> None:

@@ -94,7 +94,7 @@ WITH_DRIVER = {
         (None, "failed step", False, []),
     ],
 )
-@pytest.mark.sampled(8)
+@pytest.mark.sampled(3)
 async def test_the_cleanup_waits_for_a_step_that_may_need_it(sim, database, kind, given, writer, is_caught, open_at):
     if kind == "driver":
         open_at = WITH_DRIVER.get((given, writer, is_caught), open_at)

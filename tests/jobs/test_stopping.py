@@ -162,7 +162,7 @@ async def test_the_close_of_a_connection_counts_jobs_that_are_left_running(hangs
 
 
 async def test_the_stop_of_an_app_counts_jobs_that_a_service_has_left_running(hangs):
-    app, runs = App("memory://"), asyncio.Event()
+    app, runs = App("memory://", close_timeout=1), asyncio.Event()
 
     @app.running
     async def service(mq):

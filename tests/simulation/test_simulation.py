@@ -41,7 +41,7 @@ from tests.simulation.search import AWS, MESSAGES
 
 
 @pytest.mark.parametrize("seed", MESSAGES.fixed_seeds)
-@pytest.mark.sampled(77)
+@pytest.mark.sampled(30)
 def test_the_guarantees_hold(seed):
     if failure := MESSAGES.failure_of(seed):
         pytest.fail(failure, pytrace=False)

@@ -27,7 +27,8 @@ from acemq.core.transport import Published, PublishResult, TransportError, Unrou
 from acemq.patterns.outbox import Outbox
 from acemq.stores import RELAY_LEASE
 from acemq.transports.memory.faults import raises
-from tests.stores.places import DATABASES, Place, Sql, place_at, url_for
+from tests.stores.places import Place, Sql, place_at, url_for
+from tests.suites import further_cases
 from tests.wire.broker import Bench, bench, on_the_wire
 from tests.wire.suite import Suite, Values
 
@@ -36,7 +37,7 @@ PLACE: ContextVar[Place] = ContextVar("place")
 
 
 @pytest.mark.on_each_server
-@pytest.mark.parametrize("kind", ["memory", *DATABASES])
+@pytest.mark.parametrize("kind", ["memory", "sqlite", *further_cases("postgresql", "mariadb")])
 @OUTBOX.parametrize
 async def test_outbox(case: str, kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
     if kind == "memory":

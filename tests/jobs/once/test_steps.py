@@ -75,6 +75,7 @@ async def test_rows_messages_jobs_and_signals_of_a_failed_attempt_are_undone(sho
 @of_each_kind
 @as_step_or_task
 @pytest.mark.parametrize("arrives", [True, False])
+@pytest.mark.sampled(3)
 async def test_the_stored_record_decides_if_the_answer_to_the_commit_is_lost(shop, kind, role, arrives, monkeypatch):
     def lose_answer(session):
         connection = session.connection()

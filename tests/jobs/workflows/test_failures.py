@@ -98,6 +98,7 @@ def validate():
         (partial(throw, DeclinedError(range(3))), "amount", len),
     ],
 )
+@pytest.mark.sampled(2)
 async def test_a_replay_that_needs_more_of_an_error_than_is_recorded_takes_no_other_path(
     world, start, call, detail, read
 ):
@@ -214,6 +215,7 @@ async def test_a_fatal_error_is_not_retried_and_a_function_keeps_its_own_paramet
 
 @pytest.mark.parametrize("caught", [Exception, BaseException])
 @pytest.mark.parametrize("in_branch", [False, True])
+@pytest.mark.sampled(2)
 async def test_no_except_can_undo_a_step_whose_record_does_not_fit(world, jobs, start, caught, in_branch):
     async def newer() -> int: ...
 

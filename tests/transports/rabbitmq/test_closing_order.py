@@ -32,6 +32,7 @@ async def accept_some(transport, queue, prefetch):
 
 
 @pytest.mark.parametrize("prefetch", [1, 10, 120])
+@pytest.mark.sampled(1)
 async def test_an_exclusive_subscription_closes_without_changing_the_order(open_transport, declare, prefetch):
     transport, queue = await open_transport(), await declare(type="quorum")
     await fill(transport, queue, 300)
