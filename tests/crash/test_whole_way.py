@@ -44,16 +44,18 @@ class Journey:
         self.running.pop(0).kill()
         self.start_process()
 
-    async def send_flights(self):
+    async def create_tables(self):
         await self.airline.app.create_tables()
         async with self.airline.sessions.begin() as session:
             for table, columns in TABLES.items():
                 await session.execute(text(f"CREATE TABLE {table} {columns}"))
             await session.execute(text("CREATE INDEX bookings_of_flight ON bookings (flight)"))
-        # The flights leave the outbox bit by bit, so that each kill meets some on every part of the way.
-        for second in range(60):
+
+    async def send(self, flights, seconds):
+        """The flights leave the outbox bit by bit, so that each kill meets some on every part of the way."""
+        for second in range(seconds):
             async with self.airline.sessions.begin() as session:
-                for flight in FLIGHTS[second::60]:
+                for flight in flights[second::seconds]:
                     await self.airline.outbox.bind(session).send(self.airline.entrance, flight, delay=second + 1)
 
     async def tables(self):
@@ -63,7 +65,8 @@ class Journey:
         async def is_written():
             await asyncio.sleep(0.1)
             rows = [(await self._select(f"count(*) FROM {table}"))[0][0] for table in TABLES]
-            assert all(each.is_running for each in self.running), self.running[0].last_words()
+            for process in self.running:
+                assert process.is_running, f"exit code {process.exit_code}: {process.last_words()}"
             return sum(rows) >= share * sum(map(len, EXPECTED.values()))
 
         await until_async(is_written, within=PATIENCE_SECONDS)
@@ -97,7 +100,7 @@ class Journey:
 async def journey_on(url, database, workers):
     journey = Journey(Plan(url, workers.record, database, "flights"), workers)
     try:
-        await journey.send_flights()
+        await journey.create_tables()
         journey.start_process()
         journey.start_process()
         yield journey
@@ -115,6 +118,7 @@ async def test_the_tables_after_kills_equal_those_of_a_calm_run(kind, kills, wor
     url = broker.url if broker else f"sqlite:///{tmp_path}/broker.db"
     database = url_for(kind, request, tmp_path) + ("" if broker else "?timeout=30")
     async with journey_on(url, database, workers) as journey:
+        await journey.send(FLIGHTS, 60)
         for kill in range(kills):
             await journey.until_written((kill + 1) / (kills + 2))
             if broker and kill == kills // 3:

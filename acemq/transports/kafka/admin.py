@@ -9,7 +9,6 @@ from typing import Any
 
 import msgspec
 from confluent_kafka import (
-    ConsumerGroupTopicPartitions,
     IsolationLevel,
     KafkaError,
     KafkaException,
@@ -25,6 +24,7 @@ from acemq.errors import TopologyError
 
 from .clients import error_in, is_denied
 from .cluster import Cluster
+from .commits import CommitReader
 
 _requests: Any = kafka_admin
 """The module does not tell type checkers that it exports the classes of its requests."""
@@ -68,8 +68,8 @@ class Commit(msgspec.Struct, frozen=True):
 
 
 class Admin:
-    def __init__(self, cluster: Cluster) -> None:
-        self._cluster = cluster
+    def __init__(self, cluster: Cluster, commits: CommitReader) -> None:
+        self._cluster, self._commits = cluster, commits
 
     # Topics
 
@@ -182,14 +182,14 @@ class Admin:
 
     # Groups
 
-    async def commits(self, group: str) -> dict[Partition, Commit]:
-        asked = [ConsumerGroupTopicPartitions(group)]
-        found = await self._ask(
-            "describe group", lambda admin, limit: admin.list_consumer_group_offsets(asked, request_timeout=limit)
-        )
+    async def commits(self, group: str, partitions: Collection[Partition]) -> dict[Partition, Commit]:
+        if not partitions:
+            return {}
+        asked = [TopicPartition(*each) for each in partitions]
+        found = await self._ask("describe group", lambda _, limit: {group: self._commits.ask(group, asked, limit)})
         return {
             (each.topic, each.partition): Commit(each.offset, each.metadata or "")
-            for each in found[group].topic_partitions
+            for each in found[group]
             if each.offset >= 0
         }
 

@@ -205,6 +205,10 @@ class Cluster(BaseReconnector):
             reason = f"the certificate of {self.name} is refused, for its authority, its name or its age"
             self._refusal = SecurityError(f"{reason}. {AUTHORITY_ADVICE}", setting="ca_file")
             self._has_news.set()
+        elif re.search(r"alert (\w+ )?certificate|alert unknown ca", text):
+            reason = f"{self.name} demands a client certificate that it trusts; check tls_cert_file. It says: {text}"
+            self._refusal = SecurityError(reason, setting="cert_file")
+            self._has_news.set()
 
 
 def _ask_nodes(admin: AdminClient, topic: str) -> Nodes:

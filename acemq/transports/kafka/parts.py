@@ -15,6 +15,7 @@ from acemq.errors import AcemqError
 from .admin import Admin
 from .clients import Clients, log
 from .cluster import Cluster
+from .commits import CommitReader
 from .declarations import Declarations
 from .options import KafkaAddress, KafkaOptions
 from .positions import Positions
@@ -38,7 +39,7 @@ class KafkaParts:
         self.unmatched = Counter[str]()
         self.clients = Clients(address, options)
         self.cluster = Cluster(self.clients, self._report_change)
-        self.admin = Admin(self.cluster)
+        self.admin = Admin(self.cluster, CommitReader(self.clients))
         self.writer = RecordWriter(self.clients, self.admin)
         self.tables = Tables(self.clients, self.admin)
         self.registry = Registry(options.prefix, self.admin, self.tables, self.writer)

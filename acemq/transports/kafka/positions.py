@@ -54,7 +54,8 @@ class Positions:
         """Return the stored progress of each input."""
         if entry.kind == "letters":
             return {each: FeedProgress((await self._tables.letters(each.topic, each.number)).first) for each in inputs}
-        commits = {} if entry.kind == "private" else await self._admin.commits(entry.group)
+        partitions = [each.partition for each in inputs]
+        commits = {} if entry.kind == "private" else await self._admin.commits(entry.group, partitions)
         return {each: self._progress_of(entry, each, commits.get(each.partition)) for each in inputs}
 
     def _progress_of(self, entry: QueueEntry, input: QueueInput, commit: Commit | None) -> FeedProgress:

@@ -61,7 +61,7 @@ class Readers:
         if entry.kind == "waiting":
             raise CapabilityError("kafka", "consumers of retry queues and delay queues", f"reading {entry.name!r}")
         if entry.name not in self._open and entry.kind != "private":
-            await self._parts.admin.commits(entry.group)  # A missing right on the group fails the call.
+            await self._parts.admin.count_members(entry.group)  # A missing right on the group fails the call.
         if self._is_closed:
             raise ClosedError("the transport is closed")
         if entry.name not in self._open:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+from contextlib import closing
 
 from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, Producer, TopicPartition
 from confluent_kafka import admin as kafka
@@ -88,9 +89,10 @@ class OtherProgram:
         results(self.admin.delete_records([TopicPartition(self.prefix + name, 0, offset)]))
 
     def offsets(self, group, name):
-        """Return the committed offsets of a group in a topic, by partition."""
-        (found,) = results(self.admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(self.prefix + group)]))
-        return {each.partition: each.offset for each in found.topic_partitions if each.topic == self.prefix + name}
+        """Return the committed offsets of a group in a topic, by partition. The admin client's call can crash."""
+        asked = [TopicPartition(self.prefix + name, number) for number in range(self.topics()[name])]
+        with closing(Consumer(self.settings | {"group.id": self.prefix + group})) as consumer:
+            return {each.partition: each.offset for each in consumer.committed(asked, SECONDS) if each.offset >= 0}
 
     def commit(self, group, name, offset, note=""):
         offsets = [TopicPartition(self.prefix + name, 0, offset, note)]

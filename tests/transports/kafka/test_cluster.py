@@ -5,14 +5,16 @@ import os
 import signal
 
 import pytest
+from confluent_kafka import ElectionType
 
 import acemq
 from acemq import Topology
+from acemq.ops.doctor import run_checks
 from tests.crash.conftest import workers as workers
-from tests.crash.test_whole_way import EXPECTED, journey_on
+from tests.crash.test_whole_way import EXPECTED, FLIGHTS, PATIENCE_SECONDS, journey_on
 from tests.stores.places import url_for
-from tests.transports.kafka.client import SECONDS, Inbox, OtherProgram, results
-from tests.waiting import LIMIT
+from tests.transports.kafka.client import SECONDS, Inbox, OtherProgram
+from tests.waiting import LIMIT, until_async
 
 KILLS = 20
 SESSION_SECONDS = 6
@@ -26,48 +28,87 @@ def leader_of_the_ledger(cluster):
 
 @pytest.mark.slow
 @pytest.mark.timeout(600)
-async def test_a_consumer_starts_while_the_coordinator_of_its_group_is_dead(kafka_cluster):
+async def test_a_queue_is_read_while_the_coordinator_of_its_group_dies_and_returns(kafka_cluster):
     other, inbox = OtherProgram(kafka_cluster.address, ""), Inbox()
     async with acemq.connect(kafka_cluster.url) as mq:
         await mq.declare(Topology().queue("orders", partitions=3))
         await mq.send("orders", 1)
         async with mq.consume("orders", int, inbox.handle):
             await inbox.has(1)
-            (group,) = results(other.admin.describe_consumer_groups(["orders"]))
-        kafka_cluster.nodes[group.coordinator.id].kill()
+            coordinator = other.group("orders").coordinator.id
+        kafka_cluster.nodes[coordinator].kill()
         try:
             await mq.send_many("orders", range(2, 30), timeout=LIMIT)
             async with mq.consume("orders", int, inbox.handle):
                 await inbox.has(29)
         finally:
             await asyncio.to_thread(kafka_cluster.start)
+
+        async def has_returned():
+            assert (await mq.depth("orders")).ready == 0
+            fresh = OtherProgram(kafka_cluster.address, "")
+            fresh.admin.elect_leaders(ElectionType.PREFERRED).result(SECONDS)
+            offsets = fresh.admin.list_topics(timeout=SECONDS).topics["__consumer_offsets"]
+            return coordinator in {each.leader for each in offsets.partitions.values()}
+
+        await until_async(has_returned, within=120)
+        assert (await mq.depth("orders")).ready == 0  # This first asks the node that is no longer in charge.
     assert sorted(inbox.payloads) == [*range(1, 30)]
+
+
+@pytest.mark.slow
+async def test_the_doctor_warns_of_a_topic_that_confirms_what_one_node_has(kafka_cluster):
+    url = f"{kafka_cluster.url}?prefix=doctor.&partitions=1"
+    async with acemq.connect(url) as mq:
+        await mq.declare(Topology().queue("safe").queue("risky", native={"kafka": {"min.insync.replicas": 1}}))
+    report = await run_checks(url, within=LIMIT)
+    (warning,) = (each.detail for each in report.checks if each.verdict != "ok")
+    assert warning.startswith("doctor.risky: min.insync.replicas=1")
 
 
 @pytest.mark.slow
 @pytest.mark.timeout(1800)
 async def test_the_tables_equal_those_of_a_calm_run(kafka_cluster, workers, request, tmp_path):
     url = f"{kafka_cluster.url}?session_timeout={SESSION_SECONDS}"
-    async with journey_on(url, url_for("postgresql", request, tmp_path), workers) as journey:
+    database = url_for("postgresql", request, tmp_path)
+
+    async def until_members(count):
+        async def has_them():
+            await asyncio.sleep(0.5)
+            return (await mq.depth("flights.ledger.0")).consumers == count
+
+        for process in journey.running:
+            await process.ready(within=PATIENCE_SECONDS)
+        await until_async(has_them, within=PATIENCE_SECONDS)
+
+    async with journey_on(url, database, workers) as journey, acemq.connect(url) as mq:
+        await until_members(2)
         for kill in range(KILLS):
-            await journey.until_written((kill + 1) / (KILLS + 2))
+            # Each round has its own flights, so that its fault meets work on a fast machine, too.
+            await journey.send(FLIGHTS[kill::KILLS], 2)
+            await journey.until_written((kill + 0.1) / KILLS)
             match kill:
-                case 2:
-                    os.kill(journey.running[-1].pid, signal.SIGSTOP)
-                    await asyncio.sleep(2 * SESSION_SECONDS)
-                    os.kill(journey.running[-1].pid, signal.SIGCONT)
+                case 0:
+                    os.kill(journey.running[0].pid, signal.SIGSTOP)
+                    await until_members(1)
+                    os.kill(journey.running[0].pid, signal.SIGCONT)
+                    await until_members(2)
+                    journey.running.reverse()  # It must go on with its work, so the other one is killed.
                 case 6:
                     leader_of_the_ledger(kafka_cluster).kill()
-                case 10:
+                case 9:
                     await asyncio.to_thread(kafka_cluster.start)
                 case 12:
                     for _ in range(3):
                         journey.start_process()
-                case 17:
+                    await until_members(5)
+                case 16:
+                    await until_members(5)
                     leaving = [journey.running.pop() for _ in range(4)]
                     for process in leaving:
                         process.ask_to_end()
-                    assert {await process.ended() for process in leaving} == {0}
+                    assert {await process.ended(within=PATIENCE_SECONDS) for process in leaving} == {0}
+                    await until_members(1)
             journey.replace_oldest()
         await journey.finish()
 
