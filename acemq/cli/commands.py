@@ -111,7 +111,7 @@ def show_queues(broker: BrokerAccess, names: Names = None) -> None:
 
 
 def _known_queues(broker: BrokerAccess) -> list[str]:
-    return list(dict.fromkeys((*queues.consumed_queues(broker.finder.find_topology()), *broker.finder.handled_queues)))
+    return list(dict.fromkeys((*queues.names_to_list(broker.finder.find_topology()), *broker.finder.handled_queues)))
 
 
 @command(dlq, "ls", example="acemq dlq ls orders", codes="0, 2, 4", without=NO_AUDIT)

@@ -9,9 +9,9 @@ import msgspec
 
 from acemq.core.codec import Codecs, JsonCodec, Payload, Reader
 from acemq.core.connection import Connection, runtime_of
+from acemq.core.topology.names import ordered_queue_of
 from acemq.errors import ConfigurationError, DecodeError, EncodeError, HandlerTypeError
 from acemq.ops.dead_letters import DeadLetter
-from acemq.patterns.ordered.keys import queues_of
 
 if TYPE_CHECKING:
     from acemq.app.parts import Input
@@ -23,9 +23,11 @@ _JSON = "application/json"
 def handler_of(message: DeadLetter, source: str, program: Program | None) -> Input | None:
     """Return the handler of the queue in which the message has failed. A bus has one for each type."""
     queue = message.failed_queue or source.rpartition(".")[0]
-    for each in program.handlers if program else ():
-        partitions = queues_of(each.source, each.partitions) if each.partitions else ()
-        if queue in (each.source, *partitions) and (not each.types or message.type in each.types):
+    handlers = program.handlers if program else ()
+    of_queue = [each for each in handlers if each.source == queue]
+    of_partitions = [each for each in handlers if each.partitions and each.source == ordered_queue_of(queue)]
+    for each in of_queue or of_partitions:
+        if not each.types or message.type in each.types:
             return each
     return None
 

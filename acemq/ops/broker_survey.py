@@ -25,7 +25,7 @@ from acemq.ops.control import ANSWER_WAIT, Processes, read_processes
 from acemq.ops.depths import DepthReader
 from acemq.ops.held_keys import HeldKeys, read_held_keys
 from acemq.ops.queue_activity import consumers_by_queue
-from acemq.ops.queues import MAX_QUEUES, consumed_queues
+from acemq.ops.queues import MAX_QUEUES, consumed_queues, queues_named, topic_readers
 from acemq.ops.sources import Reading, Sources, SourceStatus, extra_seconds_of, read_each, reason_of
 from acemq.patterns.scheduler import has_control_queue
 
@@ -154,6 +154,7 @@ class _Survey:
         self._depths = DepthReader(mq)
         self._loop = asyncio.get_running_loop()
         self._named = list(dict.fromkeys((*consumed_queues(sources.topology), *sources.queues)))
+        self._readers = topic_readers(sources.topology)
         self._processes = Processes()
         self._note: str | None = TIME_OVER_NOTE
         self._names: dict[str, None] = {}
@@ -264,6 +265,8 @@ class _Survey:
                 self._counted_at[name] = self._loop.time()
                 self.has_answer = True
                 found = self._queues[name] = BrokerQueue(name, depth.ready, None, None, depth.consumers, depth.held)
+                if name in self._readers:
+                    self._add(await queues_named(self._mq, self._readers[name]))
                 dead, parked = await self._depths.beside(name, depth)
                 self._queues[name] = replace(found, dead=dead, parked=parked)
         except AcemqError as error:

@@ -115,7 +115,7 @@ async def missing_queue(mq: Connection, name: str) -> TopologyError:
 
 def queue_names(names: Sequence[str], topology: Topology | None) -> list[str]:
     """Return the given names. Default: the queues of the topology that programs consume."""
-    found = [check_name("queue", name) for name in names] or consumed_queues(topology)
+    found = [check_name("queue", name) for name in names] or names_to_list(topology)
     if not found:
         raise ConfigurationError(
             "no queue is named, and the broker does not list its queues over this protocol; "
@@ -124,6 +124,21 @@ def queue_names(names: Sequence[str], topology: Topology | None) -> list[str]:
     if len(found) > MAX_QUEUES:
         raise ConfigurationError(f"{len(found)} queues are too many to ask about at once; name up to {MAX_QUEUES}")
     return found
+
+
+def names_to_list(topology: Topology | None) -> list[str]:
+    """Return the consumed queues. The reader of a topic goes by its own name, which stands for all partitions."""
+    readers = topic_readers(topology)
+    return list(dict.fromkeys(readers.get(name, name) for name in consumed_queues(topology)))
+
+
+def topic_readers(topology: Topology | None) -> dict[str, str]:
+    """Return the ordered queues that read other programs' topics, by the names of their described partitions.
+
+    An `App` describes only the first partition of such a queue, because only the broker knows their number.
+    """
+    queues = () if topology is None else topology.queues
+    return {queue.name: queue.part_of.name for queue in queues if queue.part_of and queue.part_of.reading}
 
 
 def consumed_queues(topology: Topology | None) -> list[str]:

@@ -5,6 +5,7 @@ import time
 from datetime import UTC, datetime, timedelta
 
 import pytest
+from msgspec.structs import replace
 
 import acemq
 from acemq import App, FatalError, RetryPolicy, Topology
@@ -19,7 +20,7 @@ from acemq.ops.broker_survey import TIME_OVER_NOTE, BrokerQueue, BrokerSurvey
 from acemq.ops.control import Processes, read_processes
 from acemq.ops.sources import Sources
 from acemq.ops.trend import Trend
-from acemq.patterns.control.messages import ConsumerStatus, Process, ProcessStatus
+from acemq.patterns.control.messages import ConsumerStatus, HaltStatus, Process, ProcessStatus
 from tests.ops.troubled import fail, handle, hang
 from tests.waiting import LIMIT
 
@@ -226,6 +227,16 @@ def test_the_reader_of_another_program_does_not_stand_for_a_dead_one():
     )
     assert found_by(app, "events", *others) == ["unserved"]
     assert found_by(app, "events", *others, answer("billing", queue="events", handler="handle", lag=0)) == []
+
+
+@pytest.mark.full
+def test_a_halted_partition_that_is_offered_to_other_builds_blames_no_process():
+    app = App()
+    app.ordered("ledger", int).consume()(handle)
+    since = datetime.now(UTC)
+    halt = HaltStatus(name="ledger", partition=2, message_id="m", key="a", error="unreadable", attempts=0, since=since)
+    process = replace(answer("books", queue="ledger.1", lag=0), halts=(halt,))
+    assert found_by(app, "ledger.2", process) == ["halted"]
 
 
 def test_a_new_process_does_not_answer_for_an_older_one():

@@ -124,7 +124,7 @@ class JsonCodec:
         except UNREADABLE as error:
             said, cause = without_refused_value(error)
             text = _other_encoding(body) or said + class_hint(error, into)
-            raise DecodeError(text, content_type=self.content_type) from cause
+            raise DecodeError(text if body else "the body is empty", content_type=self.content_type) from cause
 
 
 class MsgpackCodec:

@@ -116,7 +116,7 @@ class Encoder:
         priority = options.get("priority")
         if priority is not None and priority >= max(can.priorities, 1) and not (exchange and can.priorities):
             levels = f"{priority + 1} priority levels"
-            advice = "" if exchange else _priority_advice(routing_key, priority)
+            advice = "" if exchange else _priority_advice(routing_key, priority, self._transport.capabilities)
             where = can.transport if exchange else f"queue {routing_key!r} on {can.transport}"
             raise CapabilityError(where, levels, f"priority={priority}", advice)
         delay = delay_of(options)
@@ -364,6 +364,8 @@ def _as_text(given: object) -> str | None:
     return h.text(given) if isinstance(given, bytes) else str(given)
 
 
-def _priority_advice(queue: str, priority: int) -> str:
+def _priority_advice(queue: str, priority: int, transport: Capabilities) -> str:
+    if not transport.priorities:
+        return f"Declare it with .queue({queue!r}, priorities='lanes'), which has the priorities 0, 1 and 2"
     lanes = ", or priorities='lanes'" if priority < 3 else ""
     return f"Declare it with .queue({queue!r}, priorities={priority + 1}){lanes}"

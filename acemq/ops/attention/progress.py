@@ -20,7 +20,7 @@ from acemq.ops.queue_activity import activity_of, consumers_by_queue, is_older
 from acemq.ops.sources import Sources
 from acemq.ops.wording import counted, quoted
 from acemq.patterns.control.messages import ConsumerStatus
-from acemq.patterns.ordered.keys import queues_of
+from acemq.patterns.ordered.keys import queue_of, queues_of
 
 HANG_REMEDY = "restart its process, or give it a handler_timeout"
 _LISTED_ELSEWHERE = ("halted", "paused")
@@ -71,10 +71,12 @@ def progress_findings(survey: BrokerSurvey, expected: Expected) -> Findings:
     unread = dict(_without_reader(survey, expected))
     without_store = dict(_without_store(survey))
     entries += [*unread.values(), *without_store.values()]
+    # A halted partition has no consumer while it is offered to other builds. The broker may still count one.
+    halted = {queue_of(each.name, each.partition) for each in survey.processes.halts}
     for name, queue in counts.items():
         consumers = by_queue.get(name, [])
         is_reported = any(each.lag is not None or each.state in _LISTED_ELSEWHERE for each in consumers)
-        is_explained = name in unread or ordered.get(name) in without_store
+        is_explained = name in unread or name in halted or ordered.get(name) in without_store
         if is_explained or (is_reported and not any(map(is_older, consumers))):
             continue
         is_consumed = bool(queue.consumers or queue.held) or any(each.state != "standby" for each in consumers)
