@@ -363,6 +363,8 @@ class Capabilities(msgspec.Struct, frozen=True, kw_only=True):
                     raise CapabilityError(transport, capability, f"{option(queue)} of queue {queue.name!r}")
             levels = queue.priorities if isinstance(queue.priorities, int) else 0
             option_given = f"priorities={levels} of queue {queue.name!r}"
+            if levels and not self.priorities:
+                raise CapabilityError(transport, "priority levels", option_given, "Use priorities='lanes'")
             if levels and queue.type == "quorum":
                 raise CapabilityError(transport, "priority levels on quorum queues", option_given, "Use type='classic'")
             if levels > self.priorities:

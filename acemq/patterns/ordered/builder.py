@@ -112,7 +112,7 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
         The queue takes its partitions and keys from that topic, and never writes to it. A record without a key runs
         alone. The queue gets the records that are written after its first declaration, and with `start=From.first()`
         the older ones too. With `group`, it takes over that consumer group with its offsets; stop the group's other
-        consumers first.
+        consumers first. If the group has offsets in only some partitions, the others are read from their start.
 
         In memory, and so in a harness, it is an ordinary ordered queue, to which a test can send.
         """

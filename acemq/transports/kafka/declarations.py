@@ -17,6 +17,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from msgspec.structs import replace
 
 from acemq.core.topology import Topology, check_drift
+from acemq.core.topology.objects import ForeignTopic
 from acemq.core.transport import ApplyMode, Finding, Kind
 from acemq.errors import AcemqError, CapabilityError, TopologyError
 from acemq.transports.base.topology import as_created, binding_finding, check_bindings, compare
@@ -98,7 +99,8 @@ class Declarations:
         else:
             own = (None if entry.is_foreign else entry.topic, entry.retry_topic)
             await self._admin.delete([topic for topic in own if topic is not None])
-            if entry.kind != "waiting":
+            # A group that was taken over keeps its offsets, for its earlier consumers or a queue of another name.
+            if entry.kind != "waiting" and entry.group == self._options.prefix + entry.name:
                 await self._admin.delete_group(entry.group)
             # Its retry queues stay. Without their marks, a new queue of this name would report handled retries as lost.
             waits = await self._admin.topics([each.topic for each in self._registry.sources_of(entry) if each.wait_ms])
@@ -157,8 +159,7 @@ class Declarations:
         for queue, entry in layout.queues:
             if entry.key not in entries:
                 reading = queue.part_of.reading if queue.part_of else None
-                from_end = reading is not None and not reading.from_first
-                entries[entry.key] = await self._settled_queue(entry, topics, from_end=from_end)
+                entries[entry.key] = await self._settled_queue(entry, topics, reading)
         wanted = {topic.name: topic for entry in entries.values() for topic in layout.topics_of(entry)}
         missing = [topic for topic in wanted.values() if topic.name not in topics]
         await self._admin.create(missing, only_check=True)
@@ -179,7 +180,9 @@ class Declarations:
         topic = topics.get(entry.topic)
         return entry if topic is None else replace(entry, is_foreign=True, partitions=topic.count)
 
-    async def _settled_queue(self, entry: QueueEntry, topics: Mapping[str, Topic], *, from_end: bool) -> QueueEntry:
+    async def _settled_queue(
+        self, entry: QueueEntry, topics: Mapping[str, Topic], reading: ForeignTopic | None
+    ) -> QueueEntry:
         """Return the entry to store."""
         topic = topics.get(entry.topic)
         stored = self._registry.queues.get(entry.name)
@@ -199,7 +202,24 @@ class Declarations:
         if topic is None or entry.kind == "private":
             return entry
         count = entry.partitions if entry.is_split else topic.count
-        return replace(entry, is_foreign=True, partitions=count, start=await self._start_of(topic, at_end=from_end))
+        at_end = reading is not None and await self._begins_at_end(reading)
+        return replace(entry, is_foreign=True, partitions=count, start=await self._start_of(topic, at_end=at_end))
+
+    async def _begins_at_end(self, reading: ForeignTopic) -> bool:
+        """Whether a new reader passes over the present records of the partitions in which its group has no offset.
+
+        A group that has read the topic may lack the offset of a partition because it has not got to it yet.
+        """
+        if reading.group is not None:
+            if any(topic == reading.topic for topic, _ in await self._admin.commits(reading.group)):
+                return False
+            log.warning(
+                "group %r has no offsets in topic %r, so its queue begins at the %s. If it should have, check its name",
+                reading.group,
+                reading.topic,
+                "first record" if reading.from_first else "end",
+            )
+        return not reading.from_first
 
     async def _create_readers(self, layout: TopicLayout) -> None:
         """Write the entries that begin at the end of a topic: private queues and bindings."""

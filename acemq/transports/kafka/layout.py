@@ -97,6 +97,11 @@ class TopicLayout:
         if reading is None:
             declared = {key: _as_setting(value) for key, value in queue.native.get("kafka", {}).items()}
             topic = self._add_topic(name, count, self._sized | declared)
+        elif reading.topic == self._options.prefix + name:
+            raise TopologyError(
+                f"ordered queue {name!r} has the name of the topic that it reads, and would hide that topic from other "
+                f"services; add the name of your service, as in 'billing.{name}'"
+            )
         else:
             topic = _checked(reading.topic)
         _checked(f"{self._options.prefix}{name}.parked")

@@ -92,7 +92,9 @@ class KafkaTransport(LifeCycle[KafkaParts]):
 
     def _not_reached(self, parts: KafkaParts, seconds: float) -> NotConnected:
         last = parts.cluster.reported or parts.cluster.last_error or "no answer"
-        text = f"Kafka was not reached at {self._name} within {seconds:g} s. Last: {last}"
+        # Kafka gives no reason when it closes a connection that lacks TLS or a login.
+        advice = "If Kafka runs there, check whether that port needs kafkas:// or a login"
+        text = f"Kafka was not reached at {self._name} within {seconds:g} s. {advice}. Last: {last}"
         return NotConnected(text, hosts=self._name.split(","), last=last)
 
     def _on_connection_change(self) -> None:

@@ -4,7 +4,7 @@ import sys
 
 import pytest
 
-from acemq import Ack, App, CapabilityError, From, Topology
+from acemq import Ack, App, CapabilityError, ConnectionFailedError, From, Topology, TopologyError, connect
 from tests.cli.conftest import run as run
 from tests.transports.aws.test_operating import expect
 from tests.transports.kafka.client import Inbox
@@ -58,3 +58,45 @@ async def test_the_errors_about_priorities_advise_lanes(mq):
     await mq.declare(Topology().queue("orders"))
     with pytest.raises(CapabilityError, match="priorities='lanes'"):
         await mq.send("orders", 1, priority=3)
+    with pytest.raises(CapabilityError, match="priorities='lanes'"):
+        await mq.declare(Topology().queue("urgent", priorities=4))
+
+
+async def test_a_takeover_reads_the_partitions_that_the_group_has_not_got_to(mq, other):
+    topic = other.create("payments", 2)
+    other.write("payments", b"0", b"1", partition=0)
+    other.write("payments", b"2", partition=1)
+    other.commit("legacy", "payments", 1)
+    fraud = await mq.ordered("fraud", int).reading(topic, group=f"{other.prefix}legacy").declare()
+    assert await fraud.depths() == {0: 1, 1: 1}
+    async with fraud.consume((inbox := Inbox()).handle):
+        await inbox.has(2)
+    assert sorted(inbox.payloads) == [1, 2]
+
+
+async def test_a_group_without_offsets_is_named_in_the_log(mq, other, caplog):
+    topic = other.create("payments")
+    other.write("payments", b"0")
+    fraud = await mq.ordered("fraud", int).reading(topic, group=f"{other.prefix}legcay").declare()
+    assert await fraud.depths() == {0: 0}
+    assert "legcay' has no offsets" in caplog.text
+
+
+async def test_a_group_that_was_taken_over_outlasts_its_queue(mq, other):
+    topic = other.create("payments")
+    other.write("payments", b"0", b"1")
+    other.commit("legacy", "payments", 1)
+    await mq.ordered("fraud", int).reading(topic, group=f"{other.prefix}legacy").declare()
+    await mq.delete("fraud")
+    assert other.offsets("legacy", "payments") == {0: 1}
+
+
+async def test_a_reader_cannot_hide_its_topic_from_senders(mq, other):
+    with pytest.raises(TopologyError, match="name of the topic that it reads"):
+        await mq.ordered("payments", int).reading(other.create("payments")).declare()
+    await mq.send("payments", 1)
+
+
+async def test_the_error_for_a_silent_port_points_to_tls_and_the_login(kafka):
+    with pytest.raises(ConnectionFailedError, match="kafkas:// or a login"):
+        await connect(f"kafka://127.0.0.1:{kafka.ports['SASL']}", connect_timeout=1)
