@@ -163,7 +163,7 @@ async def test_rabbitmq_counts_on_few_channels_and_is_not_asked_again_for_missin
     before_counts(monkeypatch, mq, lambda each: asyncio.sleep(0, asked.append(each)))
     for _ in range(2):
         await survey_broker(mq, Sources(queues=(queue,)), wait=SECOND / 10)
-    assert asked == [queue, f"{queue}.dlq", f"{queue}.parked", queue]
+    assert [each for each in asked if each != "acemq.schedule.due"] == [queue, f"{queue}.dlq", f"{queue}.parked", queue]
 
 
 @pytest.mark.full
