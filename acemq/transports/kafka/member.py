@@ -60,6 +60,7 @@ class GroupMember(ClientThread[Consumer]):
         self._requests: deque[tuple[Commits, asyncio.Future[bool]]] = deque()
         self._latest: dict[Partition, tuple[Assignment, Commit]] = {}
         self._unsent: set[Partition] = set()
+        self._unanswered: set[asyncio.Future[bool]] = set()
         self._tried_at = 0.0
         self._is_subscribed = self._has_joined = False
         settings = {
@@ -79,9 +80,25 @@ class GroupMember(ClientThread[Consumer]):
         if self.is_stopping:
             answer.set_result(False)
         else:
+            self._unanswered.add(answer)
             self._requests.append((commits, answer))
             self._has_work.set()
         return answer
+
+    @property
+    def is_stuck(self) -> bool:
+        """Whether a call has lasted for a whole session, and keeps new credentials or addresses from the client.
+
+        The client repeats a commit without end while it cannot connect, and takes no other call meanwhile.
+        """
+        is_behind = (self._credentials, self._generation) != (self._clients.credentials, self._clients.generation)
+        return is_behind and time.monotonic() - self._tried_at > self._session
+
+    def abandon(self) -> None:
+        """Give up all partitions without the thread, which ends if its call ever returns."""
+        self.stop()
+        self._lose_all()
+        self._post(self._answer, list(self._unanswered), False)
 
     def rejoin(self) -> None:
         """Make the group divide the topic again. If it was missing last time, the client may never do so."""
@@ -125,6 +142,8 @@ class GroupMember(ClientThread[Consumer]):
 
     def _on_assign(self, client: Consumer, partitions: list[TopicPartition]) -> None:
         client.incremental_assign([])  # Without this call, the client would fetch them.
+        if self.is_stopping:
+            return
         added = {each.partition: Assignment(each.partition) for each in partitions}
         self._assignments |= added
         self._has_joined = True
@@ -194,6 +213,7 @@ class GroupMember(ClientThread[Consumer]):
 
     def _answer(self, answers: list[asyncio.Future[bool]], is_stored: bool) -> None:
         self._events.update()
+        self._unanswered.difference_update(answers)
         for answer in answers:
             if not answer.done():
                 answer.set_result(is_stored)

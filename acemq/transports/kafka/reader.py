@@ -48,6 +48,8 @@ NOTE_SECONDS = 3_600.0
 """Time between two notes of the position in the topology."""
 _RETRY_SECONDS = 0.5
 _LAST_COMMIT_SECONDS = 5.0
+_STUCK_SECONDS = 6.0
+"""Time in which a member that is stuck may still recover by itself."""
 
 
 class QueueReader:
@@ -79,11 +81,11 @@ class QueueReader:
         if entry.kind == "private":
             self.assigned([Assignment(0)])
         else:
-            divided = parts.registry.topic if entry.kind == "letters" else entry.topic
-            self._member = GroupMember(parts.clients, entry.group, divided, self)
+            self._member = self._join()
         self._handovers = TaskSet()
         self._tasks = [
             supervise(self._keep_feeds, f"acemq follows the partitions of {entry.name}"),
+            supervise(self._keep_member, f"acemq stays in the group of {entry.name}"),
             supervise(self._intake.run, f"acemq chooses the records of {entry.name}"),
             supervise(self._keep_position, f"acemq notes the position of {entry.name}"),
         ]
@@ -235,6 +237,19 @@ class QueueReader:
         self.fetched(feed, [], earliest)
 
     # Partitions that come
+
+    def _join(self) -> GroupMember:
+        divided = self._parts.registry.topic if self.entry.kind == "letters" else self.entry.topic
+        return GroupMember(self._parts.clients, self.entry.group, divided, self)
+
+    async def _keep_member(self) -> None:
+        while (member := self._member) is not None:
+            was_stuck = member.is_stuck
+            await asyncio.sleep(_STUCK_SECONDS)
+            if was_stuck and member.is_stuck:
+                log.warning("%r joins its group with a new client, as the old one cannot connect", self.entry.name)
+                member.abandon()
+                self._member = self._join()
 
     def assigned(self, assignments: list[Assignment], /) -> None:
         self._assignments |= {each.number: each for each in assignments}

@@ -1,8 +1,11 @@
 """Logins, rights, names and sizes: each error names its cause, and no other message fails with it."""
 
+import asyncio
 import json
+import threading
 import time
 from base64 import urlsafe_b64encode
+from contextlib import suppress
 
 import pytest
 
@@ -22,10 +25,12 @@ from acemq import (
     UnroutableError,
 )
 from acemq.ops.doctor import run_checks
+from acemq.testing.conformance import TcpFaults
 from acemq.transports.kafka import cluster
+from tests.secret import PASSWORD
 from tests.services.kafka import ADMIN, GUEST
-from tests.transports.kafka.client import Inbox
-from tests.waiting import LIMIT, NEVER, until
+from tests.transports.kafka.client import Inbox, advertised
+from tests.waiting import LIMIT, NEVER, until, until_async
 
 pytestmark = pytest.mark.full
 
@@ -46,6 +51,54 @@ async def test_each_way_to_log_in(way, kafka, other):
         await mq.declare(Topology().queue("orders"))
         await mq.send("orders", 1)
         assert (await mq.pull("orders", int)).payload == 1
+
+
+async def test_a_client_certificate_and_scram_sha_256_over_tls(kafka, other):
+    other.create("payments")
+    query = f"sasl=scram-sha-256&tls_ca_file={kafka.ca_file}&prefix={other.prefix}"
+    url = f"kafkas://{ADMIN}:{PASSWORD}@127.0.0.1:{kafka.ports['STRICT']}?{query}"
+    async with acemq.connect(f"{url}&tls_cert_file={kafka.client_file}") as mq:
+        await mq.send("payments", 1)
+    assert len(other.read("payments")) == 1
+    with pytest.raises(SecurityError, match="tls_cert_file"):
+        await acemq.connect(url, connect_timeout=LIMIT)
+
+
+@pytest.mark.slow
+async def test_running_clients_log_in_with_a_rotated_password(kafka, other):
+    def readdress(piece, port):
+        return piece.replace(advertised(kafka.ports["SASL"]), advertised(port))
+
+    for kind in ("topic", "group"):
+        other.allow_guest(kind, "", "all")
+    password = "the first one"
+    other.set_guests_password(password)
+    query = f"sasl=scram-sha-512&prefix={other.prefix}&partitions=1&session_timeout=4"
+    url = f"kafka://127.0.0.1:{kafka.ports['SASL']}?{query}"
+    with TcpFaults(url, readdress=readdress) as network:
+        async with acemq.connect(network.url, credentials=lambda: Credentials(GUEST, password)) as mq:
+            await mq.declare(Topology().queue("orders"))
+            await mq.consume("orders", int, (inbox := Inbox()).handle)
+            await mq.send("orders", 1)
+            await inbox.has(1)
+            password = "the second one"
+            other.set_guests_password(password)
+            kafka.freeze()
+            try:
+                await asyncio.sleep(1.5)  # A commit is under way after that, and its client takes no new password.
+                await network.cut()
+            finally:
+                kafka.freeze(False)
+
+            async def is_sent():
+                with suppress(acemq.PublishError):
+                    return await mq.send("orders", 2)
+
+            await until_async(is_sent, within=60)
+            await until(lambda: 2 in inbox.payloads and other.offsets("orders", "orders")[0] >= 2, within=60)
+        other.set_guests_password("the first one")  # This lets that client end.
+        await until(lambda: not any(f"member of {other.prefix}" in each.name for each in threading.enumerate()))
+    assert set(inbox.payloads) == {1, 2}
 
 
 async def test_a_connection_that_cannot_work_is_refused_without_further_attempts(kafka):
