@@ -16,7 +16,9 @@ from sqlalchemy.util import await_only
 
 import acemq
 from acemq import App, ConfigurationError, DbOutboxStore, Depends, Topology
+from acemq._drivers.sql import hooks
 from acemq._drivers.sql.watch.engines import note_worker, watch_of
+from acemq.jobs import JobContext
 from tests.drivers import test_watch
 from tests.drivers.test_watch import ADVISORY_LOCKS, become_worker, on, proxied, rounds, run
 from tests.waiting import LIMIT_SECONDS, until
@@ -83,6 +85,41 @@ async def test_no_listener_is_added_for_a_transaction_or_to_all_engines(tmp_path
     events = sa.create_engine("sqlite://").dispatch
     listeners = [each for name in events._event_names for each in getattr(events, name)]
     assert [each for each in listeners if each.__module__.startswith("acemq")] == []
+
+
+@on("asyncpg")
+@pytest.mark.full
+async def test_further_connections_of_the_given_engine_need_no_listener_on_all_dialects(url, name, monkeypatch):
+    listened, refusals = [], []
+    monkeypatch.setattr(hooks, "_listen_to_all_dialects", lambda: listened.append(True))
+    shop = Shop(engine := create_async_engine(url), name)
+    shop.app.declare(Topology().queue("audits"))
+
+    async def opened():
+        async with AsyncSession(engine) as session:
+            yield session
+
+    async def read() -> None:
+        await run(engine)
+
+    @shop.app.jobs().task("count", keep_result=60)
+    async def count(job: JobContext, session: AsyncSession = Depends(opened)) -> None:
+        await asyncio.gather(job.step("one", read), job.step("other", read))
+
+    @shop.app.consume("audits", int)
+    @shop.app.once()
+    async def audit(order: int, session: AsyncSession = Depends(opened)) -> None:
+        try:
+            await run(engine, "DELETE FROM acemq_outbox RETURNING id")
+        except acemq.FatalError as error:
+            refusals.append(str(error))
+
+    async with shop:
+        await (await count.enqueue()).result(timeout=LIMIT_SECONDS)
+        await shop.app.mq.send("audits", 1)
+        await until(lambda: refusals)
+    assert "writes in a second transaction" in refusals[0]
+    assert not listened
 
 
 @on("asyncpg")

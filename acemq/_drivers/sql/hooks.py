@@ -14,7 +14,7 @@ from functools import cache, partial
 from typing import Any, Literal, TypeAlias
 from weakref import ref
 
-from sqlalchemy import Connection, Dialect, event
+from sqlalchemy import Connection, Dialect, Pool, PoolProxiedConnection, event
 
 Moment: TypeAlias = Literal[
     "before_statement",
@@ -32,11 +32,14 @@ CALL = "acemq.call"
 """Key in the attributes of a pool's connection: the function through which its watch calls the driver.
 
 The first connection of an engine has no attributes while its dialect examines it."""
+IS_WRAPPED = "acemq.is_wrapped"
+"""Key in the `info` of a pool's connection whose dialect is known to be wrapped. A pool does not tell its engine."""
+_MEETINGS = "acemq.meetings"
 _HOOKS = "acemq.hooks"
 _OWNER = "acemq.owner"
 _NOTHING: Mapping[Any, Any] = {}
 _STATEMENT_METHODS = ("do_execute", "do_executemany", "do_execute_no_params")
-_meetings: list[Callable[[Connection], None]] = []
+_checkout_hooks: list[Callable[[PoolProxiedConnection], None]] = []
 _wrapping = threading.Lock()
 
 
@@ -59,23 +62,43 @@ def remove_hook(connection: Connection, moment: Moment, hook: Hook) -> None:
         hooks[moment] = tuple(each for each in hooks.get(moment, ()) if each != hook)
 
 
-@cache
-def meet_all_connections(meet: Callable[[Connection], None]) -> None:
-    """Call `meet` before each statement of the process, so that it can add hooks on an engine that acemq never got."""
+def add_checkout_hook(hook: Callable[[PoolProxiedConnection], None]) -> None:
+    """Call the hook whenever a connection leaves any pool. Call this on import."""
+    _checkout_hooks.append(hook)
+    if _checkout_hooks[0] is hook:
+        event.listen(Pool, "checkout", _after_checkout)
 
+
+def _after_checkout(of_driver: object, entry: object, pooled: PoolProxiedConnection) -> None:
+    for hook in _checkout_hooks:
+        hook(pooled)
+
+
+def meet_at_first_statement(pooled: PoolProxiedConnection, meet: Hook) -> None:
+    """Call `meet` so that it can add hooks. Only an engine without a watch needs the listeners of all dialects."""
+    vars(pooled).setdefault(_MEETINGS, []).append(meet)
+    if IS_WRAPPED not in pooled.info:
+        _listen_to_all_dialects()
+
+
+@cache
+def _listen_to_all_dialects() -> None:
     def before_statement(*arguments: Any) -> None:
         if (context := arguments[-1]) is not None:
-            meet(context.root_connection)
+            _meet(context.root_connection)
 
-    _meetings.append(meet)
     for name in _STATEMENT_METHODS:
         event.listen(Dialect, name, before_statement)
 
 
+def _meet(connection: Connection) -> None:
+    for meet in getattr(connection.connection, "__dict__", {}).pop(_MEETINGS, ()):
+        meet(connection)
+
+
 def announce_statement(connection: Connection, cursor: object, statement: str) -> None:
     """Call the hooks before a statement early, as acemq is about to wait for a lock for it. They will run again."""
-    for meet in _meetings:
-        meet(connection)
+    _meet(connection)
     for hook in vars(connection).get(_HOOKS, _NOTHING).get("before_statement", ()):
         hook(connection, cursor, statement)
 
@@ -95,10 +118,13 @@ def _execute(method: Hook, cursor: object, statement: str, *rest: Any, **named: 
     if connection is None:
         method(cursor, statement, *rest, **named)
         return
+    attributes = getattr(connection.connection, "__dict__", _NOTHING)
+    if _MEETINGS in attributes:
+        _meet(connection)
     hooks = vars(connection).get(_HOOKS, _NOTHING)
     for hook in hooks.get("before_statement", ()):
         hook(connection, cursor, statement)
-    call = getattr(connection.connection, "__dict__", _NOTHING).get(CALL, operator.call)
+    call = attributes.get(CALL, operator.call)
     call(partial(method, cursor, statement, *rest, **named))
     for hook in hooks.get("after_statement", ()):
         hook(connection, cursor, statement)

@@ -47,8 +47,8 @@ def _call_hooks(name: SessionEvent, session: Session, *arguments: object) -> Non
     if name == "after_begin":
         for hook in AFTER_EACH_BEGIN:
             hook(session, *arguments)
-    if hooks := vars(session).get(_HOOKS):
-        for hook in hooks.get(name, ()):
+    if _HOOKS in session.__dict__:
+        for hook in session.__dict__[_HOOKS].get(name, ()):
             hook(session, *arguments)
 
 

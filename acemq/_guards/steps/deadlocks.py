@@ -18,9 +18,9 @@ import logging
 import threading
 from concurrent.futures import Future
 
-from sqlalchemy import Connection
+from sqlalchemy import Connection, PoolProxiedConnection
 
-from acemq._drivers.sql.hooks import add_hook, meet_all_connections
+from acemq._drivers.sql.hooks import add_checkout_hook, add_hook, meet_at_first_statement
 from acemq._guards.steps.lock_waits import blocked_by
 from acemq._guards.steps.sessions import connections_of, drop, has_locks, is_only_connection
 from acemq._guards.steps.step_dependencies import StepDependencies, connections_given_to
@@ -44,7 +44,6 @@ class DeadlockWatch:
         self._is_stopped = False
         self._dropping: Future[None] | None = None
         self._task = asyncio.create_task(self._watch(), name="acemq worker watches for deadlocks")
-        meet_all_connections(_follow_statements)
 
     def stop(self) -> Future[None] | None:
         """Any thread may call this. The cleanup must wait for the returned future."""
@@ -115,7 +114,14 @@ class DeadlockWatch:
             dropping.set_result(None)
 
 
-def _follow_statements(connection: Connection) -> None:
+def _note_checkout(pooled: PoolProxiedConnection) -> None:
     if RUNNING_STEP.get() is not None:
-        add_hook(connection, "before_statement", note_statement_start)
-        add_hook(connection, "after_statement", note_statement_end)
+        meet_at_first_statement(pooled, _follow_statements)
+
+
+def _follow_statements(connection: Connection) -> None:
+    add_hook(connection, "before_statement", note_statement_start)
+    add_hook(connection, "after_statement", note_statement_end)
+
+
+add_checkout_hook(_note_checkout)

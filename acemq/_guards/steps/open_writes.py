@@ -183,8 +183,7 @@ def _watch(session: Session) -> Session:
     """Listen from the first step of a run. On the class, these events would cost all sessions calls for each object."""
     if session not in _UNFLUSHED:
         _UNFLUSHED[session] = []
-        event.listen(session, "transient_to_pending", _after_add, raw=True)
-        event.listen(session, "after_attach", _note_use)
+        event.listen(session, "after_attach", _after_attach, raw=True)
         event.listen(session, "before_flush", _before_flush)
         event.listen(session, "after_flush", _after_flush)
         add_session_hook(session, "after_commit", _after_commit)
@@ -200,12 +199,13 @@ def _may_run_hooks_of_handler(session: Session) -> bool:
     return has_hooks and _snapshot(session) != {}
 
 
-def _note_use(session: Session, *_: object) -> None:
+def _note_use(session: Session) -> None:
     if (step := RUNNING_STEP.get()) is not None:
         mark_as_session_user(step, session)
 
 
-def _after_add(session: Session, state: InstanceState[Any]) -> None:
+def _after_attach(session: Session, state: InstanceState[Any]) -> None:
+    _note_use(session)
     if RUNNING_STEP.get() is None and CURRENT_JOB.get() is not None:  # A step's own thread may have neither.
         _ADDED_BY_HANDLER.add(state)
     else:

@@ -8,12 +8,12 @@ from collections.abc import Callable, Iterable
 from functools import cache
 from typing import Any, Self
 
-from sqlalchemy import Connection, Pool, RootTransaction, event
+from sqlalchemy import Connection, PoolProxiedConnection, RootTransaction
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
 from sqlalchemy.orm import Session
 
 from acemq._drivers import django
-from acemq._drivers.sql.hooks import add_hook, meet_all_connections, remove_hook
+from acemq._drivers.sql.hooks import add_checkout_hook, add_hook, meet_at_first_statement, remove_hook
 from acemq._drivers.sql.joining import is_same_database
 from acemq._drivers.sql.session_hooks import AFTER_EACH_BEGIN
 from acemq.core.direct_calls import DIRECT_CALL_WATCHER
@@ -31,8 +31,6 @@ _WRITE = re.compile(
       | WITH \b .* [()] \s* (?: INSERT | UPDATE | DELETE | MERGE ) \b )""",
     re.IGNORECASE | re.DOTALL | re.VERBOSE,
 )
-_TAKEN_IN = "acemq.taken_in"
-"""Key in the attributes of a pool's connection that a handler has taken."""
 
 
 class OtherSessions:
@@ -201,16 +199,10 @@ def _note_session(session: Session, _: object, connection: Connection) -> None:
         others.watch(connection, session)
 
 
-def _note_checkout(of_driver: object, entry: object, pooled: object) -> None:
+def _note_checkout(pooled: PoolProxiedConnection) -> None:
     """A pool does not tell its engine, so the connection is watched from its first statement on."""
     if isinstance(others := DIRECT_CALL_WATCHER.get(), OtherSessions) and others.watches_new_connections:
-        vars(pooled)[_TAKEN_IN] = others
-        meet_all_connections(_note_connection)
-
-
-def _note_connection(connection: Connection) -> None:
-    if (others := getattr(connection.connection, "__dict__", {}).pop(_TAKEN_IN, None)) is not None:
-        others.watch_unless_known(connection)
+        meet_at_first_statement(pooled, others.watch_unless_known)
 
 
 def _check_django_query(execute: Callable[..., object], statement: object, *rest: Any) -> object:
@@ -227,4 +219,4 @@ def _warn_once(text: str) -> None:
 
 DJANGO_QUERIES = django.QueryWrapper(_check_django_query)
 AFTER_EACH_BEGIN.append(_note_session)
-event.listen(Pool, "checkout", _note_checkout)
+add_checkout_hook(_note_checkout)

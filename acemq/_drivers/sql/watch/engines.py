@@ -20,7 +20,7 @@ from sqlalchemy.util import await_only
 from acemq._drivers.sql.address import endpoint_of
 from acemq._drivers.sql.borrowed_connection import is_borrowed
 from acemq._drivers.sql.engines import Login
-from acemq._drivers.sql.hooks import CALL, wrap_dialect
+from acemq._drivers.sql.hooks import CALL, IS_WRAPPED, wrap_dialect
 
 from .connections import WatchedConnection
 from .logins import log_in_from_thread, log_in_on_loop
@@ -104,6 +104,8 @@ class EngineWatch(Watch):
 
     def _log_in(self, dialect: Any, entry: ConnectionPoolEntry | None, arguments: Any, options: Any) -> Any:
         self._may_use_dialect = True
+        if entry is not None:
+            entry.info[IS_WRAPPED] = True
         if not self.is_worker:
             return None
         # SQLAlchemy calls no listener after one that connects, and the program may have added its own later.
