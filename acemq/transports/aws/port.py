@@ -56,9 +56,6 @@ class AwsTransport(LifeCycle[AwsParts]):
         self.region, self.options = region, options
         self._warned_queues: set[str] = set()
 
-    def __repr__(self) -> str:
-        return f"<AwsTransport {self._name} {self._phase}>"
-
     # State
 
     @property
@@ -77,18 +74,7 @@ class AwsTransport(LifeCycle[AwsParts]):
     def state(self) -> TransportState:
         if self._parts is None:
             return TransportState(phase=self._phase, since=self._since, endpoint=self._name)
-        server = self._parts.server
-        return TransportState(
-            phase=self._phase,
-            since=self._since,
-            endpoint=self._name,
-            last_error=server.last_error,
-            last_error_at=server.last_error_at,
-            terminal=server.has_failed_permanently,
-            dials=server.attempts,
-            generation=server.generation,
-            outstanding=self._parts.publisher.batchers.outstanding,
-        )
+        return self._state_with(self._parts.server, outstanding=self._parts.publisher.batchers.outstanding)
 
     def _make_parts(self) -> AwsParts:
         return AwsParts(self.region, self.options, self._on_connection_change)

@@ -23,7 +23,7 @@ from acemq._drivers.untraced import untraced
 from acemq.core.clock import SYSTEM
 from acemq.core.security import Credentials
 from acemq.core.transport import AccessDenied, Blocked, NotConnected, Phase, QueueMissing, TimedOut, TransportError
-from acemq.errors import ClosedError, SecurityError
+from acemq.errors import SecurityError
 from acemq.transports.base.events import TimedEvent
 from acemq.transports.base.reconnecting import BaseReconnector, FailureLog
 
@@ -242,19 +242,6 @@ class AwsReconnector(BaseReconnector):
             self._clients = None
 
     # Closing
-
-    async def stop_reconnecting(self) -> None:
-        """Make no further attempt. A working connection stays, and callers that wait for a lost one are refused."""
-        if not self.is_connected:
-            self.phase = Phase.CLOSING
-        await self._stop_reconnecting()
-
-    async def result_of(self, task: asyncio.Task[T]) -> T:
-        """Wait for a task of `track`, which closing may cancel. A cancelled caller only stops waiting."""
-        await asyncio.wait([task])
-        if task.cancelled():
-            raise ClosedError("the transport is closed")
-        return task.result()
 
     async def finish_tasks(self, until: float) -> None:
         with suppress(TimeoutError):

@@ -62,9 +62,6 @@ class SqsSubscription(LeasedSubscription[SqsLease]):
             self._last_contact = self._server.answered_at
         return super().state
 
-    async def stop(self) -> None:
-        self.stop_fetching()
-
     async def close(self) -> None:
         await asyncio.wait([self.begin_closing(), self._task])
 

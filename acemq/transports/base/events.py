@@ -8,29 +8,25 @@ import asyncio
 class TimedEvent:
     """An event whose `wait` has a time limit. It stays set until it is cleared."""
 
-    __slots__ = ("_is_set", "_waiting")
+    __slots__ = ("_waiting", "is_set")
 
     def __init__(self) -> None:
         self._waiting: dict[asyncio.Future[None], None] = {}
-        self._is_set = False
-
-    @property
-    def is_set(self) -> bool:
-        return self._is_set
+        self.is_set = False
 
     def set(self) -> None:
-        self._is_set = True
+        self.is_set = True
         for waiting in self._waiting:
             if not waiting.done():
                 waiting.set_result(None)
 
     def clear(self) -> None:
         """Reset the event, before looking for what it announced."""
-        self._is_set = False
+        self.is_set = False
 
     async def wait(self, seconds: float | None = None) -> bool:
         """Return whether the event was set within that many seconds."""
-        if self._is_set:
+        if self.is_set:
             return True
         if seconds is not None and seconds <= 0:
             return False
@@ -45,7 +41,7 @@ class TimedEvent:
             if timer is not None:
                 timer.cancel()
             self._waiting.pop(waiting, None)
-        return self._is_set
+        return self.is_set
 
 
 def resolve(waiting: asyncio.Future[None]) -> None:

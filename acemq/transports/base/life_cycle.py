@@ -7,13 +7,15 @@ import logging
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from datetime import timedelta
-from typing import Generic, Protocol, TypeVar
+from typing import Any, Generic, Protocol, TypeVar
 
 from acemq._util.aio import OwnLoop, end_task, mark_as_read, run_to_end, shielded
 from acemq._util.inspection import check_plain_function
 from acemq.core.clock import Clock, check_duration
 from acemq.core.transport import Phase, TransportError, TransportState, WrongLoop
 from acemq.errors import ClosedError
+
+from .reconnecting import BaseReconnector
 
 
 class OpenParts(Protocol):
@@ -58,6 +60,9 @@ class LifeCycle(ABC, Generic[P]):
         self._opening: asyncio.Task[None] | None = None
         self._closing: asyncio.Task[None] | None = None
 
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self._name} {self._phase}>"
+
     @property
     @abstractmethod
     def state(self) -> TransportState: ...
@@ -101,6 +106,21 @@ class LifeCycle(ABC, Generic[P]):
             self._closing = asyncio.create_task(self._close(self._parts, grace.total_seconds()))
         # All callers wait for the same task; a cancelled one does not stop it.
         await shielded(self._closing)
+
+    def _state_with(self, server: BaseReconnector, **more: Any) -> TransportState:
+        """Return the state of an open transport that has one connection."""
+        return TransportState(
+            phase=self._phase,
+            since=self._since,
+            endpoint=self._name,
+            last_error=server.last_error,
+            last_error_at=server.last_error_at,
+            terminal=server.has_failed_permanently,
+            dials=server.attempts,
+            generation=server.generation,
+            restores=server.restores,
+            **more,
+        )
 
     def _begin(self) -> P:
         if self._phase not in (Phase.NEW, Phase.CLOSED):

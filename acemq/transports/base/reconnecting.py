@@ -8,6 +8,7 @@ import random
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from datetime import datetime
+from typing import TypeVar
 
 from acemq._util.aio import TaskSet, end_task, supervise
 from acemq.core.clock import Clock, InterruptibleSleep, sleep
@@ -16,6 +17,8 @@ from acemq.core.transport import NotConnected, Phase, TransportError
 from acemq.errors import ClosedError, SecurityError
 
 from .events import Condition
+
+T = TypeVar("T")
 
 FIRST_RECONNECT_SECONDS = 0.1
 """Longest pause before the first attempt after a loss. It is random, so that many clients do not reconnect at once."""
@@ -123,6 +126,19 @@ class BaseReconnector(ABC):
                 last = self.last_error
                 reason = (last or "no answer").removeprefix(f"{self.name}: ")
                 raise NotConnected(f"no connection to {self.name}: {reason}", hosts=(self.name,), last=last)
+
+    async def stop_reconnecting(self) -> None:
+        """Make no further attempt. A working connection stays, and callers that wait for a lost one are refused."""
+        if not self.is_connected:
+            self.phase = Phase.CLOSING
+        await self._stop_reconnecting()
+
+    async def result_of(self, task: asyncio.Task[T]) -> T:
+        """Wait for a task of `track`, which closing may cancel. A cancelled caller only stops waiting."""
+        await asyncio.wait([task])
+        if task.cancelled():
+            raise ClosedError("the transport is closed")
+        return task.result()
 
     def _start_reconnecting(self) -> None:
         self._is_stopping = False

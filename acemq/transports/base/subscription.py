@@ -1,4 +1,4 @@
-"""Base classes for subscriptions to a broker that is polled. A transport adds its fetch loop, `stop` and `close`."""
+"""Base classes for subscriptions to a broker that is polled. A transport adds its fetch loop and `close`."""
 
 from __future__ import annotations
 
@@ -62,6 +62,9 @@ class PolledSubscription(ABC):
         self._is_paused = False
         self._since = self._clock.now()
         self.wake_up.set()
+
+    async def stop(self) -> None:
+        self.stop_fetching()
 
     def stop_fetching(self) -> None:
         """Begin no further fetch. The current one may still be in progress."""

@@ -33,7 +33,6 @@ from .protocol import CLOSED_LOCALLY, AmqpProtocol, ChannelHandler, CloseReason
 
 T = TypeVar("T")
 
-log = logging.getLogger("acemq.rabbitmq")
 
 CONNECT_TIMEOUT_SECONDS = 10.0
 """Time limit of one attempt, from the first packet to the opened virtual host."""

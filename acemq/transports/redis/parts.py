@@ -9,7 +9,7 @@ from typing import TypeVar
 
 from acemq._drivers.redis import RedisAddress
 from acemq._util.aio import OwnLoop, supervise
-from acemq.errors import AcemqError, ClosedError
+from acemq.errors import AcemqError
 from acemq.transports.base.leases import PulledDeliveries
 
 from .cleanup import keep_clean, keep_declarations
@@ -58,14 +58,7 @@ class RedisParts:
         """Run work that can be repeated, once connected. A cancelled caller only stops waiting."""
         until = self.server.time() + CALL_SECONDS
         await self.server.wait_connected(until)
-        return await self.result_of(self.server.track(self.server.retry(work, until)))
-
-    async def result_of(self, task: asyncio.Task[T]) -> T:
-        """Wait for a task that closing may cancel."""
-        await asyncio.wait([task])
-        if task.cancelled():
-            raise ClosedError("the transport is closed")
-        return task.result()
+        return await self.server.result_of(self.server.track(self.server.retry(work, until)))
 
     async def close(self, grace: float, /) -> None:
         until = self.server.time() + grace
@@ -76,7 +69,7 @@ class RedisParts:
             pull.withdraw()
         for subscription in self.subscriptions:
             subscription.stop_fetching()
-        await self.server.stop()
+        await self.server.stop_reconnecting()
         with suppress(TimeoutError):
             async with asyncio.timeout_at(until):
                 await self.publisher.wait_idle()

@@ -54,9 +54,6 @@ class RedisTransport(LifeCycle[RedisParts]):
         self.address, self.options = address, options
         self._capabilities = capabilities_for(options, None)
 
-    def __repr__(self) -> str:
-        return f"<RedisTransport {self._name} {self._phase}>"
-
     # State
 
     @property
@@ -88,21 +85,12 @@ class RedisTransport(LifeCycle[RedisParts]):
     def state(self) -> TransportState:
         if self._parts is None:
             return TransportState(phase=self._phase, since=self._since, endpoint=self._name)
-        server = self._parts.server
-        return TransportState(
-            phase=self._phase,
-            since=self._since,
-            endpoint=self._name,
+        return self._state_with(
+            self._parts.server,
             blocked=self._parts.publisher.blocks.of_all,
             partly_blocked=self._parts.publisher.blocks.of_shards,
-            last_error=server.last_error,
-            last_error_at=server.last_error_at,
-            terminal=server.has_failed_permanently,
-            dials=server.attempts,
-            generation=server.generation,
             outstanding=self._parts.publisher.outstanding,
-            restores=server.restores,
-            lost=server.lost,
+            lost=self._parts.server.lost,
         )
 
     def _make_parts(self) -> RedisParts:
@@ -179,18 +167,13 @@ class RedisTransport(LifeCycle[RedisParts]):
         parts = self._require_open()
         if transaction is not None:
             return [refused(CapabilityError("redis", "transactions", "transaction=", "Use an outbox"))] * len(batch)
-        entries: list[NewEntry] = []
-        refusals: dict[int, PublishResult] = {}
-        for message in batch:
-            if isinstance(entry := to_entry(message, self.options.max_message), NewEntry):
-                entries.append(entry)
-            else:
-                refusals[len(entries) + len(refusals)] = entry
-        if entries:
-            results = await parts.publisher.publish(entries, within.total_seconds())
-        else:
-            results = ()
-        return _merge(results, refusals) if refusals else results
+        answers = [to_entry(message, self.options.max_message) for message in batch]
+        entries = [each for each in answers if isinstance(each, NewEntry)]
+        results = await parts.publisher.publish(entries, within.total_seconds()) if entries else ()
+        if len(entries) == len(answers):
+            return results
+        remaining = iter(results)
+        return [next(remaining) if isinstance(each, NewEntry) else each for each in answers]
 
     async def subscribe(
         self,
@@ -239,9 +222,3 @@ class RedisTransport(LifeCycle[RedisParts]):
     async def keep_queues_apart(self, since: float) -> Sequence[str]:
         subscriptions = self._parts.subscriptions.copy() if self._parts else ()
         return [each.queue for each in subscriptions if await each.keep_queue_apart(since)]
-
-
-def _merge(results: Sequence[PublishResult], refusals: dict[int, PublishResult]) -> list[PublishResult]:
-    """Put each refusal at its position in the batch."""
-    remaining = iter(results)
-    return [refusals[at] if at in refusals else next(remaining) for at in range(len(results) + len(refusals))]

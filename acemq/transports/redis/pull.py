@@ -33,7 +33,7 @@ class RedisPull:
         self._parts.pulled.prune(self._server.options.clock.monotonic())
         self._parts.pulls.add(self)
         try:
-            await self._parts.result_of(self._server.track(self._fetch_and_close()))
+            await self._server.result_of(self._server.track(self._fetch_and_close()))
         except asyncio.CancelledError:
             self.withdraw()
             raise

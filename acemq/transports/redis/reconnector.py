@@ -95,12 +95,6 @@ class RedisReconnector(BaseReconnector):
             self.lost = {**self.lost, name: self.lost.get(name, 0) + count}
             self._on_change()
 
-    async def stop(self) -> None:
-        """Never connect again. An existing connection stays usable."""
-        if not self.is_connected:
-            self.phase = Phase.CLOSING
-        await self._stop_reconnecting()
-
     async def finish_tasks(self) -> None:
         while self._unfinished:
             await asyncio.wait(self._unfinished)

@@ -49,9 +49,6 @@ class RedisSubscription(LeasedSubscription[EntryLease]):
         self._task: asyncio.Task[object] | None = None
         self._closing: asyncio.Task[None] | None = None
 
-    async def stop(self) -> None:
-        self.stop_fetching()
-
     async def close(self) -> None:
         await asyncio.wait([self.begin_closing()])
 
@@ -63,7 +60,7 @@ class RedisSubscription(LeasedSubscription[EntryLease]):
         try:
             if self._is_exclusive:
                 self._task = self._server.track(self._server.retry(lambda: self._fetcher.fetch(0), until))
-                await self._parts.result_of(self._task)
+                await self._server.result_of(self._task)
             if self._is_stopped or self._parts.is_closing:
                 raise ClosedError("the transport is closed")
         except BaseException:

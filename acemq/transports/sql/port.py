@@ -107,9 +107,6 @@ class SqlTransport(LifeCycle[SqlParts]):
         self._max_packet_bytes = MAX_MESSAGE_BYTES
         """Largest message that the database accepts. `max_message` may allow less."""
 
-    def __repr__(self) -> str:
-        return f"<SqlTransport {self._address.endpoint} {self._phase}>"
-
     @property
     def store_options(self) -> dict[str, object]:
         """Arguments for a store beside these queues."""
@@ -141,19 +138,9 @@ class SqlTransport(LifeCycle[SqlParts]):
 
     @property
     def state(self) -> TransportState:
-        reconnector = self._parts.reconnector if self._parts is not None else None
-        return TransportState(
-            phase=self._phase,
-            since=self._since,
-            endpoint=self._address.endpoint,
-            last_error=reconnector.last_error if reconnector is not None else None,
-            last_error_at=reconnector.last_error_at if reconnector is not None else None,
-            terminal=reconnector is not None and reconnector.has_failed_permanently,
-            dials=reconnector.attempts if reconnector is not None else 0,
-            generation=reconnector.generation if reconnector is not None else 0,
-            outstanding=self._parts.publisher.batches.outstanding if self._parts is not None else 0,
-            restores=reconnector.restores if reconnector is not None else 0,
-        )
+        if self._parts is None:
+            return TransportState(phase=self._phase, since=self._since, endpoint=self._name)
+        return self._state_with(self._parts.reconnector, outstanding=self._parts.publisher.batches.outstanding)
 
     def _on_connection_change(self) -> None:
         if self._parts is not None and self._is_open:

@@ -89,12 +89,8 @@ def load_routes(connection: sa.Connection, statements: Statements, known: Routin
 
 
 def topology_version(connection: sa.Connection, statements: Statements) -> str:
-    row = connection.execute(statements["topology"], _clock()).first()
+    row = connection.execute(statements["topology"], {"now": 0}).first()
     return NO_TOPOLOGY if row is None else decode_text(row[0])
-
-
-def _clock() -> dict[str, int]:
-    return {"now": 0}
 
 
 def _queue_row(number: int, name: str, spec: str) -> QueueRow:
