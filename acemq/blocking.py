@@ -92,12 +92,8 @@ class BlockingMQ:
         if self._portal is not None:
             raise ClosedError(f"{self!r} was opened already; make a new one")
         portal = self._portal = Portal(self._thread.start(), repr(self), is_patient=True)
-
-        async def open() -> None:
-            await opening(self._mq)
-
         try:
-            portal.call(open)
+            portal.call(lambda: opening(self._mq))
         except BaseException:
             self._drained = DrainResult()  # nothing is left to close
             self._thread.stop()
@@ -117,7 +113,7 @@ class BlockingMQ:
         is_called_by_handler = is_in_handler()
         if self._drained is None:
             try:
-                self._drained = self._call(lambda mq: mq.close(timeout))
+                self._drained = self.run(lambda mq: mq.close(timeout))
             finally:
                 if is_called_by_handler:
                     self._thread.stop_after(self._mq.close)  # the message of that handler is still to be settled
@@ -140,20 +136,11 @@ class BlockingMQ:
 
     def run(self, work: Callable[[AceMQ], Awaitable[T]]) -> T:
         """Call `work` with the asynchronous connection, on its event loop, and return the awaited result."""
-        return self._call(work)
-
-    def _call(self, work: Callable[[AceMQ], Awaitable[T]]) -> T:
         if self._portal is None:
             raise ClosedError(
                 "the connection is not open yet; use `with acemq.blocking.connect(…) as mq:` or `.open()`"
             )
         return self._portal.call(lambda: work(self._mq))
-
-    def _do(self, act: Callable[[AceMQ], None]) -> None:
-        async def done(mq: AceMQ) -> None:
-            act(mq)
-
-        self._call(done)
 
     @property
     def state(self) -> TransportState:
@@ -167,36 +154,36 @@ class BlockingMQ:
     # Publishing
 
     def publish(self, exchange: str, routing_key: str, payload: object, **options: Unpack[PublishOptions]) -> Receipt:
-        return self._call(lambda mq: mq.publish(exchange, routing_key, payload, **options))
+        return self.run(lambda mq: mq.publish(exchange, routing_key, payload, **options))
 
     def send(self, queue: str, payload: object, **options: Unpack[PublishOptions]) -> Receipt:
-        return self._call(lambda mq: mq.send(queue, payload, **options))
+        return self.run(lambda mq: mq.send(queue, payload, **options))
 
     def publish_many(
         self, exchange: str, routing_key: str, payloads: Iterable[object], **options: Unpack[PublishOptions]
     ) -> list[Receipt]:
         """`payloads` is read on the loop: it must not block, or call this connection."""
-        return self._call(lambda mq: mq.publish_many(exchange, routing_key, payloads, **options))
+        return self.run(lambda mq: mq.publish_many(exchange, routing_key, payloads, **options))
 
     def send_many(self, queue: str, payloads: Iterable[object], **options: Unpack[PublishOptions]) -> list[Receipt]:
         """`payloads` is read on the loop: it must not block, or call this connection."""
-        return self._call(lambda mq: mq.send_many(queue, payloads, **options))
+        return self.run(lambda mq: mq.send_many(queue, payloads, **options))
 
     def publish_batch(self, messages: Iterable[Draft], *, timeout: Duration | None = None) -> list[Receipt]:
-        return self._call(lambda mq: mq.publish_batch(messages, timeout=timeout))
+        return self.run(lambda mq: mq.publish_batch(messages, timeout=timeout))
 
     def outbox(self, store: OutboxStore) -> Outbox:
         """Return an outbox. Its `bind_sync` writes messages in a transaction of any thread."""
         return self._mq.outbox(store)
 
     def pause_publishing(self) -> None:
-        self._do(lambda mq: mq.pause_publishing())
+        _call_on_loop(self, self._mq.pause_publishing)
 
     def resume_publishing(self) -> None:
-        self._do(lambda mq: mq.resume_publishing())
+        _call_on_loop(self, self._mq.resume_publishing)
 
     def intercept(self, *interceptors: PublishInterceptor | ConsumeInterceptor) -> None:
-        self._do(lambda mq: mq.intercept(*interceptors))
+        _call_on_loop(self, lambda: self._mq.intercept(*interceptors))
 
     # Consuming
 
@@ -208,11 +195,8 @@ class BlockingMQ:
         **options: Unpack[ConsumeOptions],
     ) -> BlockingConsumer:
         """Start a consumer. The handler runs in a thread, so it can block and call this connection."""
-
-        async def consume(mq: AceMQ) -> Consumer:
-            return await mq.consume(queue, payload, handler, **options)
-
-        return BlockingConsumer(self, self._call(consume))
+        consumer = self.run(lambda mq: mq.consume(queue, payload, handler, **options))
+        return BlockingConsumer(self, consumer)
 
     def subscribe(
         self,
@@ -225,11 +209,8 @@ class BlockingMQ:
         **options: Unpack[ConsumeOptions],
     ) -> BlockingConsumer:
         """Start a subscription. The handler runs in a thread, so it can block and call this connection."""
-
-        async def subscribe(mq: AceMQ) -> Consumer:
-            return await mq.subscribe(exchange, pattern, payload, handler, group=group, **options)
-
-        return BlockingConsumer(self, self._call(subscribe))
+        consumer = self.run(lambda mq: mq.subscribe(exchange, pattern, payload, handler, group=group, **options))
+        return BlockingConsumer(self, consumer)
 
     def bus(self, routes: Routes, *, group: str | None = None) -> BlockingBus:
         return BlockingBus(self, self._mq.bus(routes, group=group))
@@ -242,7 +223,7 @@ class BlockingMQ:
         wait: Duration = timedelta(0),
         codec: Codec | AsyncCodec | None = None,
     ) -> BlockingPulledMessage[T] | None:
-        pulled = self._call(lambda mq: mq.pull(queue, payload, wait=wait, codec=codec))
+        pulled = self.run(lambda mq: mq.pull(queue, payload, wait=wait, codec=codec))
         return None if pulled is None else BlockingPulledMessage(self, pulled, self._mq.clock)
 
     def pull_many(
@@ -254,7 +235,7 @@ class BlockingMQ:
         wait: Duration = timedelta(0),
         codec: Codec | AsyncCodec | None = None,
     ) -> list[BlockingPulledMessage[T]]:
-        pulled = self._call(lambda mq: mq.pull_many(queue, payload, most=most, wait=wait, codec=codec))
+        pulled = self.run(lambda mq: mq.pull_many(queue, payload, most=most, wait=wait, codec=codec))
         return [BlockingPulledMessage(self, each, self._mq.clock) for each in pulled]
 
     def replay(self, queue: str) -> BlockingReplay:
@@ -273,36 +254,36 @@ class BlockingMQ:
         **options: Unpack[RequestOptions],
     ) -> T:
         """Send a request and return the reply. A handler of this connection can be the responder."""
-        return self._call(lambda mq: mq.request(exchange, routing_key, payload, reply, timeout=timeout, **options))
+        return self.run(lambda mq: mq.request(exchange, routing_key, payload, reply, timeout=timeout, **options))
 
     # Topology and health
 
     def declare(self, topology: Topology, *, mode: ApplyMode = ApplyMode.CREATE) -> Plan:
-        return self._call(lambda mq: mq.declare(topology, mode=mode))
+        return self.run(lambda mq: mq.declare(topology, mode=mode))
 
     def plan(self, topology: Topology) -> Plan:
-        return self._call(lambda mq: mq.plan(topology))
+        return self.run(lambda mq: mq.plan(topology))
 
     def declared(self) -> Topology:
         return self._mq.declared()
 
     def exists(self, name: str, kind: Kind = "queue") -> bool:
-        return self._call(lambda mq: mq.exists(name, kind))
+        return self.run(lambda mq: mq.exists(name, kind))
 
     def depth(self, queue: str) -> Depth:
-        return self._call(lambda mq: mq.depth(queue))
+        return self.run(lambda mq: mq.depth(queue))
 
     def delete(self, name: str, kind: Kind = "queue", *, only_if_empty: bool = False) -> bool:
-        return self._call(lambda mq: mq.delete(name, kind, only_if_empty=only_if_empty))
+        return self.run(lambda mq: mq.delete(name, kind, only_if_empty=only_if_empty))
 
     def purge(self, queue: str) -> int | None:
-        return self._call(lambda mq: mq.purge(queue))
+        return self.run(lambda mq: mq.purge(queue))
 
     def stats(self, queue: str) -> QueueStats:
-        return self._call(lambda mq: mq.stats(queue))
+        return self.run(lambda mq: mq.stats(queue))
 
     def health(self, *, timeout: Duration = timedelta(seconds=5)) -> Health:
-        return self._call(lambda mq: mq.health(timeout=timeout))
+        return self.run(lambda mq: mq.health(timeout=timeout))
 
 
 class BlockingPulledMessage(Message[T_co], Generic[T_co]):
@@ -359,10 +340,10 @@ class BlockingConsumer:
         return self._consumer.counters
 
     def pause(self) -> None:
-        self._do(self._consumer.pause)
+        _call_on_loop(self._mq, self._consumer.pause)
 
     def resume(self) -> None:
-        self._do(self._consumer.resume)
+        _call_on_loop(self._mq, self._consumer.resume)
 
     def close(self, timeout: Duration | None = None) -> DrainResult:
         return self._mq.run(lambda _: self._consumer.close(timeout))
@@ -378,12 +359,6 @@ class BlockingConsumer:
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         self.close()
-
-    def _do(self, act: Callable[[], None]) -> None:
-        async def done(_: AceMQ) -> None:
-            act()
-
-        self._mq.run(done)
 
 
 class BlockingBus:
@@ -418,10 +393,8 @@ class BlockingBus:
         return self._bus.topology()
 
     def start(self, **options: Unpack[ConsumeOptions]) -> BlockingBusConsumers:
-        async def start(_: AceMQ) -> BusConsumers:
-            return await self._bus.start(**options)
-
-        return BlockingBusConsumers(self._mq, self._mq.run(start))
+        running = self._mq.run(lambda _: self._bus.start(**options))
+        return BlockingBusConsumers(self._mq, running)
 
 
 class BlockingBusConsumers:
@@ -491,10 +464,10 @@ class BlockingReplay:
         return BlockingReplay(self._mq, self._replay.in_batches(most))
 
     def pending(self) -> int:
-        return self._call(self._replay.pending)
+        return self._mq.run(lambda _: self._replay.pending())
 
     def faults(self) -> list[MessageFault]:
-        return self._call(self._replay.faults)
+        return self._mq.run(lambda _: self._replay.faults())
 
     def run(
         self,
@@ -505,7 +478,7 @@ class BlockingReplay:
         hold: int | None = None,
         fault: str | None = None,
     ) -> ReplayResult:
-        return self._call(lambda: self._replay.run(limit, where=where, into=into, hold=hold, fault=fault))
+        return self._mq.run(lambda _: self._replay.run(limit, where=where, into=into, hold=hold, fault=fault))
 
     def dry_run(
         self,
@@ -516,10 +489,14 @@ class BlockingReplay:
         hold: int | None = None,
         fault: str | None = None,
     ) -> ReplayResult:
-        return self._call(lambda: self._replay.dry_run(limit, where=where, into=into, hold=hold, fault=fault))
+        return self._mq.run(lambda _: self._replay.dry_run(limit, where=where, into=into, hold=hold, fault=fault))
 
-    def _call(self, work: Callable[[], Awaitable[T]]) -> T:
-        return self._mq.run(lambda _: work())
+
+def _call_on_loop(mq: BlockingMQ, act: Callable[[], None]) -> None:
+    async def done(_: AceMQ) -> None:
+        act()
+
+    mq.run(done)
 
 
 released.add_names_to(__name__)

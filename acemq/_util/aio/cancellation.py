@@ -83,10 +83,10 @@ class _LogUnexpected:
             log.error("work failed inside the library after its caller had stopped waiting", exc_info=error)
 
 
-async def run_to_end(work: Coroutine[Any, Any, T], *, on_cancel: Callable[[], object] | None = None) -> T:
+async def run_to_end(work: Coroutine[Any, Any, T]) -> T:
     """Run `work` in a task of its own and wait as `wait_until_done` does."""
     task = asyncio.ensure_future(work)
-    await wait_until_done(task, on_cancel=on_cancel)
+    await wait_until_done(task)
     return task.result()
 
 
