@@ -275,7 +275,7 @@ class JobTimeline:
         return TimelineEntry("child", task, state, at, job_id=job_id)
 
     def _children_to_read(self, entries: Sequence[TimelineEntry]) -> list[str]:
-        """Those come first whose success the workflow has not recorded."""
+        """Return the ids of the children, beginning with those whose success the workflow has not recorded."""
         unfinished_first = sorted(entries, key=lambda each: each.state == "succeeded")
         return [each.job_id for each in unfinished_first if each.job_id is not None][:MAX_READ_CHILDREN]
 
