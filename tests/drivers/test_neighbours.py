@@ -100,7 +100,8 @@ async def test_further_connections_of_the_given_engine_need_no_listener_on_all_d
             yield session
 
     async def read() -> None:
-        await run(engine)
+        async with engine.connect() as own:
+            await own.execute(sa.select(1))
 
     @shop.app.jobs().task("count", keep_result=60)
     async def count(job: JobContext, session: AsyncSession = Depends(opened)) -> None:
@@ -110,7 +111,8 @@ async def test_further_connections_of_the_given_engine_need_no_listener_on_all_d
     @shop.app.once()
     async def audit(order: int, session: AsyncSession = Depends(opened)) -> None:
         try:
-            await run(engine, "DELETE FROM acemq_outbox RETURNING id")
+            async with engine.begin() as second:
+                await second.execute(sa.text("DELETE FROM acemq_outbox"))
         except acemq.FatalError as error:
             refusals.append(str(error))
 

@@ -43,7 +43,7 @@ class KeyState:
     def start_anew(self) -> None:
         self.tries = 0
         self.due_at = -inf
-        """The next try is due at this time of the monotonic clock. It is infinite while the key waits for an operator."""
+        """The next try is due at this monotonic time. It is infinite while the key waits for an operator."""
         self.pauses = Pauses(*HALT_PAUSE_SECONDS)
         self.is_reported = False
 
