@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from datetime import timedelta
 from enum import StrEnum
+from functools import partial
 from typing import Literal
 
 import msgspec
@@ -63,6 +64,9 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     """`x-acemq-failed-as` of the copy."""
 
 
+_dead_lettering = partial(Outcome, copy=".dlq", attempt="unchanged", counter="dead_lettered", diagnostic=DEAD_LETTERED)
+_parking = partial(Outcome, copy=".parked", attempt="unchanged", counter="parked", diagnostic=PARKED)
+
 OUTCOMES: dict[Case, Outcome] = {
     outcome.case: outcome
     for outcome in (
@@ -80,104 +84,65 @@ OUTCOMES: dict[Case, Outcome] = {
             attempt="+1",
             counter="retried",
         ),
-        Outcome(
+        _dead_lettering(
             case=Case.EXHAUSTED,
             description="the same, after the last attempt",
-            copy=".dlq",
-            attempt="unchanged",
-            counter="dead_lettered",
-            diagnostic=DEAD_LETTERED,
             error_template="exhausted {n}: {reason}",
             failed_as="exhausted",
         ),
-        Outcome(
+        _dead_lettering(
             case=Case.TOO_OLD,
             description="the same, for a message that is too old for the policy",
-            copy=".dlq",
-            attempt="unchanged",
-            counter="dead_lettered",
-            diagnostic=DEAD_LETTERED,
             error_template="exceeded the maximum message age of {age}: {reason}",
             failed_as="too_old",
         ),
-        Outcome(
+        _dead_lettering(
             case=Case.FATAL,
             description="`FatalError`, or an exception named in `except_for`, raised or passed to `Ack.retry()`",
-            copy=".dlq",
-            attempt="unchanged",
-            counter="dead_lettered",
-            diagnostic=DEAD_LETTERED,
             error_template="the handler reported an unprocessable message: {reason}",
             failed_as="fatal",
         ),
-        Outcome(
+        _dead_lettering(
             case=Case.BAD_ANSWER,
             description="the handler returned neither `None` nor an `Ack`",
-            copy=".dlq",
-            attempt="unchanged",
-            counter="dead_lettered",
-            diagnostic=DEAD_LETTERED,
             error_template="the handler reported an unprocessable message: {reason}",
             failed_as="fatal",
         ),
-        Outcome(
+        _dead_lettering(
             case=Case.REJECTED,
             description="`Ack.reject()`",
-            copy=".dlq",
-            attempt="unchanged",
             counter="rejected",
-            diagnostic=DEAD_LETTERED,
             error_template="the handler rejected it: {reason}",
             failed_as="rejected",
         ),
-        Outcome(
+        _parking(
             case=Case.PARKED,
             description="`Ack.park()`",
-            copy=".parked",
-            attempt="unchanged",
-            counter="parked",
-            diagnostic=PARKED,
             error_template="the handler parked it: {reason}",
             failed_as="parked",
         ),
-        Outcome(
+        _dead_lettering(
             case=Case.REFUSED,
             description="`before_handle` of an interceptor raised an exception",
-            copy=".dlq",
-            attempt="unchanged",
-            counter="dead_lettered",
-            diagnostic=DEAD_LETTERED,
             error_template="an interceptor refused it: {reason}",
             failed_as="refused",
         ),
-        Outcome(
+        _parking(
             case=Case.UNDECODABLE,
             description="the body cannot be decoded",
-            copy=".parked",
-            attempt="unchanged",
-            counter="parked",
-            diagnostic=PARKED,
             error_template="could not be decoded: {reason}",
             failed_as="undecodable",
         ),
-        Outcome(
+        _dead_lettering(
             case=Case.DELIVERY_LIMIT,
             description="delivered more than `max_deliveries` times without an outcome",
-            copy=".dlq",
-            attempt="unchanged",
-            counter="dead_lettered",
-            diagnostic=DEAD_LETTERED,
             error_template="delivery limit: {reason}",
             failed_as="delivery_limit",
         ),
-        Outcome(
+        _dead_lettering(
             case=Case.EXPIRED,
             description="expired before it was handled",
-            copy=".dlq",
-            attempt="unchanged",
-            counter="dead_lettered",
             second_counter="expired",
-            diagnostic=DEAD_LETTERED,
             error_template="expired",
             failed_as="expired",
         ),
