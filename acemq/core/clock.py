@@ -14,6 +14,7 @@ from typing import Protocol, TypeAlias, TypeVar
 from msgspec import Struct
 from msgspec.structs import force_setattr
 
+from acemq._util.aio.task_set import resolve
 from acemq.errors import ConfigurationError
 
 T = TypeVar("T")
@@ -194,7 +195,7 @@ class InterruptibleSleep:
         if seconds <= 0:
             return
         pause: ClockWait[None] = ClockWait()
-        timer = self._clock.call_later(seconds, partial(_end, pause))
+        timer = self._clock.call_later(seconds, partial(resolve, pause))
         self._under_way[pause] = None
         try:
             await pause
@@ -205,12 +206,7 @@ class InterruptibleSleep:
     def end(self) -> None:
         """End all current waits. Later ones are not affected."""
         for pause in self._under_way:
-            _end(pause)
-
-
-def _end(pause: asyncio.Future[None]) -> None:
-    if not pause.done():
-        pause.set_result(None)
+            resolve(pause)
 
 
 async def sleep(clock: Clock, delay: float) -> None:

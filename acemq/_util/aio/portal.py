@@ -108,7 +108,7 @@ class Portal:
     def _check(self) -> None:
         if self.is_of_parent:
             raise LoopError(f"{self._what} was opened before this process was forked; connect again after the fork")
-        if _is_in_a_loop():
+        if is_in_a_loop():
             raise LoopError(
                 f"a blocking call of {self._what} inside a running event loop would stop that loop; "
                 "await the asynchronous connection there, or make the call in a thread: asyncio.to_thread(…)"
@@ -122,7 +122,7 @@ class Portal:
         return ClosedError(f"{self._what} is closed; connect again")
 
 
-def _is_in_a_loop() -> bool:
+def is_in_a_loop() -> bool:
     try:
         asyncio.get_running_loop()
     except RuntimeError:

@@ -15,6 +15,12 @@ def mark_as_read(done: asyncio.Future[Any]) -> None:
         done.exception()
 
 
+def resolve(waiting: asyncio.Future[None]) -> None:
+    """End a wait, unless it has ended or was cancelled."""
+    if not waiting.done():
+        waiting.set_result(None)
+
+
 class TaskSet(set[asyncio.Task[Any]]):
     """The unfinished tasks of one owner. `on_error` gets the name and the exception of a task that has failed."""
 

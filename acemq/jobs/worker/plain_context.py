@@ -5,13 +5,13 @@ That call cannot fail at once, as the function may return the coroutine, or pass
 
 from __future__ import annotations
 
-import asyncio
 import inspect
 from collections.abc import Callable, Coroutine
 from datetime import datetime
 from functools import wraps
 from typing import TYPE_CHECKING, Any
 
+from acemq._util.aio.portal import is_in_a_loop
 from acemq.errors import FatalError
 from acemq.jobs.context import JobContext
 from acemq.jobs.values import FetchedJob
@@ -24,9 +24,7 @@ def _noted(method: Callable[..., Any]) -> Any:
     @wraps(method)
     def call(job: PlainContext, /, *args: object, **kwargs: object) -> object:
         coroutine = method(job, *args, **kwargs)
-        try:
-            asyncio.get_running_loop()
-        except RuntimeError:
+        if not is_in_a_loop():
             job.coroutines.append((method.__name__, coroutine))
         return coroutine
 

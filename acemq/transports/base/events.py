@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 
+from acemq._util.aio.task_set import resolve
+
 
 class TimedEvent:
     """An event whose `wait` has a time limit. It stays set until it is cleared."""
@@ -42,12 +44,6 @@ class TimedEvent:
                 timer.cancel()
             self._waiting.pop(waiting, None)
         return self.is_set
-
-
-def resolve(waiting: asyncio.Future[None]) -> None:
-    """End a wait, unless it has ended or was cancelled."""
-    if not waiting.done():
-        waiting.set_result(None)
 
 
 class Condition:

@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from datetime import timedelta
 from functools import partial
 
+from acemq._util.aio.task_set import resolve
 from acemq.core.clock import ClockWait, Timer
 from acemq.core.retry import Backoff
 from acemq.core.topology import Topology
@@ -19,7 +20,6 @@ from acemq.core.transport import (
     WrongLoop,
 )
 from acemq.errors import AcemqError, ClosedError
-from acemq.transports.base.events import resolve
 from acemq.transports.base.reconnecting import STABLE_AFTER_SECONDS
 from acemq.transports.base.topology import private_part
 from acemq.transports.memory import topology as memory_topology

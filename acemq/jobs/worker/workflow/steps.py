@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from acemq import _guards
 from acemq._guards import STARTED_WORK, GuardedStep, StartedWork
 from acemq._util.aio import shield_from_anyio, wait_until_done
+from acemq._util.aio.task_set import resolve
 from acemq._util.inspection import is_async
 from acemq.errors import (
     AcemqError,
@@ -292,7 +293,7 @@ class Steps:
 
     def _note_return(self) -> None:
         if self._next_return is not None:
-            _end(self._next_return)
+            resolve(self._next_return)
 
     def enqueueing_once(self, step: str) -> AbstractContextManager[None]:
         return ChildIds(step, self._run.task.defaults.version, self._worker, self._journal, self.refuse).in_force()
@@ -501,7 +502,7 @@ class Steps:
     async def until_next_return(self, seconds: float) -> None:
         """Wait only for a function, as its record may need the locks of a dependency."""
         self._next_return = wait = self._worker.loop.create_future()
-        timer = self._worker.clock.call_later(seconds, partial(_end, wait))
+        timer = self._worker.clock.call_later(seconds, partial(resolve, wait))
         await self.wait_for(wait)
         timer.cancel()
 
@@ -525,17 +526,12 @@ class Steps:
         for thread in self._threads:
             self._worker.threads.abandon(thread, self._run.job.task)
         for wait in self._waits:
-            _end(wait)
+            resolve(wait)
 
     def _end_of(self, work: asyncio.Future[Any]) -> asyncio.Future[None]:
         """Return a future that ends with the work or the run. The end of the event loop would cancel a task."""
         wait: asyncio.Future[None] = self._worker.loop.create_future()
         self._waits.add(wait)
         wait.add_done_callback(self._waits.discard)
-        work.add_done_callback(lambda _: _end(wait))
+        work.add_done_callback(lambda _: resolve(wait))
         return wait
-
-
-def _end(wait: asyncio.Future[None]) -> None:
-    if not wait.done():
-        wait.set_result(None)
