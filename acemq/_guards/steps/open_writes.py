@@ -55,9 +55,9 @@ class Write:
 
     @property
     def is_open(self) -> bool:
-        if self._calls is None:
+        if (calls := self._calls) is None:
             return self.awaits_flush
-        return self._calls.transaction.is_active and self.note_commit in self._calls.writes
+        return calls.transaction.is_active and self.note_commit in calls.writes
 
     def note_sent(self, connection: Connection) -> None:
         if is_outside_transaction(connection.connection.driver_connection):
@@ -69,6 +69,7 @@ class Write:
 
     def note_commit(self) -> None:
         self.is_committed = True
+        self._calls = None  # They refer to this write, and the cycle would keep the connection in memory.
 
 
 class OpenWrites:
