@@ -114,7 +114,7 @@ class Fetcher(ClientThread[Consumer]):
             self._find_leaders({topic for topic, _ in added} - self._topics)
 
     def _find_leaders(self, new_topics: set[str]) -> None:
-        """By itself, the client would ask for them up to a second later."""
+        """Ask for the leaders of new topics now, because the client would wait up to a second to do so."""
         self._topics |= new_topics
         with suppress(KafkaException):
             for topic in new_topics:

@@ -52,7 +52,7 @@ class GroupEvents(Protocol):
 class GroupMember(ClientThread[Consumer]):
     def __init__(self, clients: Clients, group: str, topic: str, events: GroupEvents) -> None:
         self.trusted_until = 0.0
-        """By `time.monotonic`. Later, as after a freeze of the process, the group may have gone on without it."""
+        """After this `time.monotonic()`, as when the process was frozen, the group may have gone on without it."""
         self.problem: str | None = None
         self._group, self._topic, self._events = group, topic, events
         self._session = clients.options.session_timeout.total_seconds()

@@ -72,7 +72,7 @@ class QueueReader:
         self._uncommitted: set[Feed] = set()
         self._timers: dict[str, asyncio.TimerHandle] = {}
         self._restarts: dict[tuple[str, int], FeedProgress] = {}
-        """By topic id and number, the new beginning of partitions that end before their committed offset."""
+        """A partition that ends before its committed offset begins anew here. The key is its topic id and number."""
         self._failure: str | None = None
         self._is_outdated = TimedEvent()
         self._intake = Intake(entry, parts.registry, parts.tables, parts.unmatched, self.advance)
