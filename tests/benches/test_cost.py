@@ -27,7 +27,6 @@ COSTS = {
     "another engine": ("own transaction", 1.02, 3),
 }
 """A row without work by hand has its number of calls. Raise a figure only for something that every message needs."""
-WITH_CYCLES = {"step that commits"}
 
 
 def test_no_pattern_costs_a_tenth_more_than_is_known(postgres_url, rabbit_url, name):
@@ -49,6 +48,6 @@ def test_no_pattern_costs_a_tenth_more_than_is_known(postgres_url, rabbit_url, n
                 f"{row}: {calls:g} calls, ratio {ratio:.3g} ({known_ratio}), {trips:g} trips ({known_trips})"
             )
         # No count shows the time of the garbage collector.
-        if (garbage := ours[row]["garbage"]) and row not in WITH_CYCLES:
+        if garbage := ours[row]["garbage"]:
             changed.append(f"{row}: a reference cycle keeps {', '.join(garbage)}")
     assert not changed, "\n".join(changed)
