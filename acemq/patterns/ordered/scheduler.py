@@ -77,6 +77,8 @@ class KeyScheduler:
         self._running = messages.workers.running.values()
         self._poison = messages.poison
         self._clock = messages.env.clock
+        self._waiting_keys: dict[Delivery, str | None] = {}
+        """A message that waits for its key is looked at many times, so its headers are read only once."""
         self._alone: Delivery | None = None
         self._has_begun = False
         self._stagger: Timer | None = None
@@ -90,6 +92,8 @@ class KeyScheduler:
 
     def next_work(self) -> Delivery | None:
         buffer = self._buffer
+        if len(self._waiting_keys) > len(buffer.ready):  # The broker has taken deliveries back.
+            self._waiting_keys.clear()
         if not buffer.ready or buffer.paused or buffer.is_suspended:
             return None
         if not self._has_begun:
@@ -101,16 +105,21 @@ class KeyScheduler:
         busy = {each.headers[h.KEY_HASH] for each in self._running}
         if self._may_be_encrypted:
             busy.update(filter(None, map(self._key_of, self._running)))
+        keys = self._waiting_keys
         for position, delivery in enumerate(buffer.ready):
-            key = self._key_of(delivery) if self._may_be_encrypted else delivery.headers.get(h.KEY_HASH)
-            if not (isinstance(key, str) and key in busy and h.KEY_IS_OWN in delivery.headers):
+            try:
+                key = keys[delivery]
+            except KeyError:
+                key = keys[delivery] = self._key_of(delivery)
+            if key not in busy:
                 return self._take(position, delivery)
         return None
 
     def _take(self, position: int, delivery: Delivery) -> Delivery | None:
         """Take a delivery from the buffer. `None`: it must run alone, and others have not ended."""
         is_suspect = self._poison.unexplained(delivery) - self.own_returns > ALONE_AFTER_DELIVERIES
-        if is_suspect or self._key_of(delivery) is None:
+        key = self._waiting_keys.pop(delivery)
+        if is_suspect or key is None:
             if self._running:
                 return None
             self._alone = delivery
