@@ -9,6 +9,7 @@ import asyncio
 import time
 from collections import deque
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Protocol
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
@@ -18,6 +19,8 @@ from .clients import POLL_SECONDS, Clients, ClientThread, error_in, is_denied, l
 
 _TRUSTED_SHARE = 0.9
 """The share of the session's timeout for which an accepted commit proves that no other process has the partitions."""
+_LEAVE_SECONDS = 3.0
+"""Longest wait for the end of a rebalance, during which the client does not leave its group."""
 _ADVICE = {
     "INCONSISTENT_GROUP_PROTOCOL": "Stop the consumers of other libraries in this group",
     "INVALID_SESSION_TIMEOUT": "Choose a session_timeout that the brokers allow",
@@ -124,7 +127,17 @@ class GroupMember(ClientThread[Consumer]):
 
     def _close(self) -> None:
         self._send_commits()
+        if self.is_stopping:
+            with suppress(KafkaException):
+                self._leave_group()
         self.client.close()
+
+    def _leave_group(self) -> None:
+        """A client without partitions closes without telling its group, which then waits for the session's timeout."""
+        self.client.unsubscribe()
+        deadline = time.monotonic() + _LEAVE_SECONDS
+        while self.client.memberid() and time.monotonic() < deadline:
+            self.client.poll(POLL_SECONDS / 10)
 
     def _on_error(self, error: KafkaError, topic: str | None = None) -> None:
         topic = topic or self._topic

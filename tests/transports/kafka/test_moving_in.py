@@ -100,3 +100,23 @@ async def test_a_reader_cannot_hide_its_topic_from_senders(mq, other):
 async def test_the_error_for_a_silent_port_points_to_tls_and_the_login(kafka):
     with pytest.raises(ConnectionFailedError, match="kafkas:// or a login"):
         await connect(f"kafka://127.0.0.1:{kafka.ports['SASL']}", connect_timeout=1)
+
+
+async def test_a_process_without_partitions_leaves_its_group_when_it_stops(kafka, other):
+    url = f"{kafka.url}?prefix={other.prefix}&partitions=1&session_timeout=300"
+    async with connect(url) as staying, connect(url) as leaving:
+
+        async def has_members(count):
+            return (await staying.depth("orders")).consumers == count
+
+        async def is_on_standby():
+            return any("on standby" in part.detail for part in (await leaving.health()).parts)
+
+        await staying.declare(Topology().queue("orders"))
+        await staying.send("orders", 1)
+        async with staying.consume("orders", int, (inbox := Inbox()).handle):
+            await inbox.has(1)
+            async with leaving.consume("orders", int, inbox.handle):
+                await until_async(is_on_standby)
+                assert await has_members(2)
+            await until_async(lambda: has_members(1))
