@@ -202,16 +202,16 @@ class Declarations:
         if topic is None or entry.kind == "private":
             return entry
         count = entry.partitions if entry.is_split else topic.count
-        at_end = reading is not None and await self._begins_at_end(reading)
+        at_end = reading is not None and await self._begins_at_end(reading, topic)
         return replace(entry, is_foreign=True, partitions=count, start=await self._start_of(topic, at_end=at_end))
 
-    async def _begins_at_end(self, reading: ForeignTopic) -> bool:
+    async def _begins_at_end(self, reading: ForeignTopic, topic: Topic) -> bool:
         """Whether a new reader passes over the present records of the partitions in which its group has no offset.
 
         A group that has read the topic may lack the offset of a partition because it has not got to it yet.
         """
         if reading.group is not None:
-            if any(topic == reading.topic for topic, _ in await self._admin.commits(reading.group)):
+            if await self._admin.commits(reading.group, topic.partitions):
                 return False
             log.warning(
                 "group %r has no offsets in topic %r, so its queue begins at the %s. If it should have, check its name",
