@@ -165,6 +165,13 @@ _MAIN = {
         "latency at 200 messages a second, p99, of aio-pika": "RabbitMQ: p99 of that latency",
     },
     "streams": {"read a stream, prefetch 100, of aio-pika": "RabbitMQ: read a stream"},
+    "kafka": {
+        "one awaited send, of aiokafka": "Kafka: send, each awaited",
+        "500 sends at a time, of aiokafka": "Kafka: send 500 at a time",
+        "consume, of FastStream": "Kafka: consume",
+        "consume, of FastStream, a commit after each handler": "Kafka: consume",
+        "64 keys on 8 partitions, a handler of 10 ms, of aiokafka": "Kafka: 64 keys at once, handlers of 10 ms",
+    },
     "redis": {
         "publish, 64 at once, of FastStream": "Redis: publish, 64 at once",
         "consume and acknowledge, of FastStream": "Redis: consume",
@@ -201,6 +208,7 @@ _HEADLINE = {
     ("RabbitMQ: publish, 256 awaiting a confirm", "aio-pika"),
     ("RabbitMQ: consume", "aio-pika"),
     ("RabbitMQ: median latency at 200 messages/s", "aio-pika"),
+    ("Kafka: consume", "FastStream"),
     ("PostgreSQL: run jobs, 200 at once", "pgqueuer"),
 }
 """Rows of the summary that the README shows, each with its peer."""
