@@ -269,7 +269,7 @@ if TYPE_CHECKING:
     Sweep = RelaySweep
     Unit = UnitOfWork
 
-__version__ = "0.4.0"
+__version__ = "0.5.0"
 
 __all__ = [
     "AceMQ",
