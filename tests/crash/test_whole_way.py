@@ -97,10 +97,11 @@ class Journey:
 
 
 @asynccontextmanager
-async def journey_on(url, database, workers):
+async def journey_on(url, database, workers, flights=FLIGHTS):
     journey = Journey(Plan(url, workers.record, database, "flights"), workers)
     try:
         await journey.create_tables()
+        await journey.send(flights, 60)
         journey.start_process()
         journey.start_process()
         yield journey
@@ -118,7 +119,6 @@ async def test_the_tables_after_kills_equal_those_of_a_calm_run(kind, kills, wor
     url = broker.url if broker else f"sqlite:///{tmp_path}/broker.db"
     database = url_for(kind, request, tmp_path) + ("" if broker else "?timeout=30")
     async with journey_on(url, database, workers) as journey:
-        await journey.send(FLIGHTS, 60)
         for kill in range(kills):
             await journey.until_written((kill + 1) / (kills + 2))
             if broker and kill == kills // 3:

@@ -81,7 +81,7 @@ async def test_the_tables_equal_those_of_a_calm_run(kafka_cluster, workers, requ
             await process.ready(within=PATIENCE_SECONDS)
         await until_async(has_them, within=PATIENCE_SECONDS)
 
-    async with journey_on(url, database, workers) as journey, acemq.connect(url) as mq:
+    async with journey_on(url, database, workers, flights=()) as journey, acemq.connect(url) as mq:
         await until_members(2)
         for kill in range(KILLS):
             # Each round has its own flights, so that its fault meets work on a fast machine, too.
