@@ -110,7 +110,9 @@ class Kafka(LocalServer):
 
     def tool(self, name: str, *arguments: str, stdin: str = "") -> str:
         """Run a class of `org.apache.kafka.tools` against this node, and return its output."""
-        return self._run(f"org.apache.kafka.tools.{name}", "--bootstrap-server", self.address, *arguments, stdin=stdin)
+        has_old_place = name == "ConsoleProducer" and self.version.startswith("3.")
+        package = "kafka.tools" if has_old_place else "org.apache.kafka.tools"
+        return self._run(f"{package}.{name}", "--bootstrap-server", self.address, *arguments, stdin=stdin)
 
     def start(self) -> None:
         if not (self.home / "data").exists():
