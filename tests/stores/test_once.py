@@ -153,9 +153,9 @@ async def test_whatever_is_not_accepted_leaves_nothing(shop: Shop, answer: Any) 
         ended = consumer.counters
         await until(lambda: ended.rejected + ended.parked + ended.dead_lettered == 1)
     assert await shop.found() == (0, 0)
-    # And its key is free: after the repair, the same message is handled.
+    # After the repair, a replay of the same message is handled.
     async with mq.consume("orders", int, shop.once(bill)) as consumer:
-        await mq.send("orders", 7, message_id="m-7")
+        await mq.replay("orders.parked" if ended.parked else "orders.dlq").run()
         await until(lambda: consumer.counters.acked == 1)
     assert await shop.found() == (1, 1)
 
