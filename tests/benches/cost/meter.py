@@ -14,7 +14,8 @@ from sqlalchemy import select, update
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
-WARM_LAPS, LAPS = 6, 24
+WARM_LAPS, LAPS = 6, 66
+"""The start of a consumer goes on in the background, and adds its calls to up to 20 laps."""
 UNCOUNTED = (os.path.dirname(asyncio.__file__), "/selectors.py", "/threading.py", "/concurrent/", "/tests/benches/")
 """The number of the event loop's turns depends on the load of the machine."""
 

@@ -13,8 +13,6 @@ from acemq.jobs import JobContext
 from tests.benches.cost.meter import LAPS, Order, book, measure
 from tests.waiting import NEVER
 
-UNCOUNTED = Order(-1, "uncounted")
-
 
 def ledger_of(owner, name):
     return owner.ordered(name, Order).partitions(1).keyed_by(lambda order: order.account)
@@ -34,8 +32,7 @@ def plain_url(meter):
 
 def functions(meter):
     async def plain(order: Order) -> None:
-        if order != UNCOUNTED:
-            meter.lap()
+        meter.lap()
 
     async def commits(order: Order, session: session_of(meter.sessions)) -> None:
         await book(session)
@@ -59,8 +56,6 @@ async def handlers(meter, url, name):
     async with acemq.connect(url) as mq:
         ledger = await ledger_of(mq, name).declare()
         for row, handler in rows.items():
-            if handler is plain:  # Its laps are so quick that they would all fall into the start of the App.
-                await ledger.send_many([UNCOUNTED] * 100)
             await meter.repeat("ordered send", ledger.send)
             app = App(url, database=meter.engine)
             ledger_of(app, name).consume()(app.once()(handler) if row.startswith("once") else handler)
