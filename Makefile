@@ -32,14 +32,17 @@ PARALLEL := --numprocesses 4 --dist worksteal
 SHORT := not slow and not full and not further_case
 
 # `ROTATING=1`, as in CI, adds a part of the other tests, and leaves out those of `make test-versions ROTATING=1`.
-test: $(VENV)/dev.stamp
-	@$(BIN)/python -m pytest $(PARALLEL) -m "$(SHORT)$(if $(ROTATING), and not in_version_set or rotating)" $(ARGS)
+test: bytecode
+	@$(BIN)/python -m pytest $(PARALLEL) -m "$(SHORT) and not $(if $(ROTATING),in_version_set or rotating,in_each_rotation)" $(ARGS)
 
 # In a new clone, each process of a test run would otherwise compile the same files at the same time.
 # pytest only imports the test files here. It ends with status 5, as it finds no test with these names.
-bytecode: $(VENV)/dev.stamp
+bytecode: $(VENV)/bytecode.stamp
+
+$(VENV)/bytecode.stamp: $(VENV)/dev.stamp
 	@$(BIN)/python -m compileall -q acemq
 	@$(BIN)/python -m pytest --collect-only -qqq -o python_functions=no_test -o python_classes=NoTest || test $$? = 5
+	@touch $@
 
 test-quick: $(VENV)/dev.stamp
 	@$(BIN)/python -m pytest --numprocesses 2 --dist worksteal -m "$(SHORT) and not services" \

@@ -14,7 +14,7 @@ from tests.rotation import Rotation
 SERVER_IS_SUBJECT = ("tests/transports/", "tests/stores/", "tests/jobs/stores/")
 """Their code differs by server. Elsewhere, a server only repeats the logic that memory or SQLite has shown."""
 _SERVER_OR_DRIVER = re.compile(
-    r"rabbit|postgres|psycopg|asyncpg|mariadb|mysql|asyncmy|sqlite|redis|kafka", re.IGNORECASE
+    r"^memory$|rabbit|postgres|psycopg|asyncpg|mariadb|mysql|asyncmy|sqlite|redis|kafka", re.IGNORECASE
 )
 
 
@@ -59,7 +59,8 @@ def _mark_further_cases(cases: list[pytest.Item]) -> None:
     short = [each for each in cases if not (each.get_closest_marker("slow") or each.get_closest_marker("full"))]
     short.sort(key=lambda each: crc32(each.nodeid[::-1].encode()))
     kept = short
-    if any(each.get_closest_marker("services") and not each.get_closest_marker("on_each_server") for each in short):
+    is_matrix = any(each.get_closest_marker("services") for each in cases)
+    if is_matrix and not any(each.get_closest_marker("on_each_server") for each in short):
         kept = list({_behaviour_of(each): each for each in short}.values())
     if sampled := cases[0].get_closest_marker("sampled"):
         kept = kept[: sampled.args[0]]

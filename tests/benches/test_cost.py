@@ -8,6 +8,8 @@ import json
 import subprocess
 import sys
 
+import pytest
+
 from benches.running import ROOT
 
 COSTS = {
@@ -29,6 +31,7 @@ COSTS = {
 """A row without work by hand has its number of calls. Raise a figure only for something that every message needs."""
 
 
+@pytest.mark.in_each_rotation
 def test_no_pattern_costs_a_tenth_more_than_is_known(postgres_url, rabbit_url, name):
     def count(program):
         database = postgres_url.replace("postgresql:", "postgresql+asyncpg:")

@@ -157,6 +157,7 @@ async def see_what_the_script_adds(browser, site, shop):
     assert [each.affected for each in await shop.audit()][:2] == [2, 2]  # the script has pressed "Continue"
 
 
+@pytest.mark.in_each_rotation
 async def test_in_one_browser(browser, site, shop, monkeypatch):
     """Each view in one of the four looks. The slow test has them all."""
     monkeypatch.setattr(bulk, "SLICE", timedelta.resolution)

@@ -81,6 +81,7 @@ def new(tmp_path_factory):
 
 
 @pytest.mark.sampled(1)
+@pytest.mark.in_each_rotation
 def test_nothing_that_programs_use_is_gone(each_release, new):
     old = surface_in(each_release)
 

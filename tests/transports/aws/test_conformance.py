@@ -80,6 +80,7 @@ class OnAws(TransportConformance):
         return BROKEN.encode()
 
 
+@pytest.mark.in_each_rotation
 class TestStub(OnAws):
     label = "aws"
     slow = WAITING | LARGE | WATCHING
