@@ -22,7 +22,8 @@ def test_five_of_a_thousand_accounts_fail_for_ten_minutes(broker, concurrency):
     async def play(world):
         async with connect(world, "sender") as mq:
             stage = HeldStage(world, await ledger_of(mq).declare(), concurrency=concurrency)
-            day = BadDay(stage, rate=4, keys=1_000)
+            # At 4 a second, each poll of a writer that waits for the simulated file would meet the next message.
+            day = BadDay(stage, rate=4.3, keys=1_000)
             return [str(figure) for figure in await day.run(lambda: day.failing_keys(600)) if not figure.holds]
 
     assert simulate(1, broker, play) == []

@@ -110,7 +110,8 @@ async def check_timeline(jobs, handle, children):
         each.name for each in await jobs.read.steps(handle.id) if each.state == "done"
     }
     assert [each.at for each in done] == sorted(each.at for each in done)
-    assert sum(each.state == "succeeded" for each in timeline) == children
+    # `Transactions` counts the receipts of its steps itself.
+    assert sum(each.state == "succeeded" for each in timeline if each.name != "receipt") == children
 
 
 async def check(seed, url=None, *, with_once=False, kind=None):
