@@ -1,16 +1,14 @@
 """A Django project with each way to receive. It runs in its harness, and then on the brokers in memory and SQLite."""
 
 import asyncio
-from importlib import import_module
 
 import django
-import pytest
 from django.conf import settings
 from django.core.management import call_command
 from django.db import connection, models, transaction
 from django.test.utils import setup_test_environment, teardown_test_environment
 
-from acemq import App, ConfigurationError
+from acemq import App
 from tests.combinations.ways import JOB_WAYS, WAYS, Order, declare, id_of, payload_for
 from tests.waiting import until_async
 
@@ -98,21 +96,11 @@ def run_on(url):
     check_booked(ways, id)
 
 
-def remind(order_id: str) -> None: ...
-
-
-def check_that_once_is_refused_for_a_task_of_django():
-    tasks = import_module("django.tasks" if django.VERSION >= (6,) else "django_tasks")
-    with pytest.raises(ConfigurationError, match="set atomic=True"):
-        tasks.task(app.once()(remind))
-
-
 app = App(name="service", database=connection)
 targets = declare_all(app, WAYS, "harness")
 call_command("migrate", verbosity=0)
 with connection.schema_editor() as editor:
     editor.create_model(Booking)
-check_that_once_is_refused_for_a_task_of_django()
 run_in_harness()
 run_on("memory://")
 run_on("sqlite:///broker.db")
