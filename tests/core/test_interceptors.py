@@ -268,7 +268,7 @@ async def test_place_4_of_three_only_the_middle_one_is_refused(
     await mq.send_many(queue, [1, MIDDLE, 3])
     refuses = Told("a", book, "before_handle", only=MIDDLE)
     async with mq.consume(
-        queue, int, lambda message: handled.append(message.payload), interceptors=[refuses]
+        queue, int, lambda message: handled.append(message.payload), interceptors=[refuses], concurrency=1
     ) as consumer:
         await until(lambda: consumer.counters.acked == 2 and consumer.counters.dead_lettered == 1)
     assert handled == [1, 3]
