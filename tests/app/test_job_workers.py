@@ -19,7 +19,7 @@ from tests.waiting import LIMIT_SECONDS, until
 pytestmark = pytest.mark.full
 
 PROGRAM = """
-import asyncio, multiprocessing, os, pathlib, signal, time
+import asyncio, multiprocessing, os, signal, time
 from datetime import timedelta
 from acemq import App, Jobs
 
@@ -37,7 +37,7 @@ if "SIGNAL_AT_EXIT" in os.environ:
 
 def wait():
     print("it runs", flush=True)
-    while not pathlib.Path("go").exists():
+    while not os.access("go", os.F_OK):  # has no Python frame, so the innermost one is always this
         time.sleep(0.01)
 
 jobs.task("plain")(wait)
