@@ -415,7 +415,9 @@ async def test_ten_thousand_messages_catch_up_while_more_arrive_at_a_third_of_th
             sent += 1
             await asyncio.sleep(began + (sent - 10_000) * pause - time.monotonic())
         print(f"{sent - 10_000:,} more have arrived in {time.monotonic() - began:.0f} s")
-        await until(lambda: bank.runs[-1] == f"a{sent - 1}")
+        # If the machine has become slower since the rate was measured, thousands still wait on the broker.
+        for number in (*range(10_000, sent, 500), sent - 1):
+            await until(lambda number=number: int(bank.runs[-1][1:]) >= number)
     assert (await bank.booked()).split()[500:] == [f"a{number}" for number in range(sent)]
 
 
