@@ -1,7 +1,7 @@
 """Each feature runs on SQS, or is refused by name. The programs of the manual are most of the table."""
 
 import asyncio
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from msgspec.structs import replace
@@ -70,12 +70,13 @@ async def test_a_delay_beyond_that_of_sqs_is_kept(to, moto_url, monkeypatch):
     waited = []
 
     async def handle(message):
-        waited.append(message.age)
+        waited.append(datetime.now(UTC) - sent_at)
 
     async with acemq.connect(moto_url) as mq:
         await mq.declare(topology)
         async with mq.scheduler(), mq.consume("orders", int, handle), mq.consume("fifo", int, handle):
             assert runtime_of(mq).transport.capabilities_of("queue", "orders").publish_delay == SECOND
+            sent_at = datetime.now(UTC)
             await mq.publish(*to, 1, delay=4 * SECOND)
             await until(lambda: waited)
     assert waited[0] >= 4 * SECOND
