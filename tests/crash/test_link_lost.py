@@ -438,11 +438,12 @@ async def test_fifty_forced_reconnects_leave_broker_and_process_as_after_the_fir
                 return found
 
             await force(forced, 1, by=cut, queues=queues, seen=seen)
-            tasks, broker = resources.tasks(), await settled()
+            broker = await settled()
+            tasks = resources.tasks()  # only now, when the task of the last message has ended
             for number in range(2, 51):
                 await force(forced, number, by=cut, queues=queues, seen=seen)
             assert forced.state.generation == 51
-            assert resources.tasks() == tasks
+            await until(lambda: resources.tasks() == tasks)
 
             async def is_as_before() -> bool:
                 return await resources.on_broker(rabbitmq) == broker
