@@ -16,10 +16,10 @@ from tests.deck.shop import Page, Visitor
 ROLES = (None, "view", "operate", "purge")
 NEEDING_PURGE = {"purge-jobs", "purge-messages", "discard-records", "skip-message", "skip-entry", "correct-message"}
 """All other acts need `operate`."""
-ON_STREAMS = {"resume-reader", "skip-entry"}
-"""See test_streams.py: the shop has no stream."""
+ELSEWHERE = {"resume-reader", "skip-entry", "resume-key"}
+"""The shop has no stream and no held key. See test_streams.py and tests/patterns/control/test_held_keys.py."""
 ACTS = sorted(
-    {route.pattern.removeprefix("/acts/") for route in ROUTES if route.method == "POST"} - {"/theme", *ON_STREAMS}
+    {route.pattern.removeprefix("/acts/") for route in ROUTES if route.method == "POST"} - {"/theme", *ELSEWHERE}
 )
 
 
@@ -130,7 +130,7 @@ async def test_each_view_needs_an_operator_and_offers_only_the_acts_of_the_role(
         assert "s3same" not in page.html
         offered |= {each["url"].path.partition("/acts/")[2] for each in (*page.links, *page.buttons)} - {""}
     assert bool(offered) == (role in ROLES[2:])
-    assert offered & NEEDING_PURGE == (NEEDING_PURGE - ON_STREAMS if role == "purge" else set())
+    assert offered & NEEDING_PURGE == (NEEDING_PURGE - ELSEWHERE if role == "purge" else set())
     for address, secret in (("dead/orders.dlq/m-0", "card 4111"), ("outbox/o-0", "iban")):
         assert (secret in (await visitor.open(address)).html) == (role in ROLES[2:])
 

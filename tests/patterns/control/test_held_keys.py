@@ -12,7 +12,7 @@ from sqlalchemy import NullPool
 from sqlalchemy.ext.asyncio import create_async_engine
 
 import acemq
-from acemq import FatalError
+from acemq import FatalError, Jobs, MemoryJobStore
 from acemq.deck import Deck
 from tests.cli.conftest import run as run
 from tests.core.telemetry.test_telemetry import points
@@ -117,6 +117,24 @@ async def test_the_deck_shows_skips_and_resumes_a_key(bank):
         amy = Visitor(Deck(bank.app, authorize=by_header))
         await amy.press(await amy.open("queues/ordered/ledger"), "Resume the key")
         await until_async(lambda: bank.has_booked("b1 a2 amy@example.org"))
+
+
+async def test_resuming_a_key_needs_its_role_and_the_decks_own_page_and_is_audited(bank):
+    form = {"queue": "ledger", "partition": 0, "message": "m-a1"}
+    async with bank.app.lifespan(), Jobs(MemoryJobStore()) as jobs:
+        await hold(bank)
+        bank.answers.clear()
+        deck = Deck(bank.app.mq, jobs=jobs, authorize=by_header)
+        for role in (None, "view"):
+            assert (await Visitor(deck, role).post("acts/resume-key", **form)).status == 403
+        amy = Visitor(deck, "operate")
+        foreign = await amy.client.post("acts/resume-key", data=form, headers={"Sec-Fetch-Site": "cross-site"})
+        await amy.open("acts/resume-key", **form)
+        assert (foreign.status_code, bank.runs) == (403, ["a1", "b1"])
+
+        assert (await amy.post("acts/resume-key", **form)).status == 200
+        await until_async(lambda: bank.has_booked("b1 a1 a2 amy@example.org"))
+        assert [(each.by, each.action) for each in (await jobs.audit.page()).rows] == [("amy", "resume_partition")]
 
 
 async def test_the_metrics_count_keys_and_messages(bank, monkeypatch):
