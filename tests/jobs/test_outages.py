@@ -166,8 +166,8 @@ async def test_delays_and_retries_survive_the_death_of_worker_and_server(server,
         assert await end_of(due_now) == ("succeeded", 1)
         assert await cluster.sql("SELECT * FROM acemq_jobs ORDER BY id") == before
         cluster.skip(hours=2)
-        await cluster.noted("failed", 1_000)
         await cluster.noted("ended", 501)
+        await cluster.noted("failed", 1_000)
         assert [line.attempt for line in cluster.recorder.lines("failed")] == [1] * 500 + [2] * 500
 
 
