@@ -1,6 +1,7 @@
 """The pool of an application whose engine acemq uses."""
 
 import asyncio
+import time
 
 import pytest
 import sqlalchemy as sa
@@ -62,9 +63,8 @@ async def test_a_call_that_waits_for_the_pool_of_a_file_can_be_cancelled(tmp_pat
     await engine.dispose()
 
 
-@pytest.mark.parametrize("driver", ["asyncpg", "psycopg"])
-async def test_no_cancellation_can_come_between_a_commit_on_postgresql_and_the_return_to_the_pool(driver, postgres_url):
-    engine = create_async_engine(postgres_url.replace("postgresql:", f"postgresql+{driver}:"))
+async def test_no_cancellation_can_come_between_a_commit_with_asyncpg_and_the_return_to_the_pool(postgres_url):
+    engine = create_async_engine(postgres_url.replace("postgresql:", "postgresql+asyncpg:"))
     has_waited = asyncio.Event()
     async with connection_of(engine) as connection:
         await connection.execution_options(isolation_level="AUTOCOMMIT")
@@ -74,3 +74,27 @@ async def test_no_cancellation_can_come_between_a_commit_on_postgresql_and_the_r
     found = has_waited.is_set(), engine.pool.checkedout()
     await engine.dispose()
     assert found == (False, 0)
+
+
+@pytest.mark.parametrize("driver", ["asyncpg", "psycopg"])
+async def test_a_connection_returns_to_the_pool_if_its_task_is_cancelled_after_the_commit(driver, postgres_url):
+    engine = create_async_engine(
+        postgres_url.replace("postgresql:", f"postgresql+{driver}:"), pool_size=1, max_overflow=0
+    )
+    backends = []
+
+    async def commit():
+        async with connection_of(engine) as connection:
+            await connection.execution_options(isolation_level="AUTOCOMMIT")
+            backends.append(await connection.scalar(sa.text("SELECT pg_backend_pid()")))
+            await connection.commit()
+            time.sleep(0.1)  # noqa: ASYNC251  psycopg yields to a loop that was busy.
+            asyncio.current_task().cancel()
+
+    for _ in range(2):
+        with pytest.raises(asyncio.CancelledError):
+            await asyncio.create_task(commit())
+    async with engine.connect() as connection:
+        backends.append(await connection.scalar(sa.text("SELECT pg_backend_pid()")))
+    await engine.dispose()
+    assert backends == [backends[0]] * 3

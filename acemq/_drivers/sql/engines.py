@@ -189,9 +189,10 @@ async def connection_of(engine: AsyncEngine) -> AsyncGenerator[AsyncConnection]:
         with connecting():
             connection = await stack.enter_async_context(engine.connect())
         yield connection
-        if engine.dialect.name == "postgresql" and not connection.in_transaction():
+        if engine.dialect.driver == "asyncpg" and not connection.in_transaction():
+            # This never yields, so it needs no shield against a cancellation. psycopg would yield to a busy loop.
             stack.pop_all()
-            await connection.close()  # It waits for no server, so it needs no task that a cancellation cannot end.
+            await connection.close()
 
 
 @contextmanager
