@@ -84,7 +84,8 @@ async def test_a_new_process_does_all_its_work_without_the_node(cluster, take_do
             await ledger.send(payload)
         # The earlier message may have come due without a scheduler. It then waits for the classic control queue.
         may_wait = {"delayed before"}
-        if cluster.nodes[1].ctl("eval", "rabbit_misc:version().").startswith('"3.'):
+        version = await asyncio.to_thread(cluster.nodes[1].ctl, "eval", "rabbit_misc:version().")
+        if version.startswith('"3.'):
             may_wait |= {"delayed", "retried"}  # 3.10.8 can keep forwarding to the former leader
         await until(lambda: set(ALL) - set(service.got) <= may_wait)
         assert (await mq.health()).status == "degraded"
