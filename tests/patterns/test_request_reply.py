@@ -196,7 +196,7 @@ async def test_header_first_then_property_and_without_either_it_is_counted_and_a
     header, prop = f"{name}-h", f"{name}-p"
     await mq.declare(Topology().queue(header, type="classic").queue(prop, type="classic"))
     try:
-        async with mq.respond(queue, int, lambda message: message.payload) as responder:
+        async with mq.respond(queue, int, lambda message: message.payload, concurrency=1) as responder:
             await mq.send(queue, 1, headers={"acemq-reply-to": header})
             await mq.send(queue, 2, reply_to=prop)
             await mq.send(queue, 3, headers={"acemq-reply-to": header}, reply_to=prop)
