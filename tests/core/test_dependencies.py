@@ -288,7 +288,7 @@ async def test_a_thread_does_not_commit_after_its_time_limit_or_its_stop(mq: Ace
     def handle(order: str, session: Session) -> None:
         may_end.wait(LIMIT_SECONDS)
 
-    options = {"handler_timeout": 0.01} if thrown == "HandlerTimeoutError" else {}
+    options = {"handler_timeout": 1} if thrown == "HandlerTimeoutError" else {}
     async with mq.consume(queue, str, handle, retry=ONCE, **options) as consumer:
         await mq.send(queue, "o-1")
         await until(lambda: bool(consumer.stuck if options else events))
