@@ -105,7 +105,6 @@ def delivery(queue: str, stored: Stored) -> Delivery:
     )
 
 
-# [test]
 class TestLists(SmallConformance):
     label = "lists"
 
