@@ -104,6 +104,7 @@ nav:
           - upgrading/from-0.1.md
           - upgrading/from-the-first-release.md
           - upgrading/former-names.md
+          - upgrading/formats.md
   - Moving from:
       - moving/celery.md
       - moving/job-queues.md
