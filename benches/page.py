@@ -227,17 +227,15 @@ _MAIN = {
 }
 """Text of each row of the summary, by its suite and the name of its target. The report leaves these targets out."""
 _HEADLINE = {
-    *((_DISTANT, peer) for peer in distant.PEERS),
-    (_FOR_PRODUCTION, distant.FASTSTREAM),
-    ("A whole service: rate", "SQLAlchemy and aio-pika"),
-    ("A whole service: median latency", "SQLAlchemy and aio-pika"),
-    ("Its worker on a backlog, with a batch handler", "SQLAlchemy and aio-pika"),
-    ("RabbitMQ: 128 keys at once instead of 8, handlers of 20 ms", "ordered queue"),
-    ("RabbitMQ: publish, 256 awaiting a confirm", "aio-pika"),
-    ("RabbitMQ: consume", "aio-pika"),
-    ("RabbitMQ: median latency at 200 messages/s", "aio-pika"),
+    (_DISTANT, distant.FASTSTREAM),
+    (_DISTANT, distant.DBOS),
+    ("A whole service: rate", distant.BY_HAND),
+    ("RabbitMQ: consume", "FastStream"),
     ("Kafka: consume", "FastStream"),
+    ("Redis: run jobs, 200 at once", "arq"),
     ("PostgreSQL: run jobs, 200 at once", "pgqueuer"),
+    ("PostgreSQL: steps with `once`", "DBOS"),
+    ("PostgreSQL: run Django tasks", "Celery on Redis"),
 }
 """Rows of the summary that the README shows, each with its peer."""
 
