@@ -35,6 +35,12 @@ CALL_SECONDS = 20.0
 """Time limit of a call with its repetitions. It outlasts the election after a node has died."""
 _REQUEST_SECONDS = 4.0
 _CHANGE_SECONDS = 15.0
+_COORDINATOR_SECONDS = 3600.0
+"""The client's own limit for a request to the coordinator of a group, and the longest that it accepts.
+
+If the client reaches the coordinator after this limit, it aborts the process (librdkafka 4605). So `_ask` gives up
+first, and replaces the client.
+"""
 _FINAL_ERRORS = ("INVALID_", "TOPIC_EXCEPTION", "POLICY_VIOLATION", "TOPIC_DELETION_DISABLED", "_INVALID_ARG")
 _WRONG_NODE = ("NOT_COORDINATOR", "_TIMED_OUT", "REQUEST_TIMED_OUT")
 """After these errors, the client may go on asking a node that is dead, or no longer in charge."""
@@ -228,7 +234,7 @@ class Admin:
     async def count_members(self, group: str) -> int:
         found = await self._ask(
             "describe group",
-            lambda admin, limit: admin.describe_consumer_groups([group], request_timeout=limit),
+            lambda admin, _: admin.describe_consumer_groups([group], request_timeout=_COORDINATOR_SECONDS),
             ("GROUP_ID_NOT_FOUND",),
         )
         return len(found[group].members) if found else 0
@@ -236,7 +242,7 @@ class Admin:
     async def delete_group(self, group: str) -> None:
         await self._ask(
             "delete group",
-            lambda admin, limit: admin.delete_consumer_groups([group], request_timeout=limit),
+            lambda admin, _: admin.delete_consumer_groups([group], request_timeout=_COORDINATOR_SECONDS),
             ("GROUP_ID_NOT_FOUND", "NON_EMPTY_GROUP"),
         )
 
