@@ -246,6 +246,7 @@ async def test_a_stop_does_not_wait_for_tasks_of_the_connection_that_a_handler_n
 # The words of the command
 
 
+@pytest.mark.full
 async def test_it_loads_no_library_that_only_checks_its_words(start: Start) -> None:
     loaded = "\n\n@app.on_start\nasync def say(mq):\n    import sys\n    print('pydantic' in sys.modules, flush=True)\n"
     write(start.folder, GREETER + loaded)

@@ -136,6 +136,7 @@ async def test_a_replay_ended_by_sigterm_says_how_far_it_came(
     assert (told["affected"], told["replay"]["stopped"]) == (foreign.depth(queue), "cancelled")
 
 
+@pytest.mark.full
 async def test_ctrl_c_while_it_dials_ends_at_once(terminal: Open) -> None:
     with socket.create_server(("127.0.0.1", 0)) as silent:
         url = f"amqp://127.0.0.1:{silent.getsockname()[1]}"

@@ -73,6 +73,7 @@ async def suspend(bench):
     return run.id
 
 
+@pytest.mark.full
 async def test_the_release_reads_lists_and_cancels_a_suspended_job(bench, releases, redis_url):
     await bench.forward(3_650 * DAY)  # the release reads by the clock of the server
     id = await suspend(bench)

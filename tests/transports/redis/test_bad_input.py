@@ -286,6 +286,7 @@ async def test_t050_full_memory_refuses_publishes_and_a_new_consumer_frees_it(cl
     await client.send(b"x")
 
 
+@pytest.mark.full
 async def test_t050_publishes_that_fill_the_memory_are_stored_or_refused(client, redis_server):
     redis_server.execute("CONFIG", "SET", "maxmemory", "50mb")
     routed = []

@@ -34,6 +34,7 @@ async def test_cluster_carries_messages_of_queues_with_any_name(redis_cluster_ur
     assert all(redis_cluster.execute("DBSIZE"))
 
 
+@pytest.mark.full
 async def test_send_after_an_unread_announcement_goes_to_the_new_primary(redis_sentinels, open_client):
     client, sentinel = await open_client(redis_sentinels.url), redis_sentinels.sentinel
     await client.declare("q")

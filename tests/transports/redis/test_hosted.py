@@ -118,6 +118,7 @@ async def test_rejected_message_is_not_copied_again_and_again_without_a_replica(
         assert await client.census("q.dlq") == 1
 
 
+@pytest.mark.full
 @pytest.mark.usefixtures("quick_probes")
 async def test_full_node_of_a_cluster_refuses_only_its_own_queues(redis_cluster_url, redis_cluster):
     full = redis_cluster.node_of("a")

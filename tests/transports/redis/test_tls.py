@@ -112,6 +112,7 @@ async def test_settings_of_the_url_apply_to_every_node(group):
         await check()
 
 
+@pytest.mark.full
 async def test_plain_url_gets_the_advice_to_use_tls(group):
     for url in (group.url, group.nodes[0].url):
         with pytest.raises(StoreUnavailableError, match="begin the URL with rediss"):

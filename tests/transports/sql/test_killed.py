@@ -141,6 +141,7 @@ async def test_eight_processes_on_one_file_handle_each_message_and_see_no_lock(t
     file.close()
 
 
+@pytest.mark.full
 async def test_a_writer_that_holds_the_lock_for_three_seconds_only_delays(tmp_path: Path) -> None:
     path = tmp_path / "messages.db"
     async with acemq.connect(f"sqlite:///{path}") as mq:

@@ -11,6 +11,7 @@ from acemq import Message, Topology
 from tests.waiting import until
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("scheme", ["postgresql", "postgresql+psycopg"])
 async def test_three_programs_share_the_connections_of_a_pooler(scheme: str, postgres_url: str, pooled: str) -> None:
     got = set[int]()

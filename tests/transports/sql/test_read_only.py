@@ -67,6 +67,7 @@ async def test_connections_that_only_read_are_replaced(
         await engine.dispose()
 
 
+@pytest.mark.full
 async def test_a_store_leaves_connections_that_only_read(start_postgresql: Callable[..., PostgreSQL]) -> None:
     server = start_postgresql()
     engine = await engine_of_five(server.create_database("mine"))
