@@ -422,8 +422,8 @@ async def test_a_dead_peer_is_noticed_within_three_heartbeats_under_load(
     sink.flood = Flood(one, queue)
     await one.subscribe(queue, sink, prefetch=1_000)
     await until(lambda: sink.flood.accepted > 1_000, "it flows")
-    proxy.swallow("to_client")
-    proxy.swallow("to_server")
+    proxy.strand()  # The broker misses heartbeats too, and its reset could arrive first.
+    proxy.swallow("to_client")  # New connections get no answer either.
     await until(lambda: one.state.phase is Phase.RECONNECTING, "the silence is noticed")
     assert "two heartbeats" in (one.state.last_error or "")
     # Checks since the same last byte. They are half a heartbeat apart, and a busy machine only makes fewer.
