@@ -47,7 +47,8 @@ test-quick: $(VENV)/dev.stamp
 		tests/core tests/codec tests/engine tests/patterns tests/util $(ARGS)
 
 # All parts of tests/parts.py in turn, also after one has failed. `PART=crash` runs one, and `ARGS=tests/app` a folder.
-FULL := $(BIN)/python -m pytest $(PARALLEL) --timeout 600 --hypothesis-profile full
+# The conformance suites share the processors with long tests, so they get the time limits of CI.
+FULL := ACEMQ_TIME_FACTOR=$(or $(ACEMQ_TIME_FACTOR),3) $(BIN)/python -m pytest $(PARALLEL) --timeout 600 --hypothesis-profile full
 test-full: bytecode
 ifeq ($(PART)$(filter tests%,$(ARGS)),)
 	@failed=; for part in $$($(BIN)/python -m tests.parts); do \
