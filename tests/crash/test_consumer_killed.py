@@ -129,10 +129,10 @@ async def test_kill_9_at_twenty_moments_while_handlers_end_in_random_order(
     assert twice <= 20 * slots, "each death repeats at most what was out"
 
 
-OUTCOMES: dict[str, tuple[Job, dict[str, Any], str, str]] = {
+OUTCOMES: dict[str, tuple[Job, dict[str, Any], str, str | None]] = {
     "a dead letter": (Job("reject"), {}, ".dlq", "bad"),
-    "a retry": (Job("fail"), {"waits": [0]}, "", "boom"),
-    "a retry on a rung": (Job("fail"), {"waits": [40]}, ".retry.40s.quorum", "boom"),
+    "a retry": (Job("fail"), {"waits": [0]}, "", None),
+    "a retry on a rung": (Job("fail"), {"waits": [40]}, ".retry.40s.quorum", None),
     "a parked message": (Job("park"), {}, ".parked", "why"),
 }
 
@@ -158,7 +158,10 @@ async def test_a_crash_between_copy_and_acknowledgement_sends_twice_never_loses(
     assert copy.id == original.id == id
     assert original.redelivered
     assert copy.body == original.body
-    assert copy.headers["x-acemq-error"].endswith(reason)
+    if reason is None:
+        assert "x-acemq-error" not in copy.headers
+    else:
+        assert copy.headers["x-acemq-error"].endswith(reason)
 
     workers.start(rabbit_url, consume=consume)
     await until(lambda: foreign.depth(target) == 2 and foreign.depth(queue) == 0, within=30)
