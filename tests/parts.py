@@ -4,6 +4,7 @@ PARTS = {
     "engine": ("tests/core/", "tests/codec/", "tests/engine/", "tests/combinations/", "tests/wire/", "tests/foreign/"),
     "patterns": ("tests/patterns/", "tests/control/", "tests/stores/"),
     "crash": ("tests/crash/",),
+    "crash-ledgers": ("tests/crash/test_ledger_killed.py", "tests/crash/test_whole_way.py"),
     "crash-rabbitmq": (
         "tests/crash/test_broker_killed.py",
         "tests/crash/test_cluster.py",
