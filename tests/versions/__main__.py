@@ -35,15 +35,18 @@ def main() -> int | str:
     parser = ArgumentParser("python -m tests.versions", description=__doc__, allow_abbrev=False)
     parser.add_argument("--set", choices=(OLDEST.name, NEWEST.name), help="run only this set")
     parser.add_argument("--ci", action="store_true", help="run only the tests that CI runs on each set")
-    parser.add_argument("--install", action="store_true", help="only install, and print the path of the oldest Python")
+    parser.add_argument("--install", action="store_true", help="only install the sets")
+    parser.add_argument("--python", action="store_true", help="only install the oldest Python, and print its path")
     chosen, options = parser.parse_known_args()
     sets = [SETS[chosen.set]] if chosen.set else [OLDEST, NEWEST]
     os.umask(0o022)  # the databases may run as other users
     try:
+        if chosen.python:
+            print(install_program(OLDEST.python) / "python")
+            return 0
         if chosen.install:
             for each in sets:
                 install(each)
-            print(install_program(OLDEST.python) / "python")
             return 0
         failed = [each.name for each in sets if not run(each, options, only_ci=chosen.ci)]
     except CannotInstall as reason:
