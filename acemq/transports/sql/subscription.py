@@ -7,6 +7,7 @@ import logging
 from typing import TYPE_CHECKING
 
 from acemq._util.aio import shielded
+from acemq._util.inspection import implements
 from acemq.core.builds import HEAD_START, UNREADABLE_AFTER
 from acemq.core.transport import (
     FetchesInBatches,
@@ -43,7 +44,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
     ) -> None:
         super().__init__(queue, sink, prefetch, parts.options.clock, log, exclusive=exclusive)
         self._parts, self.lease = parts, lease
-        self._least_fetch = sink.least_fetch if isinstance(sink, FetchesInBatches) else 1
+        self._least_fetch = sink.least_fetch if implements(sink, FetchesInBatches) else 1
         self.queue_id: int | None = None
         self.exclusive = ExclusiveLease(parts) if exclusive else None
         self._consumer_id = "" if self.exclusive is None else self.exclusive.consumer_id
