@@ -75,11 +75,19 @@ class CancellationScenarios(Hooks):
         await workbench.transport.close(timedelta(seconds=1))
         await workbench.transport.open(within=CALL_LIMIT)
         await workbench.apply(topology)
-        # A consumer that was not closed would keep some of these.
         await workbench.quiet_period()
         await workbench.drain(queue)
-        await workbench.send(queue, *numbered(20))
-        assert sorted(got.body for got in await workbench.drain(queue, 20)) == sorted(numbered(20))
+        # A consumer that was not closed would keep some of these.
+        later = [b"later " + body for body in numbered(20)]
+        await workbench.send(queue, *later)
+        arrived: list[Delivery] = []
+        # One of the first 50 comes again at the end of its lease, if a cancelled call has left it unsettled.
+        while (missing := len(later) - sum(got.body in later for got in arrived)) > 0:
+            taken = await workbench.take(queue, missing)
+            await workbench.accept(taken)
+            arrived += taken
+        arrived += await workbench.drain(queue)
+        assert sorted(got.body for got in arrived if got.body not in numbered(50)) == sorted(later)
 
     @scenario("C-111", "200 subscriptions and 50 transports leave nothing behind")
     async def test_c111_nothing_is_left_behind(self, workbench: Workbench) -> None:
