@@ -70,7 +70,8 @@ async def keep_alive(role: str, arguments: list[str], deaths: Deaths, most: int)
 
 async def until_all_is_done(shop: Shop, orders: int) -> None:
     async with asyncio.timeout(PATIENCE):
-        while await shop.outbox.pending_count() or await invoices(shop) < orders:
+        # Each invoice adds a record to the outbox, so an empty outbox counts only after the last one.
+        while await invoices(shop) < orders or await shop.outbox.pending_count():
             await asyncio.sleep(0.2)
 
 
