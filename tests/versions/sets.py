@@ -124,7 +124,6 @@ OLDEST = VersionSet(
     in_ci=Tests(
         named=(
             "tests/transports/redis/test_conformance.py::TestRedis::",
-            "tests/transports/sql/test_conformance.py::TestMariaDB",
             "tests/jobs/stores/sql/test_conformance.py::TestPostgresql",
             "tests/transports/kafka/test_patterns.py::test_a_retry_a_dead_letter_and_a_replay_reach_no_other_service",
             # These cover code that differs between the versions of a library.
@@ -140,6 +139,7 @@ OLDEST = VersionSet(
         named=(
             "tests/transports/rabbitmq/test_conformance.py",
             "tests/transports/redis/test_conformance.py",
+            "tests/transports/sql/test_conformance.py::TestMariaDB",
             "tests/transports/sql/test_conformance.py::TestSQLite",
             "tests/jobs/stores/redis/test_conformance.py",
             "tests/jobs/stores/sql/test_conformance.py::TestMariadb",
