@@ -632,8 +632,12 @@ async def test_short_runs_with_slow_confirms_lose_no_prefetched_message_of_a_par
         await ledger.send(number, key="a")
     await redeliver(mq, "ledger.0", 11, most=120)
     broker.faults.next("publish", delay(timedelta(milliseconds=90)), times=9_999)
+
+    async def fail(number: int):  # a thread would end virtual time, and might still run at the close
+        raise LookupError("no such account")
+
     for _ in range(11):
-        consumer = await ledger.consume(refuse, prefetch=120)
+        consumer = await ledger.consume(fail, prefetch=120)
         await asyncio.sleep(0.2)
         await consumer.close(0)
 
