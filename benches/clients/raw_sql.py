@@ -19,7 +19,8 @@ from sqlalchemy import make_url
 import acemq
 from acemq import Topology
 from acemq._drivers.sql.dialects import DIALECTS
-from acemq._drivers.sql.statements import Statements, TableNames
+from acemq._drivers.sql.statements import TableNames
+from acemq.transports.sql.database import _statements
 from benches.order import Order, new_order, orders
 from benches.running import Figures, Meter, Task, pump, pump_blocking, serve
 
@@ -69,9 +70,7 @@ class AsyncpgStatement:
 
     def __init__(self, connection: Any, name: str) -> None:
         dialect = make_url("postgresql+asyncpg://").get_dialect()()
-        made: Any = Statements("acemq.transports.sql", DIALECTS["postgresql"], TableNames())[name].compile(
-            dialect=dialect
-        )
+        made: Any = _statements(DIALECTS["postgresql"], TableNames())[name].compile(dialect=dialect)
         self._connection, self._text, self._names = connection, str(made), made.positiontup or []
 
     async def __call__(self, **given: Any) -> Sequence[Any]:
@@ -182,7 +181,7 @@ def opened(task: Task) -> Iterator[sqlite3.Connection]:
 
 
 def text(name: str) -> str:
-    return str(Statements("acemq.transports.sql", DIALECTS["sqlite"], TableNames())[name])
+    return str(_statements(DIALECTS["sqlite"], TableNames())[name])
 
 
 def send_to_file(task: Task, sample: Sample) -> Figures:

@@ -464,6 +464,15 @@ def test_the_statements_by_hand_work_on_sqlite(tmp_path: Path, job: str) -> None
     assert databases.run_on(places, databases.SQLITE, "raw_sql", task, filled=job == "consume")["messages"] == 200
 
 
+@pytest.mark.full
+@pytest.mark.parametrize("job", ["send", "consume"])
+def test_the_statements_by_hand_work_on_postgresql(tmp_path: Path, postgresql, job: str) -> None:
+    task = Task(job=job, queue="bench", count=200, batch=100, prefetch=100)
+    places = databases.Places({databases.POSTGRESQL: postgresql}, tmp_path)
+
+    assert databases.run_on(places, databases.POSTGRESQL, "raw_sql", task, filled=job == "consume")["messages"] == 200
+
+
 def test_check_ends_with_1_when_a_target_is_missed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def missed(rounds: int, quick: bool, only: str) -> Results:
         return conclude("memory", [OF_PEER], runs((1, 2)), rounds=rounds, quick=quick)
