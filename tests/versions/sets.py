@@ -87,12 +87,12 @@ NEWEST = VersionSet(
             "tests/transports/rabbitmq/test_conformance.py::TestQuorum",
             "tests/transports/sql/test_conformance.py::TestPostgreSQL",
             "tests/jobs/stores/redis/test_conformance.py::TestRedis::",
-            "tests/jobs/stores/sql/test_conformance.py::TestMariadb",
+            "tests/jobs/stores/test_every_store.py",
             "tests/transports/kafka/test_patterns.py::test_a_retry_a_dead_letter_and_a_replay_reach_no_other_service",
             # Django 6 needs Python 3.12.
             "tests/contrib/test_django_tasks.py::test_the_backend_and_the_harness_pass_the_tests_of_the_project",
         ),
-        quick=("tests/core/", "tests/codec/", "tests/engine/consuming/", "tests/jobs/workflows/", "tests/util/"),
+        quick=("tests/core/", "tests/codec/", "tests/engine/consuming/"),
     ),
     further=Tests(
         named=(
@@ -100,6 +100,7 @@ NEWEST = VersionSet(
             "tests/transports/redis/test_conformance.py",
             "tests/transports/sql/test_conformance.py::TestMariaDB",
             "tests/jobs/stores/redis/test_conformance.py",
+            "tests/jobs/stores/sql/test_conformance.py::TestMariadb",
             "tests/jobs/stores/sql/test_conformance.py::TestPostgresql",
             "tests/transports/kafka/test_patterns.py",
             # RabbitMQ 4 counts deliveries in its own way.
@@ -112,7 +113,7 @@ NEWEST = VersionSet(
             "tests/transports/sql/test_logins.py",
             "tests/transports/sql/test_raw.py::test_aiosqlite_in_autocommit_mode_is_refused",
         ),
-        quick=("tests/engine/", "tests/control/", "tests/jobs/", "tests/patterns/"),
+        quick=("tests/engine/", "tests/control/", "tests/jobs/", "tests/patterns/", "tests/util/"),
     ),
 )
 
