@@ -50,7 +50,7 @@ class DayResult(msgspec.Struct, frozen=True, kw_only=True):
 
 def stored_days_headline(folder=STORED_DAYS):
     """Return the paragraph of the README."""
-    days = _stored(folder)
+    days = stored_days(folder)
     figures = [figure for day in days for figure in day.figures]
     longest = max(figure.value for figure in figures if "standstill" in figure.name)
     missed = [figure for figure in figures if not figure.holds]
@@ -68,10 +68,10 @@ def stored_days_headline(folder=STORED_DAYS):
 
 
 def stored_days_table(folder=STORED_DAYS):
-    return _table(_stored(folder))
+    return _table(stored_days(folder))
 
 
-def _stored(folder):
+def stored_days(folder=STORED_DAYS):
     days = [msgspec.json.decode(path.read_bytes(), type=DayResult) for path in sorted(folder.glob("*.json"))]
     if not days:
         raise ValueError('no bad day is stored; run make soak ARGS="--bad-day --store"')

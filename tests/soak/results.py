@@ -97,7 +97,7 @@ def file_stem(broker):
     return broker.split()[0].lower() + ("-cluster" if broker.endswith("nodes") else "")
 
 
-def _stored(folder):
+def stored_runs(folder=STORED):
     results = [msgspec.json.decode(path.read_bytes(), type=Result) for path in sorted(folder.glob("*.json"))]
     if not results:
         raise ValueError('no run of the soak is stored; run make soak ARGS="--store"')
@@ -106,7 +106,7 @@ def _stored(folder):
 
 def stored_headline(folder=STORED):
     """Return the sentence of the README."""
-    results = _stored(folder)
+    results = stored_runs(folder)
     faults = Counter()
     for run in results:
         for kind, count in run.kills.items():
@@ -124,6 +124,19 @@ def stored_headline(folder=STORED):
     )
 
 
+def origin_of(runs):
+    """Say when, at which commit and on what the runs or days were measured."""
+
+    def each(texts):
+        return " or ".join(sorted(set(texts)))
+
+    return (
+        f"Measured on {each(run.date for run in runs)} at {each(f'`{run.commit}`' for run in runs)}, "
+        f"with {each(run.database for run in runs)} as the database, "
+        f"on {each(str(run.cpus) for run in runs)} processors."
+    )
+
+
 def names_of_brokers(runs):
     *others, last = sorted({run.broker.split()[0] for run in runs})
     return f"{', '.join(others)} and {last}" if others else last
@@ -131,7 +144,7 @@ def names_of_brokers(runs):
 
 def stored_table(folder=STORED):
     """Return a column for each broker, and one for all runs."""
-    results = _stored(folder)
+    results = stored_runs(folder)
     columns = {each.broker: [run for run in results if run.broker == each.broker] for each in results} | {
         "all": results
     }

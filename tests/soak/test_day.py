@@ -4,12 +4,13 @@ import pytest
 
 from tests.bad_day import Figure
 from tests.soak.day_results import DayResult, stored_days_headline, stored_days_table
+from tests.soak.results import origin_of
 
 
 def day_on(broker, *figures, **more):
     origin = {"database": "PostgreSQL 15", "seed": 1, "date": "2026-01-01", "commit": "", "cpus": 2}
     size = {"seconds": 900, "outage_seconds": 70, "rate": 3, "events": ["scaling"], "payments": 10, "workflows": 1}
-    return DayResult(broker=broker, figures=list(figures), **origin, **size, **more)
+    return DayResult(broker=broker, figures=list(figures), **origin | size | more)
 
 
 def test_the_table_has_the_longest_standstill_of_each_event_and_each_broken_bound(tmp_path):
@@ -35,6 +36,13 @@ def test_the_table_says_what_a_figure_leaves_out_on_one_broker(tmp_path):
         "",
         "† It leaves out one queue.",
     ]
+
+
+def test_the_manual_names_each_commit_at_which_a_run_was_measured():
+    days = [day_on("Redis 8", commit=commit) for commit in ("abc", "def", "abc")]
+    assert origin_of(days) == (
+        "Measured on 2026-01-01 at `abc` or `def`, with PostgreSQL 15 as the database, on 2 processors."
+    )
 
 
 def test_the_readme_has_the_longest_standstill_and_admits_each_failure(tmp_path):
