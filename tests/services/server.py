@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import atexit
+import fcntl
 import os
 import secrets
 import shutil
@@ -240,7 +241,10 @@ def nearest(what: str, *routes: Callable[[], S]) -> S:
 
 def install(package: str) -> None:
     """A Debian package, where that may be done; else `CannotBeHad`."""
-    refusal = _not_installable(package)
+    # The processes of a test run take turns: `apt-get update` fails instead of waiting for another one.
+    with Path(tempfile.gettempdir(), f"acemq-apt-{os.geteuid()}.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        refusal = _not_installable(package)
     if refusal:
         raise CannotBeHad(refusal)
 
