@@ -145,7 +145,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--only", default="", metavar="TEXT", help="only measures with this in their names; not published"
     )
-    parser.add_argument("--rounds", type=int, help=f"{ENOUGH} by default; fewer are not published")
+    parser.add_argument("--rounds", type=int, help=f"{ENOUGH} by default; fewer are published only with --into")
     parser.add_argument(
         "--newest", action="store_true", help="install the newest RabbitMQ, PostgreSQL and Redis with micromamba"
     )

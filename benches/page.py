@@ -229,7 +229,7 @@ _MAIN = {
 _HEADLINE = {
     (_DISTANT, distant.FASTSTREAM),
     (_DISTANT, distant.DBOS),
-    ("A whole service: rate", distant.BY_HAND),
+    (_DISTANT, distant.BY_HAND),
     ("RabbitMQ: consume", "FastStream"),
     ("Kafka: consume", "FastStream"),
     ("Redis: run jobs, 200 at once", "arq"),
@@ -256,9 +256,7 @@ def summary(folder: Path = PUBLISHED) -> str:
 
 def service(folder: Path = PUBLISHED) -> str:
     """Return a row for each way to build the whole service."""
-    if not (path := folder / "distant.json").exists():
-        return '`make bench ARGS="distant"` measures the rate, latency and processor time of each.'
-    measures = read(path).measures
+    measures = read(folder / "distant.json").measures
     paced = measures.get(distant.LATENCY, {})
     rows = (
         (

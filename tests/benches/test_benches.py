@@ -391,9 +391,7 @@ def test_each_goal_stands_in_the_summary_and_the_published_results_have_no_other
             assert {each.target for each in read(path).verdicts if each.target.promised} == goals
 
 
-def test_the_pages_show_the_distant_service_once_it_has_results(distant_measures, tmp_path):
-    assert "make bench" in page.service(tmp_path)
-
+def test_the_pages_show_the_distant_service(distant_measures, tmp_path):
     done = [
         Run(measure.name, name, 0, {"rate": 300 if name == distant.DEFAULTS else 200, "p50_ms": 9, "cpu_per_10k": 25})
         for measure in distant_measures
@@ -404,6 +402,7 @@ def test_the_pages_show_the_distant_service_once_it_has_results(distant_measures
     assert "| acemq with its defaults | 300 | 9 | 2.5 |" in page.service(tmp_path)
     assert "| A whole service, 1 ms away: rate | DBOS | 1.5 | 1.5 – 1.5 |" in page.summary(tmp_path)
     assert "| A whole service, 1 ms away: rate | DBOS | 1.5 × |" in page.headline(tmp_path)
+    assert "| A whole service, 1 ms away: rate | SQLAlchemy and aio-pika | 1.5 × |" in page.headline(tmp_path)
 
 
 def test_all_published_results_are_of_one_commit():
