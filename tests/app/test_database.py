@@ -24,7 +24,7 @@ from acemq.app import program_of
 from acemq.errors import StoreUnavailableError
 from acemq.testing import JobsHarness, MessageHarness
 from acemq.transports.memory import Profile
-from tests.stores.places import DATABASES, url_for
+from tests.stores.places import DATABASES, engine_away, url_for
 from tests.waiting import until
 
 
@@ -96,10 +96,11 @@ async def test_a_web_process_does_not_start_without_its_tables(engine, part):
 
 
 async def test_a_database_that_is_away_does_not_stop_a_start(tmp_path, caplog):
-    app = App("memory://", database=create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/missing/shop.db"))
-    app.outbox()
-    async with app.lifespan(consume=False):
-        assert "could not be checked" in caplog.text
+    with engine_away(tmp_path) as away:
+        app = App("memory://", database=away)
+        app.outbox()
+        async with app.lifespan(consume=False):
+            assert "could not be checked" in caplog.text
 
 
 @pytest.mark.full

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import sqlite3
+import threading
 import warnings
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, contextmanager
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from types import SimpleNamespace
@@ -69,6 +71,23 @@ def engine_for(url: str, **options: Any) -> AsyncEngine:
     if engine.dialect.name == "sqlite":
         begins_itself(engine.sync_engine)
     return engine
+
+
+@contextmanager
+def engine_away(folder: Path) -> Iterator[AsyncEngine]:
+    """An engine whose SQLite file cannot be opened.
+
+    After each attempt, aiosqlite's thread reports its end to the loop. If that has closed by then, the next test fails.
+    """
+    threads: list[threading.Thread] = []
+
+    def open_file(*arguments, **options) -> sqlite3.Connection:
+        threads.append(threading.current_thread())
+        return sqlite3.Connection(*arguments, **options)
+
+    yield create_async_engine(f"sqlite+aiosqlite:///{folder}/missing/shop.db", connect_args={"factory": open_file})
+    for thread in threads:
+        thread.join()
 
 
 def minimal(store: Outbox) -> Any:
