@@ -20,6 +20,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from acemq import App, Depends, FatalError, JobContext, Jobs, MemoryJobStore, RetryPolicy, Topology, UnitOfWork
 from acemq._guards.drivers import left_connections
 from acemq._guards.handlers import cleanup_wait, left_work
+from acemq._guards.resources import is_busy
 from acemq.jobs.worker.guards import run_writes
 from tests.jobs.cluster import end_of
 from tests.waiting import LIMIT_SECONDS, until
@@ -335,11 +336,21 @@ async def test_a_refused_thread_can_borrow_a_connection_of_its_own(bank, postgre
     ("driver", "sleep"), [("pymysql", "sleep"), pytest.param("psycopg2", "pg_sleep", marks=pytest.mark.full)]
 )
 async def test_a_statement_ends_with_its_connection_and_the_error_stands(bank, driver, sleep, monkeypatch):
+    statement, ends = f"SELECT {sleep}({LIMIT_SECONDS})", []
+
+    def execute(connection):
+        try:
+            connection.cursor().execute(statement)
+            ends.append("finished")
+        except (pymysql.OperationalError, psycopg2.OperationalError):
+            ends.append("interrupted")
+
     async def handler(job: JobContext, connection=Depends(bank.database)):
         async def pay():
-            statement = f"SELECT {sleep}({LIMIT_SECONDS})"
-            call = asyncio.get_running_loop().run_in_executor(None, connection.cursor().execute, statement)
+            call = asyncio.get_running_loop().run_in_executor(None, execute, connection)
             await until(lambda: statement in bank.entries(RUNNING[driver]))
+            if driver == "psycopg2":  # The server can have a statement before libpq notes that it has sent one.
+                await until(lambda: is_busy(connection))
             call.cancel()
             raise TimeoutError
 
@@ -349,6 +360,8 @@ async def test_a_statement_ends_with_its_connection_and_the_error_stands(bank, d
 
     monkeypatch.setattr(left_work, "_WAIT_SECONDS", 0)
     assert "in doubt" in str((await run_job(handler)).last_error)
+    await until(lambda: ends)
+    assert ends == ["interrupted"]
 
 
 @pytest.mark.usefixtures("no_wait")

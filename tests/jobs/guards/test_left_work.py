@@ -34,6 +34,7 @@ from acemq import (
     connect,
 )
 from acemq._guards.handlers import cleanup_wait, left_work
+from acemq._guards.resources import is_busy
 from acemq._guards.started_work import follow_started_work
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT
 from acemq.engine.dependencies import is_success
@@ -711,6 +712,7 @@ async def test_a_late_thread_does_not_wait_for_the_lock_of_another_dependency(jo
         first.execute(lock)
         calls.append(in_executor(second.execute, lock))
         await until(lambda: first.execute("SELECT 1 FROM pg_locks WHERE NOT granted").rowcount)
+        await until(lambda: is_busy(second))  # The server can have a statement before libpq notes that it has sent one.
         raise OSError("the mail server did not answer")
 
     async with jobs, jobs.work("default"):
