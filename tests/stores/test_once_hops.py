@@ -355,9 +355,12 @@ async def test_a_rejected_run_stays_refused_under_a_new_id_until_its_replay(shop
         await hop(h, 1, "a")
         await hop(h, 1, "b", id="first")
         assert (len(await h.dead_letters("orders.book", int)), shop.notes()) == (3, [])
-        await h.mq.replay("orders.book.dlq").run()
-        await h.run_until_idle()
-    assert shop.notes() == ["1"]
+        # The other two are copies of the first but not of each other, so they must not overtake it.
+        for limit in (1, 2):
+            await h.mq.replay("orders.book.dlq").run(limit)
+            await h.run_until_idle()
+            assert shop.notes() == ["1"]
+        assert await h.dead_letters("orders.book", int) == []
 
 
 @pytest.mark.parametrize("form", list(SlipForm))
