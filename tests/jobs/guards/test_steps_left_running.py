@@ -293,7 +293,7 @@ async def test_a_step_that_was_not_known_to_use_the_session_commits_nothing_and_
 
 
 async def test_the_session_of_a_plain_task_waits_for_a_step_in_another_thread(sim):
-    calls, has_begun, go_on = [], threading.Event(), threading.Event()
+    calls, threads, has_begun, go_on = [], [], threading.Event(), threading.Event()
 
     def session():
         yield Session()
@@ -307,13 +307,14 @@ async def test_the_session_of_a_plain_task_waits_for_a_step_in_another_thread(si
 
     @sim.jobs.task("t")
     def task(job: JobContext, session=Depends(session)):
-        threading.Thread(target=job.step_sync, args=("ship", ship, session)).start()
+        threads.append(threading.Thread(target=job.step_sync, args=("ship", ship, session)))
+        threads[0].start()
         has_begun.wait()
         threading.Timer(0.1, go_on.set).start()
 
     await task.enqueue()
     await sim.jobs.work("default")
-    await until(lambda: len(calls) == 2)
+    await until(lambda: len(calls) == 2 and not threads[0].is_alive())
     assert calls == ["ship", "commit"]
 
 
