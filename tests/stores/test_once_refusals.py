@@ -58,6 +58,7 @@ async def test_each_replay_runs_once_and_no_duplicate_runs(shop):
         await replay(h)
         await send(h, 5)
         assert (calls, shop.notes()) == ([5, 5], [])
+        await h.advance(1)  # Within the second of the last replay, only a letter with more returns counts as a new one.
         await replay(h)
         await send(h, 5)
         assert (calls, shop.notes()) == ([5, 5, 5], ["5"])
