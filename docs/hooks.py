@@ -12,15 +12,17 @@ INTERNAL = {
     "Codecs": "is_async are_builtin names_records encrypts write write_async reader_of unwrapper_of",
     "Consumer": "halts stage handler queues fetched_at stuck settler idempotency_guard handler_task_name set_lanes "
     "halted orphaned_handlers running_tasks is_prefetch_exhausted start report_failed_start deliver lost changed "
-    "within workers_ended exclude_current_task excuse_caller wait_for_others waits",
+    "within workers_ended exclude_current_task excuse_caller wait_for_others waits hold_handlers_until "
+    "held_reading registry_problem",
     "DbIdempotencyStore": "check_same",
-    "DbOutboxStore": "check_same add_through",
+    "DbOutboxStore": "check_same add_through add_on",
     "Draft": "given delay written_headers differs_from complete options options_without_envelope",
     "Jobs": "of add_health_to",
     "Task": "kept result_codec",
     "Message": "delivery listeners is_over fill came_from",
     "Opening": "drop",
     "Ordered": "connection name payload count key failure attempts delay share moves_keys policy",
+    "Outbox": "encode_hop",
     "Pipeline": "check_steps",
     "PulledMessage": "fetch",
     "MessageStream": "halts halted stage fetched_at start deliver lost changed within",
