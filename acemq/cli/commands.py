@@ -35,6 +35,7 @@ from acemq.core.transport import SchemaMissing
 from acemq.errors import AcemqError, ConnectionFailedError, ReplayError
 from acemq.mq import AceMQ
 from acemq.ops.messages import looks, queues, replays
+from acemq.ops.messages.notices import notice_queues
 from acemq.ops.messages.replays import ReplayRequest
 from acemq.ops.setup import doctor as doctors
 from acemq.ops.setup.apply_outcome import outcome_between
@@ -208,6 +209,8 @@ def replay(
     before = broker.run(preview)
     if before.note:
         output.line(f"Note: {before.note}.")
+    if before.waiting:
+        dead_letters.warn_of_notices(broker, source)
     if not dry_run and before.waiting:
         confirm(_replay_question(request, before), yes=yes)
     code = ExitCode.DONE
@@ -233,7 +236,8 @@ def replay(
         code = ExitCode.PARTLY
     result = results[-1]
     skipped = replays.skipped(result) | ({"not_reached": missed} if missed else {})
-    output.json_result(result.replayed, skipped=skipped, took=result.took, replay=result)
+    notices_to = notice_queues(source, broker.finder.program)
+    output.json_result(result.replayed, skipped=skipped, took=result.took, replay=result, notices_to=notices_to)
     output.line(_replay_summary(result))
     if missed:
         output.line(f"{missed:,} not reached: {looks.HIDDEN}. Run the command again.")

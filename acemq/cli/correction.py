@@ -14,6 +14,7 @@ import typer
 
 from acemq.cli.access import BrokerAccess
 from acemq.cli.command import command
+from acemq.cli.dead_letters import warn_of_notices
 from acemq.cli.exit_codes import confirm
 from acemq.cli.finder import operator
 from acemq.cli.options import SOURCE_HELP, By, Yes
@@ -80,6 +81,7 @@ def correct_message(
     body, unknown = broker.run(prepare)
     if unknown:
         output.line(f"Warning: {unknown_fields_text(unknown)}.")
+    warn_of_notices(broker, source)
     confirm(f"Replay {id!r} with this body, and delete the original?", yes=yes)
     began = time.monotonic()
     queue = broker.run_audited(replay)

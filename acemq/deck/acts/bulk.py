@@ -57,6 +57,7 @@ class BulkAct(msgspec.Struct, frozen=True, kw_only=True):
     preview: Callable[[Visit], Awaitable[Preview[Any]]]
     run: Callable[[Visit, BulkScope, Pace], Awaitable[BulkResult]]
     back: Callable[[FormFields], str]
+    warning: Callable[[Visit], str | None] = lambda visit: None
 
     def selection(self, fields: FormFields) -> dict[str, object]:
         given = {name: fields.given[name] for name in self.selected_by if name in fields.given}
@@ -104,6 +105,7 @@ async def show_preview(name: str, act: BulkAct, visit: Visit, trouble: Trouble |
         back=act.back(visit.fields),
         inputs=act.inputs,
         words=preview.words,
+        warning=act.warning(visit),
     )
     status = trouble.status if trouble else 200
     return visit.page(

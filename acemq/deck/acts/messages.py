@@ -26,6 +26,7 @@ from acemq.ops.messages import bulk_messages
 from acemq.ops.messages.bodies import unknown_fields_text
 from acemq.ops.messages.bulk_messages import MessageSelection
 from acemq.ops.messages.dead_letters import DeadLetter
+from acemq.ops.messages.notices import notice_warning
 
 _UNCHECKED = "This Deck does not have the handler, so it cannot check the fields."
 _UNREAD = (
@@ -73,6 +74,10 @@ def _back(fields: FormFields) -> str:
     return address("dead", **fields.only("source"))
 
 
+def _notice_warning(visit: Visit) -> str | None:
+    return notice_warning(visit.fields.required("source"), visit.sources.program)
+
+
 async def _correction(visit: Visit) -> Correction:
     source = visit.fields.required("source")
     if len(ids := visit.fields.ids()) != 1:
@@ -102,6 +107,7 @@ async def _correct_form(visit: Visit) -> ActForm:
         to=address("acts", "correct-message", source=source, id=packed(message.id)),
         back=address("dead", source, message.id),
         inputs=inputs,
+        warning=_notice_warning(visit),
     )
 
 
@@ -133,6 +139,7 @@ BULK_ACTS = {
         preview=partial(_preview, "replay"),
         run=partial(_act, "replay"),
         back=_back,
+        warning=_notice_warning,
     ),
     "purge-messages": BulkAct(
         verb="purge",

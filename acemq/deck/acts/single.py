@@ -38,6 +38,8 @@ class ActForm(msgspec.Struct, frozen=True, kw_only=True):
     """The words that the operator types to confirm."""
     timeline: Sequence[TimelineEntry] = ()
     """Entries of a workflow that the operator is to see first."""
+    warning: str | None = None
+    """A risk of this act that its lead does not name."""
 
 
 class SingleAct(msgspec.Struct, frozen=True):

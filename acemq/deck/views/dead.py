@@ -27,6 +27,7 @@ from acemq.ops.messages.bodies import MessageBody
 from acemq.ops.messages.bulk_messages import MessageSelection
 from acemq.ops.messages.dead_letters import QueueScan
 from acemq.ops.messages.looks import Extent
+from acemq.ops.messages.notices import notice_warning
 
 LIST_TIME = timedelta(seconds=4)
 """The list of all faults reads each queue for so long. The view of one queue reads all of it."""
@@ -134,6 +135,7 @@ async def _show_source(visit: Visit, source: str) -> Response:
         matches=found.matches,
         replayed=sum(each.replays > 0 for each in found.messages),
         extent=found.extent,
+        warning=notice_warning(source, visit.sources.program),
     )
 
 
@@ -145,7 +147,10 @@ async def show_message(visit: Visit, source: str, id: str) -> Response:
     body = format_body(message.body) if visit.operator.may("operate") else None
     refusal = await _why_not_correctable(visit, source, message) if visit.operator.may("purge") else None
     facts = message_facts(message)
-    return visit.page("message.html", source=source, message=message, facts=facts, body=body, refusal=refusal)
+    warning = notice_warning(source, visit.sources.program)
+    return visit.page(
+        "message.html", source=source, message=message, facts=facts, body=body, refusal=refusal, warning=warning
+    )
 
 
 async def _why_not_correctable(visit: Visit, source: str, message: dead_letters.DeadLetter) -> str | None:
