@@ -172,7 +172,10 @@ class MissingExtraError(ConfigurationError):
 
 
 class CapabilityError(ConfigurationError):
-    """The transport lacks a capability that an option needs, and acemq cannot replace it."""
+    """The transport lacks a capability that an option needs, and acemq cannot replace it.
+
+    Leave the option out, or use a transport that has it. The manual's "Conformance report" compares them.
+    """
 
     def __init__(self, transport: str, capability: str, option: str, advice: str = "") -> None:
         self.transport, self.capability, self.option = transport, capability, option
@@ -193,7 +196,11 @@ class SecurityError(ConfigurationError):
 
 
 class TopologyError(ConfigurationError):
-    """The topology has contradictions, or the broker lacks objects of it."""
+    """The topology has contradictions, or the broker lacks objects of it.
+
+    `acemq topology plan` shows what is missing, and `acemq topology apply` declares it. For a missing table, run `acemq
+    tables create`.
+    """
 
     def __init__(self, *problems: str, advice: str = "") -> None:
         self.problems = problems
@@ -201,7 +208,10 @@ class TopologyError(ConfigurationError):
 
 
 class DriftError(TopologyError):
-    """The broker has an object with this name but other arguments. Nothing was declared."""
+    """The broker has an object with this name but other arguments. Nothing was declared.
+
+    Describe the object as it is, or change it. See "Change or remove a queue" in the manual.
+    """
 
     def __init__(self, plan: Plan, *problems: str) -> None:
         self.plan = plan
@@ -221,7 +231,11 @@ class PipelineTypeError(ConfigurationError, TypeError):
 
 
 class PartitionCountError(ConfigurationError):
-    """The ordered queue exists with another number of partitions. A change would break the order of its messages."""
+    """The ordered queue exists with another number of partitions. A change would break the order of its messages.
+
+    Use the existing number of partitions or a queue with a new name, or change the number. See "Change the number of
+    partitions" in the manual.
+    """
 
     def __init__(self, text: str, *, name: str, wanted: int, found: int) -> None:
         self.name, self.wanted, self.found = name, wanted, found
@@ -250,7 +264,10 @@ class ScheduleError(ConfigurationError):
 
 
 class ScheduleConflictError(ConfigurationError):
-    """The declaration of a schedule has changed, and its version has not."""
+    """The declaration of a schedule has changed, and its version has not.
+
+    Raise the `version` of the schedule, and start the worker again.
+    """
 
     def __init__(self, schedule: str, version: int) -> None:
         self.schedule, self.version = schedule, version
@@ -261,7 +278,10 @@ class ScheduleConflictError(ConfigurationError):
 
 
 class NodeIdRequiredError(ConfigurationError):
-    """A schedule runs on each node, and this program has no node name."""
+    """A schedule runs on each node, and this program has no node name.
+
+    Set `ACEMQ_NODE` to a stable name of this machine.
+    """
 
     def __init__(self, schedule: str) -> None:
         self.schedule = schedule
@@ -272,11 +292,18 @@ class NodeIdRequiredError(ConfigurationError):
 
 
 class WrongDatabaseError(ConfigurationError):
-    """The caller's transaction is on another database than the job store."""
+    """The caller's transaction is on another database than the job store.
+
+    Use the same engine for the transaction and the job store.
+    """
 
 
 class ConnectionFailedError(AcemqError):
-    """No usable server could be reached within the time limit."""
+    """No usable server could be reached within the time limit.
+
+    `acemq doctor` shows at which point the connection fails. In a publish, the same reasons stand behind the colon of a
+    `PublishError`.
+    """
 
     def __init__(self, text: str, *, hosts: Sequence[str] = (), last: str | None = None) -> None:
         self.hosts = tuple(hosts)
@@ -285,19 +312,32 @@ class ConnectionFailedError(AcemqError):
 
 
 class AuthenticationError(ConnectionFailedError):
-    """The server refused the credentials, or the user lacks a permission."""
+    """The server refused the credentials, or the user lacks a permission.
+
+    The manual's page "Security" lists the rights that acemq needs.
+    """
 
 
 class ClosedError(AcemqError):
-    """The object is closed, or was opened or settled twice."""
+    """The object is closed, or was opened or settled twice.
+
+    Use the object inside its `async with` block, and settle each message once.
+    """
 
 
 class LoopError(AcemqError, RuntimeError):
-    """The connection was used from another event loop than the one that opened it."""
+    """The connection was used from another event loop than the one that opened it.
+
+    A connection works only in the event loop and the process that opened it. Open one for each.
+    """
 
 
 class PublishError(AcemqError):
-    """The message was not published. `outcome` is its value in the metrics."""
+    """The message was not published. `outcome` is its value in the metrics.
+
+    `error.outcome` is `refused`, `unroutable` or `failed`. "When a publish fails" in the manual says whether you can
+    send the message again.
+    """
 
     outcome = "failed"
 
@@ -315,7 +355,10 @@ class PublishRefusedError(PublishError):
 
 
 class BlockedError(PublishRefusedError):
-    """The broker does not accept publishes at the moment, for the given reason. Consuming continues."""
+    """The broker does not accept publishes at the moment, for the given reason. Consuming continues.
+
+    See "Memory or disk alarm" on the manual's page "Troubleshooting".
+    """
 
     def __init__(self, text: str, *, reason: str, **where: Any) -> None:
         self.reason = reason
@@ -327,7 +370,10 @@ class PublishingPausedError(PublishRefusedError):
 
 
 class MessageTooLargeError(PublishRefusedError):
-    """The encoded message, headers included, is over the limit."""
+    """The encoded message, headers included, is over the limit.
+
+    Keep the payload in a store, with a `ClaimCheckCodec`.
+    """
 
     def __init__(self, text: str, *, size: int, limit: int, **where: Any) -> None:
         self.size, self.limit = size, limit
@@ -353,7 +399,10 @@ class PublishFailedError(PublishError):
 
 
 class ReplayError(PublishFailedError):
-    """A replay stopped because it could not publish a copy. The message stays in its queue."""
+    """A replay stopped because it could not publish a copy. The message stays in its queue.
+
+    Repair the target queue, and run the replay again.
+    """
 
     def __init__(self, text: str, *, result: Any, **where: Any) -> None:
         self.result = result
@@ -384,7 +433,10 @@ class CodecError(AcemqError):
 
 
 class EncodeError(CodecError):
-    """No codec can encode the payload. Nothing was sent."""
+    """No codec can encode the payload. Nothing was sent.
+
+    Change the payload class or the codec.
+    """
 
     outcome = "refused"
 
@@ -396,11 +448,17 @@ class PayloadStoreError(CodecError):
 
 
 class SchemaRegistryError(PayloadStoreError):
-    """The schema registry could not be reached. Nothing was sent; a delivery is repeated, and uses up no attempt."""
+    """The schema registry could not be reached. Nothing was sent; a delivery is repeated, and uses up no attempt.
+
+    Check the database and the table of the registry, then send again.
+    """
 
 
 class SchemaNotFoundError(AcemqError):
-    """The schema registry has no schema with this `id`, or none of this `subject`."""
+    """The schema registry has no schema with this `id`, or none of this `subject`.
+
+    Senders and receivers must use the same registry.
+    """
 
     def __init__(self, *, subject: str | None = None, id: int | None = None) -> None:
         self.subject, self.id = subject, id
@@ -413,7 +471,10 @@ class FatalError(AcemqError):
 
 
 class DecodeError(CodecError, FatalError):
-    """The body cannot be decoded into the payload class. The message is parked with its body unchanged."""
+    """The body cannot be decoded into the payload class. The message is parked with its body unchanged.
+
+    Correct the class or the sender, then replay the message.
+    """
 
     def __init__(self, text: str, *, content_type: str | None = None) -> None:
         self.content_type = content_type
@@ -421,7 +482,10 @@ class DecodeError(CodecError, FatalError):
 
 
 class DecryptError(DecodeError):
-    """The body cannot be decrypted with the keys of the keyring. `key_id` is the key id that it names, if any."""
+    """The body cannot be decrypted with the keys of the keyring. `key_id` is the key id that it names, if any.
+
+    Add the key that the text names, then replay the message.
+    """
 
     def __init__(self, text: str, *, key_id: str | None = None, content_type: str | None = None) -> None:
         self.key_id = key_id
@@ -429,15 +493,24 @@ class DecryptError(DecodeError):
 
 
 class RouteError(FatalError):
-    """The routing slip is missing, finished or malformed, or leads to no queue; or a target is not allowed."""
+    """The routing slip is missing, finished or malformed, or leads to no queue; or a target is not allowed.
+
+    Correct the program that wrote the routing slip.
+    """
 
 
 class StreamRetryError(FatalError):
-    """The handler of a stream returned `Ack.retry()`, `Ack.in_progress()` or `Ack.release()`, which a log cannot do."""
+    """The handler of a stream returned `Ack.retry()`, `Ack.in_progress()` or `Ack.release()`, which a log cannot do.
+
+    Raise an exception in the handler instead, and give the reader `retry=`.
+    """
 
 
 class IdempotencyConflictError(FatalError):
-    """The idempotency key is known with another body: two different messages have the same id."""
+    """The idempotency key is known with another body: two different messages have the same id.
+
+    Correct the sender.
+    """
 
     def __init__(self, key: str) -> None:
         self.key = key
@@ -469,7 +542,10 @@ class ResponderError(AcemqError):
 
 
 class LeaseLostError(AcemqError):
-    """The idempotency claim expired while the handler ran, and another worker took it. The work may be done twice."""
+    """The idempotency claim expired while the handler ran, and another worker took it. The work may be done twice.
+
+    Give the store a longer `lease=`.
+    """
 
     def __init__(self, what: str, token: int) -> None:
         self.what, self.token = what, token
@@ -477,11 +553,18 @@ class LeaseLostError(AcemqError):
 
 
 class JobError(AcemqError):
-    """A job cannot do, or be given, what was asked."""
+    """A job cannot do, or be given, what was asked.
+
+    If a child process could not load the task or call `on_child_start`, the function has not run, and the job is
+    retried by its policy. In a workflow, the text names the step or wait to correct.
+    """
 
 
 class UnknownTaskError(JobError):
-    """This program has no task with that name."""
+    """This program has no task with that name.
+
+    Import the module that defines the task, or add the name to `aliases=` of the renamed task.
+    """
 
     def __init__(self, task: str) -> None:
         self.task = task
@@ -497,7 +580,10 @@ class UnknownQueueError(JobError):
 
 
 class UnknownScheduleError(JobError):
-    """The store has no schedule with that name."""
+    """The store has no schedule with that name.
+
+    Check the name, or start a worker that declares the schedule.
+    """
 
     def __init__(self, schedule: str) -> None:
         self.schedule = schedule
@@ -505,7 +591,10 @@ class UnknownScheduleError(JobError):
 
 
 class ScheduleBusyError(JobError):
-    """A schedule without overlap was triggered while one of its jobs had not ended, or for a time that has a job."""
+    """A schedule without overlap was triggered while one of its jobs had not ended, or for a time that has a job.
+
+    Wait for the earlier job, or trigger with `--force`.
+    """
 
     def __init__(self, schedule: str, job_id: str, *, scheduled_for: object = None) -> None:
         self.schedule, self.job_id = schedule, job_id
@@ -514,7 +603,10 @@ class ScheduleBusyError(JobError):
 
 
 class StaleRevisionError(JobError):
-    """The object was changed after the caller had read it. `found` is `None` if it is gone or can no longer change."""
+    """The object was changed after the caller had read it. `found` is `None` if it is gone or can no longer change.
+
+    Read the job or the queue again.
+    """
 
     def __init__(self, what: str, *, seen: int, found: int | None) -> None:
         self.what, self.seen, self.found = what, seen, found
@@ -535,6 +627,8 @@ class NotWaitingError(JobError):
     """No wait can take a signal: its job is unknown or has ended, or the wait has timed out. Nothing was stored.
 
     `is_repeat`: the job had a signal of this name before its end. A dead job may not have read it.
+
+    Unless the error has `is_repeat`, handle the event without the job, for example by a refund.
     """
 
     def __init__(self, job_id: str, name: str, why: str, *, is_repeat: bool = False) -> None:
@@ -543,7 +637,10 @@ class NotWaitingError(JobError):
 
 
 class WaitTimeoutError(FatalError, TimeoutError):
-    """A wait has reached its timeout. If the handler does not catch this, the job is dead, and a requeue waits anew."""
+    """A wait has reached its timeout. If the handler does not catch this, the job is dead, and a requeue waits anew.
+
+    Catch `TimeoutError` around `wait_for` to continue without the signal.
+    """
 
     def __init__(self, name: str) -> None:
         self.name = name
@@ -571,7 +668,10 @@ class ChildDiedError(JobError):
 
 
 class UnreadableResultError(JobError, FatalError):
-    """The result of a job or step does not decode. In a handler, it makes the job dead with the reason `unreadable`."""
+    """The result of a job or step does not decode. In a handler, it makes the job dead with the reason `unreadable`.
+
+    Correct the return annotation of the function, then requeue the job.
+    """
 
 
 class JobStoppedError(BaseException):
@@ -619,7 +719,10 @@ class StoreUnavailableError(StoreError):
 
 
 class StoreFullError(StoreError):
-    """The store has as many unfinished jobs as it may have. Nothing was stored."""
+    """The store has as many unfinished jobs as it may have. Nothing was stored.
+
+    Start more workers, or enqueue later.
+    """
 
     def __init__(self, limit: int) -> None:
         self.limit = limit

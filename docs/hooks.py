@@ -1,4 +1,8 @@
-"""Hooks of mkdocs. Below each table of the API reference, the site shows signatures and docstrings of its names."""
+"""Hooks of mkdocs, which add what only the site shows.
+
+A mark such as `<!-- site: command-list -->` becomes that table of `docs.tables`. Below each table of the API reference,
+the site shows the signatures and docstrings of its names.
+"""
 
 from __future__ import annotations
 
@@ -6,6 +10,7 @@ import re
 from typing import Any
 
 from docs.api import import_path
+from docs.tables import TABLES
 
 INTERNAL = {
     "Batch": "settle end",
@@ -39,7 +44,7 @@ INTERNAL = {
 WITH_BASES = {"Consumer", "DbIdempotencyStore", "DbOffsetStore", "DbOutboxStore", "DbSchemaRegistry", "MessageStream"}
 """Classes whose members are partly those of a base class that is not public."""
 
-API = re.compile(r"^<!-- from: api-\S+ -->\n(.*?)^<!-- end -->$", re.MULTILINE | re.DOTALL)
+MARK = re.compile(r"^<!-- site: (\S+) -->$", re.MULTILINE)
 CELL = re.compile(r"<td.*?</td>")
 SOURCE = re.compile(r"\[`([\w.]+)`\]\(\S+?\.py\)")
 FIRST_NAME = re.compile(r"\[`(\w+)`\]\(\S+?\.py\) \| `(acemq[\w.]*)`")
@@ -50,7 +55,7 @@ TEST = re.compile(r"\[([^]]+)\]\(\.\./\.\./(tests/\S+?\.py)\)")
 
 def on_page_markdown(markdown: str, **_: Any) -> str:
     markdown = FIRST_NAME.sub(r"[`\1`][\2.\1] | `\2`", markdown)
-    return API.sub(_with_docstrings, TEST.sub(r"\1: `\2`", markdown))
+    return MARK.sub(_table, TEST.sub(r"\1: `\2`", markdown))
 
 
 def on_page_content(html: str, **_: Any) -> str:
@@ -59,9 +64,10 @@ def on_page_content(html: str, **_: Any) -> str:
     return re.sub(r" \(fixtures/wire/CONTRACT\.md[^)]*\)", "", html)
 
 
-def _with_docstrings(part: re.Match[str]) -> str:
-    table = SOURCE.sub(lambda found: f"[`{found[1]}`](#{import_path(found[1])})", part[1])
-    return "\n\n".join((table, *map(_details, SOURCE.findall(part[1]))))
+def _table(mark: re.Match[str]) -> str:
+    table = TABLES[mark[1]]()
+    linked = SOURCE.sub(lambda found: f"[`{found[1]}`](#{import_path(found[1])})", table)
+    return "\n\n".join((linked, *map(_details, SOURCE.findall(table))))
 
 
 def _details(name: str) -> str:
