@@ -14,6 +14,7 @@ exclude_docs: |
 not_in_nav: |
   /jobs/stuck.md
   /operations/outbox.md
+  /listings/
 
 nav:
   - Start:
@@ -98,13 +99,7 @@ nav:
           - operations/dead-letters.md
       - Upgrade:
           - operations/upgrading.md
-          - upgrading/from-0.4.md
-          - upgrading/from-0.3.md
-          - upgrading/from-0.2.md
-          - upgrading/from-0.1.md
-          - upgrading/from-the-first-release.md
-          - upgrading/former-names.md
-          - upgrading/formats.md
+          - Older releases: UPGRADING.md
   - Moving from:
       - moving/celery.md
       - moving/job-queues.md

@@ -275,13 +275,19 @@ def machines(folder: Path = PUBLISHED) -> str:
     return where(*(results for *_, results in _main(folder)))
 
 
+def _headlines(folder: Path) -> list[tuple[str, Verdict, Results]]:
+    return [(row, each, results) for row, each, results in _main(folder) if (row, each.target.peer) in _HEADLINE]
+
+
+def headline_ratios(folder: Path = PUBLISHED) -> str:
+    """Return the few rows of the summary that the README shows."""
+    rows = ((row, each.target.peer or "", f"{two_digits(each.median)} ×") for row, each, _ in _headlines(folder))
+    return table(("", "compared with", "acemq"), rows)
+
+
 def headline(folder: Path = PUBLISHED) -> str:
-    """Return a few rows of the summary for the README, and how they were measured."""
-    found = [
-        (row, verdict, results) for row, verdict, results in _main(folder) if (row, verdict.target.peer) in _HEADLINE
-    ]
-    rows = ((row, verdict.target.peer or "", f"{two_digits(verdict.median)} ×") for row, verdict, _ in found)
-    return f"{table(('', 'compared with', 'acemq'), rows)}\n\n{where(*(results for *_, results in found))}"
+    """Return these rows, and how they were measured."""
+    return f"{headline_ratios(folder)}\n\n{where(*(results for *_, results in _headlines(folder)))}"
 
 
 def costs(folder: Path = PUBLISHED) -> str:

@@ -9,7 +9,12 @@ from __future__ import annotations
 import re
 from typing import Any
 
+from mkdocs.config.defaults import MkDocsConfig
+from mkdocs.structure.files import File, Files
+from mkdocs.structure.pages import Page
+
 from docs.api import import_path
+from docs.repository_links import added_pages, with_links_of_the_site
 from docs.tables import TABLES
 
 INTERNAL = {
@@ -49,13 +54,16 @@ CELL = re.compile(r"<td.*?</td>")
 SOURCE = re.compile(r"\[`([\w.]+)`\]\(\S+?\.py\)")
 FIRST_NAME = re.compile(r"\[`(\w+)`\]\(\S+?\.py\) \| `(acemq[\w.]*)`")
 """A name and its module on the first page of the reference. The site links it to its signature."""
-TEST = re.compile(r"\[([^]]+)\]\(\.\./\.\./(tests/\S+?\.py)\)")
-"""A link to a test. The site does not have the tests, so it names the file."""
 
 
-def on_page_markdown(markdown: str, **_: Any) -> str:
+def on_files(files: Files, config: MkDocsConfig) -> None:
+    for name, text in added_pages():
+        files.append(File.generated(config, name, content=text))
+
+
+def on_page_markdown(markdown: str, page: Page, **_: Any) -> str:
     markdown = FIRST_NAME.sub(r"[`\1`][\2.\1] | `\2`", markdown)
-    return MARK.sub(_table, TEST.sub(r"\1: `\2`", markdown))
+    return MARK.sub(_table, with_links_of_the_site(markdown, page.file.src_uri))
 
 
 def on_page_content(html: str, **_: Any) -> str:

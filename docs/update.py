@@ -23,7 +23,8 @@ from docs.tables import TABLES
 
 DOCS = Path(__file__).resolve().parent
 ROOT = DOCS.parent
-PAGES = [*sorted(ROOT.glob("*.md")), *sorted(ROOT.glob("benches/*.md")), *sorted(DOCS.rglob("*.md"))]
+FOLDERS_WITH_PAGES = (".", "benches", "docs/**", "examples/*", "tests", "tests/*")
+PAGES = sorted(page for folder in FOLDERS_WITH_PAGES for page in ROOT.glob(f"{folder}/*.md"))
 
 PART = re.compile(r"^<!-- from: (\S+) -->\n.*?^<!-- end -->$", re.MULTILINE | re.DOTALL)
 SECTION = re.compile(r"^# \[(\w+)\]\n", re.MULTILINE)
@@ -38,8 +39,11 @@ def updated(page: str) -> str:
 
 
 def _part(source: str) -> str:
-    if source in TABLES:
-        return TABLES[source]().strip()
+    return TABLES[source]().strip() if source in TABLES else listing(source)
+
+
+def listing(source: str) -> str:
+    """A file, or a section of it, as a block of code."""
     name, _, section = source.partition("#")
     file = (DOCS / name).resolve()
     if not file.is_relative_to(ROOT):

@@ -1,4 +1,4 @@
-"""A rolling deploy that adds a step, under load. docs/upgrading/from-0.1.md says what these tests see."""
+"""A rolling deploy that adds a step, under load. "From 0.1" in UPGRADING.md says what these tests see."""
 
 import asyncio
 import subprocess
