@@ -21,6 +21,7 @@ from acemq.core.idempotency import claim_key as claim_key
 from acemq.core.idempotency import envelope_id as envelope_id
 from acemq.core.idempotency import hashed_key as hashed_key
 from acemq.core.idempotency import queue_and_id as queue_and_id
+from acemq.core.idempotency import queue_and_inherited_id as queue_and_inherited_id
 from acemq.stores.offsets import OffsetStore as OffsetStore
 from acemq.stores.offsets import SharedOffsetStore as SharedOffsetStore
 from acemq.stores.offsets import check_offset as check_offset

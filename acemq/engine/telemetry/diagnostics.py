@@ -65,6 +65,7 @@ SAGA_COMPENSATING = "acemq.saga.compensating"
 SAGA_UNRESOLVED = "acemq.saga.unresolved"
 SCHEDULE_FOREIGN = "acemq.schedule.foreign.message"
 LEASE_LOST = "acemq.lease.lost"
+IDEMPOTENCY_DERIVED = "acemq.idempotency.derived"
 IDEMPOTENCY_FAILED = "acemq.idempotency.failed"
 IDEMPOTENCY_MISMATCH = "acemq.idempotency.mismatch"
 IDEMPOTENCY_WAITING = "acemq.idempotency.waiting"
@@ -105,10 +106,18 @@ class Reporter:
         """`error_text`: whether diagnostics and log have the text of the program's exceptions, or only their class."""
         self._sink, self.error_text = sink, error_text
         self._tracebacks = Tracebacks()
+        self._reported: set[tuple[str, str | None]] = set()
 
     def __call__(self, diagnostic: Diagnostic) -> None:
         self.log(diagnostic)
         self.tell(diagnostic)
+
+    def once_for_queue(self, diagnostic: Diagnostic) -> None:
+        """Report only the first diagnostic with this name and queue. A queue may have many consumers."""
+        subject = diagnostic.name, diagnostic.queue
+        if subject not in self._reported:
+            self._reported.add(subject)
+            self(diagnostic)
 
     def named(self, error: BaseException) -> str:
         """Class of an exception of the program, with its text if `error_text` is set."""

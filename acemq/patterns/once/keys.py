@@ -8,6 +8,7 @@ from typing import Any, TypeAlias
 import msgspec
 from msgspec.structs import replace
 
+from acemq.core.derived import inherited_id
 from acemq.core.idempotency import check_claim_key
 from acemq.core.message import Message
 from acemq.engine.telemetry import text_of
@@ -24,6 +25,8 @@ class MessageKeys(msgspec.Struct, frozen=True):
     """Whether the key comes from the id of the message, and not from `key=`."""
     has_claimants: bool
     """False for an inbox of the program's own, which keeps neither refusals nor notes."""
+    inherits_id: bool = False
+    """Whether the key is `queue_and_inherited_id`. The duplicates of a refused input are then refused, too."""
     run_key: RunKeyFunction | None = None
     """Gives a second key to the message of a pipeline's run, if its id may have changed on the way."""
 
@@ -37,6 +40,8 @@ class MessageKeys(msgspec.Struct, frozen=True):
         if not self.has_claimants:
             return [key] if run_key is None else [run_key, key]
         claimant = claimant_for(message, notes_body=self.is_default)
+        if self.inherits_id:
+            claimant = replace(claimant, id=inherited_id(message.wire_headers) or claimant.id)
         if run_key is None:
             return [with_claimant(key, claimant)]
         return [with_claimant(run_key, replace(claimant, id=run_key)), with_claimant(key, claimant)]

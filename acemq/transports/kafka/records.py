@@ -4,7 +4,7 @@ The value is the body, and a text header is its UTF-8. The numbers of the envelo
 JSON, and the header `x-acemq-json` lists the names of those. Each property of a message has a header of its own.
 
 A stream processor copies the headers of a record to each record that it derives. So a checksum ties the envelope to the
-key and the value for which it was written.
+key and the value for which it was written. `acemq.core.derived` says what another record inherits of it.
 """
 
 from __future__ import annotations
@@ -21,6 +21,7 @@ import msgspec
 from confluent_kafka import Message
 
 from acemq.core import headers as h
+from acemq.core.envelope import message_id_in
 from acemq.core.tombstones import RECORD_HEADER
 from acemq.core.transport import PARTITION_KEY, BadHeader, Delivery, MessageRefused, Outgoing
 from acemq.errors import ConfigurationError
@@ -42,7 +43,7 @@ _ODDITIES = RECORD_HEADER
 """Only a delivery has this header. With it, a copy keeps a null value, a binary key and repeated headers."""
 _CHECKSUM = _ODDITIES
 """In a record, that name holds the checksum. Earlier releases drop it, and would carry any other on to a new body."""
-_BESIDE_ENVELOPE = (_IN_JSON, _OWN_CONTENT_TYPE, _ROUTING_KEY)
+_INHERITED = (_IN_JSON, _OWN_CONTENT_TYPE, _ROUTING_KEY, h.TYPE, h.VERSION, h.CORRELATION)
 """Reserved headers that still apply to a derived record."""
 
 _NUMBERS = (h.VERSION, h.ATTEMPT, h.FIRST_SEEN)
@@ -213,8 +214,12 @@ def to_delivery(message: Message, origin: Origin, receipt: object, count: int, *
         key = dict(pairs or ()).get(_ORIGINAL_KEY)
         headers.pop(_ORIGINAL_KEY, None)
         body = None if headers.pop(_IS_NULL, None) else body
-    if checksum is not None and checksum != _checksum(key, body):
-        headers, _, fault = _read_headers(_without_envelope(pairs or ()))
+    is_derived = checksum is not None and checksum != _checksum(key, body)
+    if is_derived:
+        input_id = message_id_in(headers, _take_id(headers))
+        headers, _, fault = _read_headers(_inherited(pairs or ()))
+        if input_id is not None:
+            headers[h.DERIVED_FROM] = input_id
     key_text = None if key is None else key.decode(errors="backslashreplace")
     if body is None:
         headers.setdefault(_ODDITIES, {})["is_null"] = True
@@ -238,6 +243,7 @@ def to_delivery(message: Message, origin: Origin, receipt: object, count: int, *
         enqueued_at=_time_of(message.timestamp()[1]),
         ordering_key=key_text,
         fault=fault,
+        inherits_type=is_derived,
         receipt=receipt,
     )
 
@@ -251,8 +257,8 @@ def _pairs_of(message: Message) -> _Pairs | None:
         return None
 
 
-def _without_envelope(pairs: _Pairs) -> _Pairs:
-    return [(name, value) for name, value in pairs if not name.startswith(h.RESERVED) or name in _BESIDE_ENVELOPE]
+def _inherited(pairs: _Pairs) -> _Pairs:
+    return [(name, value) for name, value in pairs if not name.startswith(h.RESERVED) or name in _INHERITED]
 
 
 def _read_headers(pairs: _Pairs | None) -> tuple[dict[str, Any], object, str | None]:

@@ -150,7 +150,7 @@ async def test_a_copy_keeps_what_is_odd_about_a_record_and_gets_the_time_of_now(
     assert seen[1].id == seen[0].id
 
 
-async def test_an_envelope_counts_only_for_the_key_and_the_value_that_it_was_written_for(mq, other):
+async def test_an_id_counts_only_for_the_key_and_the_value_that_it_was_written_for(mq, other):
     other.create("transfers")
     other.create("payments")
     await mq.send("transfers", 10, ordering_key="a1", message_id="t-1", type="transfer", headers={"day": 7})
@@ -159,9 +159,7 @@ async def test_an_envelope_counts_only_for_the_key_and_the_value_that_it_was_wri
     other.write_each("payments", [{"key": key, "value": value, "headers": sent.headers()} for key, value in derived])
     async with (await reader(mq, other, start=From.first())).consume((inbox := Inbox()).handle):
         await inbox.has(5)
-    assert [(each.id == "t-1", each.envelope.type == "transfer") for each in inbox] == [(True, True)] + [
-        (False, False)
-    ] * 4
+    assert [each.id == "t-1" for each in inbox] == [True, False, False, False, False]
     assert len({each.id for each in inbox}) == 5
     assert [dict(each.headers) for each in inbox] == [{"day": 7}] * 5
 

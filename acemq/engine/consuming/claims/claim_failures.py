@@ -12,7 +12,13 @@ import msgspec
 from acemq.core.idempotency import IdempotencyStore
 from acemq.core.message import Message
 from acemq.engine.consuming.environment import Environment
-from acemq.engine.telemetry import IDEMPOTENCY_FAILED, IDEMPOTENCY_MISMATCH, IDEMPOTENCY_WAITING, Diagnostic
+from acemq.engine.telemetry import (
+    IDEMPOTENCY_DERIVED,
+    IDEMPOTENCY_FAILED,
+    IDEMPOTENCY_MISMATCH,
+    IDEMPOTENCY_WAITING,
+    Diagnostic,
+)
 
 _LONG_WAIT_SECONDS = 30.0
 _FORGET_SECONDS = 60.0
@@ -115,6 +121,16 @@ class ClaimFailures:
             "that id had another body. If it is other work, give it an id of its own, or give once() a key="
         )
         self._report(Diagnostic(IDEMPOTENCY_MISMATCH, "warning", text, message.queue, message_id=message.id))
+
+    def add_derived(self, message: Message[Any]) -> None:
+        """Report that a derived record is claimed under the default key. Only the program knows a better one."""
+        queue = message.declared_queue
+        text = (
+            f"a stream processor has derived message {message.id} in {queue!r} from another, so duplicates of its "
+            "input will run again. If the processor has one output for each input, pass key=queue_and_inherited_id "
+            "to once() or Idempotency(). Otherwise, pass a key= that comes from the payload"
+        )
+        self._report.once_for_queue(Diagnostic(IDEMPOTENCY_DERIVED, "warning", text, queue, message_id=message.id))
 
     def end_wait(self, key: str) -> None:
         self._waits.pop(key, None)

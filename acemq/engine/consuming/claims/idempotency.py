@@ -17,6 +17,7 @@ from acemq._util.inspection import implements
 from acemq.codec import Reader
 from acemq.core.ack import Ack, Verdict
 from acemq.core.clock import Timer, sleep
+from acemq.core.headers import DERIVED_FROM
 from acemq.core.idempotency import (
     MAX_STORE_CALL_SECONDS,
     Fingerprint,
@@ -24,6 +25,7 @@ from acemq.core.idempotency import (
     IdempotencyClaim,
     check_claim_key,
     claim_in,
+    is_default_key,
 )
 from acemq.core.message import Message
 from acemq.engine.consuming.claims.claim_failures import ClaimFailures
@@ -91,6 +93,8 @@ class IdempotencyGuard:
             return self._try_later()
         except Exception as error:  # a later attempt would fail in the same way
             return give_up(Case.FATAL, error)
+        if DERIVED_FROM in message.delivery.headers and is_default_key(given.key):
+            self._failures.add_derived(message)
         lease_until = self._clock.monotonic() + given.lease.total_seconds()
         self._failures.unanswered += 1
         try:

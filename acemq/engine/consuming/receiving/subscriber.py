@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from acemq._util.aio import run_to_end
 from acemq._util.aio.deadline import Deadline
+from acemq.core.derived import choose_types
 from acemq.core.transport import (
     Delivery,
     LostBy,
@@ -64,6 +65,7 @@ class Subscriber:
         options: Mapping[str, object] | None = None,
         exclusive: bool = False,
         extends_prefetch: bool = False,
+        known_types: Collection[str] = (),
         poison: PoisonDetector | None = None,
         subscribe: Subscribe | None = None,
         on_lost: Callable[[Collection[Delivery], LostBy], None] | None = None,
@@ -73,6 +75,8 @@ class Subscriber:
         """`stop` is the stop of the consumer. `options` are passed to the transport.
 
         `extends_prefetch`: fetch more while messages wait for a retry.
+
+        `known_types`: the types for which the consumer has a class. See `choose_types`.
 
         `poison`: gets the capabilities of the queue, and is reset when the subscription is made again.
 
@@ -113,6 +117,7 @@ class Subscriber:
         self._exclusive, self._extends_prefetch = exclusive, extends_prefetch
         self._poison, self._on_lost, self._on_changed = poison, on_lost, on_changed
         self._early_deliveries = EarlyDeliveries.of(env, settler, queue)
+        self._known_types = known_types
         self._starts_paused = False
         self._generation: int = 1
         self.set_lanes(None)
@@ -199,6 +204,8 @@ class Subscriber:
 
     def deliver(self, batch: Sequence[Delivery], /) -> None:
         self.fetched_at = self._env.clock.monotonic()
+        if self._known_types:
+            choose_types(batch, self._known_types)
         if self._early_deliveries is not None:
             batch = self._early_deliveries.requeue_early(batch)
         if self._env.leases is not None:
