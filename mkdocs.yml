@@ -127,7 +127,6 @@ nav:
       - reference/same-messages.md
       - reference/message-cases.md
       - reference/job-cases.md
-      - reference/sessions.md
       - reference/message-format.md
       - reference/versions.md
       - reference/benchmarks.md

@@ -37,7 +37,7 @@ def with_links_of_the_site(markdown: str, page: str) -> str:
         text, file = link[1], _target(page, link[2])
         if found := _page_of(file):
             return f"[{text}]({posixpath.relpath(found, posixpath.dirname(page) or '.')}{link[3] or ''})"
-        return text if file in text else f"{text} (`{file}`)"
+        return text if text.startswith("`") else f"{text} (`{file}`)"
 
     return LINK.sub(on_the_site, markdown)
 
