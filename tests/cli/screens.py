@@ -40,13 +40,10 @@ def _answer_yes(terminal: Tmux) -> None:
 
 SCREENS: dict[str, tuple[str, Callable[[Tmux], None] | None]] = {
     "overview": ("acemq overview --topology shop:topology --timeout 10s", None),
-    "doctor": ("acemq doctor --topology shop:topology", None),
-    "topology_plan": ("acemq topology plan --topology shop:topology", None),
     "queues": ("acemq queues orders", None),
     "dlq_show": ("acemq dlq show orders.dlq", None),
     "replay_dry_run": ("acemq replay orders.dlq --where fault=79647f732219ea75 --dry-run", None),
     "replay": ("acemq replay orders.dlq --where fault=79647f732219ea75 --yes", None),
-    "health": ("acemq health", None),
     "outbox_status": ("acemq outbox status", None),
     "outbox_retired": ("acemq outbox retired", None),
     "outbox_release": ("acemq outbox release o-1001 o-1002", _answer_yes),
