@@ -70,7 +70,6 @@ nav:
           - jobs/limits.md
           - jobs/processes.md
           - jobs/recipes.md
-          - jobs/testing.md
           - jobs/stores.md
       - Web frameworks:
           - guide/web.md

@@ -1,5 +1,5 @@
 # Alerts on the metrics of acemq. Name this file under `rule_files` in prometheus.yml.
-# Each `runbook` is a page of the manual; docs/operations/monitoring.md explains the rules.
+# Each `runbook` is a page of the manual; docs/operations/monitoring.md explains the set-up.
 #
 # `increase()` overlooks what a series has counted before its first scrape, such as the first failure of a new task.
 # So each rule on a counter also takes the whole value of a new series:

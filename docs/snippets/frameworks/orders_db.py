@@ -3,7 +3,6 @@ import os
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
-# [models]
 engine = create_async_engine(os.environ["DATABASE_URL"])
 sessions = async_sessionmaker(engine)
 

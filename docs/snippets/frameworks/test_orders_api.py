@@ -17,7 +17,6 @@ with patch.dict(os.environ, DATABASE_URL=DATABASE):
     from orders_db import Base, Tracking, engine, sessions
 
 
-# [fixture]
 @pytest.fixture(autouse=True)
 async def tables() -> AsyncIterator[None]:
     async with engine.begin() as connection:
@@ -27,7 +26,6 @@ async def tables() -> AsyncIterator[None]:
     await engine.dispose()
 
 
-# [test]
 async def test_tracking_shows_the_last_status() -> None:
     client = AsyncClient(transport=ASGITransport(web), base_url="http://shop")
     async with MessageHarness(app) as h, client:
