@@ -5,12 +5,14 @@ from __future__ import annotations
 import asyncio
 import sys
 import time
+from collections.abc import Callable
 from datetime import timedelta
 from enum import StrEnum
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from acemq._util.inspection import signature_of
 from acemq.app import App
 from acemq.cli.access import Access
 from acemq.cli.command import command
@@ -97,12 +99,17 @@ def _objects_of(where: str) -> list[object]:
     before = set(sys.modules) - {where.partition(":")[0]}
     try:
         named = load_object(where, object)
-        if not named or is_factory(named):
+        if not named or (is_factory(named) and not _returns_none(named)):
             named = load_object(where, App)  # This calls the factory, or says what is missing.
     except ImportFailed as failure:
         raise ConfigurationError(str(failure)) from failure
     modules = [module for name, module in sys.modules.copy().items() if name not in before]
     return [named, *(value for module in modules for value in list(getattr(module, "__dict__", {}).values()))]
+
+
+def _returns_none(function: Callable[[], object]) -> bool:
+    """Such a function is the program's `main`, and a call would start it. Its annotation may be a text."""
+    return signature_of(function).return_annotation in (None, "None")
 
 
 @command(tables, "create", example="acemq tables create --app shop.app:app")

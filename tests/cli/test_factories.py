@@ -8,6 +8,7 @@ import pytest
 
 from acemq import App, ConfigurationError
 from acemq.cli.programs import ImportFailed, load_app_or_jobs, load_object
+from tests.jobs.databases import execute
 
 PROGRAM = """
 import functools, sys
@@ -92,3 +93,32 @@ def test_the_commands_take_a_factory(made):
     assert "started" in acemq("run", "made:create_app")
     assert "orders" in acemq("queues", "--app", "made:create_app")
     assert json.loads(acemq("asyncapi", "made:create_app"))["info"]["title"] == "shop"
+
+
+STORE_AND_FUNCTION = """
+from pathlib import Path
+from sqlalchemy.ext.asyncio import create_async_engine
+from acemq import App, DbIdempotencyStore
+
+engine = create_async_engine("sqlite+aiosqlite:///shop.db")
+claims = DbIdempotencyStore(engine)
+
+def main(){annotation}:
+    Path("called").touch()
+    app = App("memory://", database=engine)
+    app.outbox()
+    return app
+"""
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(
+    ("annotation", "is_factory"), [(" -> None", False), (" -> 'None'", False), ("", True), (" -> 'Service'", True)]
+)
+def test_tables_create_calls_a_function_beside_a_store_unless_it_returns_none(tmp_path, annotation, is_factory):
+    (tmp_path / "worker.py").write_text(STORE_AND_FUNCTION.format(annotation=annotation))
+    command = [sys.executable, "-m", "acemq.cli", "tables", "create", "--app", "worker:main"]
+    subprocess.run(command, cwd=tmp_path, capture_output=True, check=True)
+    tables = execute(f"sqlite:///{tmp_path}/shop.db", "SELECT name FROM sqlite_master")
+    assert "acemq_idempotency" in tables
+    assert (tmp_path / "called").exists() == ("acemq_outbox" in tables) == is_factory
