@@ -3,6 +3,7 @@
 import copy
 import inspect
 import re
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
 
 import pytest
 from sqlalchemy import create_engine
@@ -54,10 +55,8 @@ async def test_a_guessed_method_names_the_right_call(made, kind, guess, right):
     assert not hasattr(made[kind], guess)
 
 
-async def test_an_outbox_that_is_entered_names_its_relay(made):
-    with pytest.raises(TypeError, match=r"start it with \.relay\(\)"):
-        async with made["outbox"]:
-            pass
+async def test_a_container_of_services_does_not_take_an_outbox_for_something_to_enter(made):
+    assert not isinstance(made["outbox"], AbstractAsyncContextManager | AbstractContextManager)
 
 
 async def test_a_framework_does_not_take_an_outbox_for_something_to_await(made):
