@@ -81,3 +81,21 @@ with acemq.blocking.connect(os.environ["DEPOT_URL"] + "?create_schema=true") as 
 @pytest.mark.full
 def test_a_step_that_sends_on_the_connection_of_the_driver_is_repeated_after_a_rollback(postgres_url):
     run(postgres_url, f"exec({SEND_ON_CONNECTION_OF_DRIVER!r}, {{'steps': steps, 'work': work}})")
+
+
+@pytest.mark.full
+def test_postgresql_says_which_queries_with_a_function_have_written(postgres_url):
+    for signature, body in {
+        "book(text, OUT id bigint)": "INSERT INTO depot_parcel (label) VALUES ($1) RETURNING id",
+        "count_parcels(OUT total bigint)": "SELECT count(*) FROM depot_parcel",
+        "use_scratch(OUT id int)": "INSERT INTO scratch VALUES (1) RETURNING id",
+    }.items():
+        definition = f"CREATE FUNCTION {signature} LANGUAGE sql AS '{body}'"
+        execute(postgres_url, f"DO $$ BEGIN SET LOCAL check_function_bodies = off; {definition}; END $$")
+    run(postgres_url, "from depot import step_queries; step_queries.check_functions(work)")
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("database", SERVERS)
+def test_a_step_that_only_locks_stays_recorded_with_a_warning_and_runs_again_under_once(database, request):
+    run(new_database(request, database), "from depot import step_queries; step_queries.check_locks(work)")

@@ -8,7 +8,7 @@ from functools import partial
 from django.db import transaction
 
 from acemq.contrib.django.job_database import DjangoJobDatabase
-from acemq.contrib.django.write_watch import AtomicWatch
+from acemq.contrib.django.write_watch import AtomicStepWatch, AtomicWatch
 from acemq.jobs.stores.sql.results import NewStep, record_step_without_lock
 from acemq.jobs.values import EncodedResult, FencedId
 
@@ -22,6 +22,9 @@ class AtomicBlock:
 
     def watching(self) -> AtomicWatch:
         return AtomicWatch()
+
+    def watching_step(self) -> AtomicStepWatch:
+        return AtomicStepWatch()
 
     def record_step(
         self, job: FencedId, name: str, result: EncodedResult, *, earlier: Mapping[str, EncodedResult]

@@ -8,6 +8,8 @@ Any other step is recorded as usual. A rollback undoes none of its work, so a re
 
 from __future__ import annotations
 
+import logging
+from collections import defaultdict
 from contextlib import suppress
 
 from acemq._util.inspection import implements
@@ -16,6 +18,12 @@ from acemq.jobs.stores.signals import PREFIX
 from acemq.jobs.values import EncodedResult
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.workflow.journal import Journal
+
+log = logging.getLogger("acemq")
+
+_MAX_WARNED_STEPS = 20
+"""The limit for one task, because the name of a step may contain an id."""
+_WARNED_STEPS: defaultdict[str, set[str]] = defaultdict(set)
 
 _IN_BLOCK = f"{PREFIX}in block "
 """Begins the name of a note which says that a step's record may be missing among later ones."""
@@ -53,3 +61,17 @@ class Blocks:
     def was_recorded(self, name: str) -> bool:
         """If such a step has no record, its block was rolled back, and a replay repeats it on the way to later ones."""
         return self._journal.is_excused(_IN_BLOCK + name)
+
+
+def warn_of_unrecorded_lock(task: str, step: str) -> None:
+    """No statement tells a step that picks a free row from one that locks its order and then charges a card."""
+    warned = _WARNED_STEPS[task]
+    if step not in warned and len(warned) < _MAX_WARNED_STEPS:
+        warned.add(step)
+        log.warning(
+            "step %r of task %r takes a lock and writes nothing. It stays recorded after a rollback, so a retry would "
+            "go on without that lock. If the step calls another service, take the lock before the step. Otherwise, "
+            "give the step once()",
+            step,
+            task,
+        )
