@@ -24,6 +24,7 @@ from acemq.codec.formats import (
     WrappingCodec,
     media_type,
 )
+from acemq.codec.pydantic_models import lacking_fields, rows_in
 from acemq.codec.reader import Payload, PayloadType, Reader, one_of
 from acemq.core.marks import without_marks
 
@@ -51,7 +52,9 @@ __all__ = [
     "Reader",
     "TextCodec",
     "WrappingCodec",
+    "lacking_fields",
     "media_type",
     "one_of",
+    "rows_in",
     "without_marks",
 ]

@@ -161,9 +161,24 @@ def _visit_rows(value: Any, visit: Callable[[Any], None]) -> None:
             _visit_rows(getattr(value, name, None), visit)
 
 
+def rows_in(payload: Any) -> list[Any]:
+    rows: list[Any] = []
+    _visit_rows(payload, rows.append)
+    return rows
+
+
+def lacking_fields(row: Any) -> list[str]:
+    """Return the fields without whose values the codec refuses a row. Any other object has none."""
+    layout = layout_of(row.__class__)
+    if layout is None or not layout.is_row:
+        return []
+    return [
+        name for name, field in row.__class__.model_fields.items() if name not in row.__dict__ and not field.exclude
+    ]
+
+
 def _check_loaded(row: Any) -> None:
-    fields = row.__class__.model_fields.items()
-    if lacking := [name for name, field in fields if name not in row.__dict__ and not field.exclude]:
+    if lacking := lacking_fields(row):
         raise ValueError(
             f"this row of {row.__class__.__name__} has no value for {', '.join(lacking)}, as after a commit; "
             "send its id, refresh it first, or give the session expire_on_commit=False"

@@ -173,6 +173,9 @@ class DjangoWork:
         assert outbox is not None
         outbox.writer().add_sync(record, self._database)
 
+    async def load_expired(self, result: object) -> None:
+        """Django expires no values."""
+
     async def flush(self) -> None:
         """Django does not notice each caught error that has ended the transaction. The savepoint is then gone, too."""
         if self._database.needs_rollback:

@@ -68,6 +68,9 @@ class Work(Protocol):
     async def flush(self) -> None:
         """Send the function's pending writes, and raise if an error that it has caught has ended the transaction."""
 
+    async def load_expired(self, result: object) -> None:
+        """Load the values that `flush` has expired in the rows of a result, and without which it cannot be encoded."""
+
     async def prepare_commit(self) -> None:
         """Raise if the work must not be committed. The dependency of a session ends after this, and may commit."""
 

@@ -34,6 +34,10 @@ class Record:
         self.children: list[str] = []
         """The ids of the jobs that the current transaction has enqueued."""
 
+    @property
+    def stores_result(self) -> bool:
+        return True
+
     def prepare(self, within: Any) -> None:
         """Raise before the function runs if the store cannot write in this transaction."""
         store = self.worker.store
@@ -115,6 +119,11 @@ class StepRecord(Record):
 
 class TaskRecord(Record):
     """After an error in the commit, the settlement decides: it changes nothing in a job that has ended."""
+
+    @property
+    def stores_result(self) -> bool:
+        task = self.run.task
+        return task.result_codec is not None and task.defaults.keep_result is not None
 
     def watching(self, within: Any) -> AbstractContextManager[WriteWatch | None]:
         if implements(store := self.worker.store, FrameworkJobStore):
