@@ -10,10 +10,11 @@ exclude_docs: |
   /reports/
   /screens/
 
-# Alert rules of earlier releases name these pages as runbooks, so they point to their new place.
+# Earlier releases name the first three pages, which point to their new place.
 not_in_nav: |
   /jobs/stuck.md
   /operations/outbox.md
+  /reference/same-messages.md
   /listings/
 
 nav:
@@ -21,6 +22,7 @@ nav:
       - index.md
       - start/install.md
       - start/concepts.md
+      - guarantees/index.md
       - start/comparison.md
   - Tutorial:
       - tutorial/handler.md
@@ -105,10 +107,6 @@ nav:
       - moving/faststream.md
       - moving/aio-pika.md
       - moving/boto3.md
-  - Guarantees:
-      - guarantees/index.md
-      - Messages: guarantees/messages.md
-      - Jobs: guarantees/jobs.md
   - Reference:
       - API:
           - reference/index.md
@@ -120,12 +118,45 @@ nav:
           - reference/stores.md
           - reference/codecs.md
           - reference/testing.md
+      - Exact behaviour:
+          - Overview: reference/behaviour/index.md
+          - Messages:
+              - Publishing: reference/behaviour/publishing.md
+              - Consuming: reference/behaviour/consuming.md
+              - Retries: reference/behaviour/retries.md
+              - Replay: reference/behaviour/replay.md
+          - Patterns:
+              - Outbox: reference/behaviour/outbox.md
+              - Idempotency: reference/behaviour/once.md
+              - Ordered queues: reference/behaviour/ordered.md
+              - Held keys: reference/behaviour/held-keys.md
+              - Pipelines: reference/behaviour/pipelines.md
+              - Delayed messages: reference/behaviour/delays.md
+              - Commands and events: reference/behaviour/bus.md
+              - Request and reply: reference/behaviour/requests.md
+              - Streams: reference/behaviour/streams.md
+              - Routing slips: reference/behaviour/routing-slips.md
+              - Payloads: reference/behaviour/payloads.md
+          - Jobs:
+              - Jobs: reference/behaviour/jobs.md
+              - Schedules: reference/behaviour/schedules.md
+              - Locks and dependencies: reference/behaviour/locks.md
+              - Results and steps: reference/behaviour/steps.md
+              - Workflows that wait: reference/behaviour/waits.md
+              - Sagas: reference/behaviour/sagas.md
+              - Rate limits and fair shares: reference/behaviour/rates.md
+              - Child processes: reference/behaviour/processes.md
+              - Job stores: reference/behaviour/job-stores.md
+          - Transports:
+              - All transports: reference/behaviour/transports.md
+              - RabbitMQ: reference/behaviour/rabbitmq.md
+              - Kafka: reference/behaviour/kafka.md
+              - Redis: reference/behaviour/redis.md
+              - SQS and SNS: reference/behaviour/aws.md
+              - Databases: reference/behaviour/databases.md
       - reference/options.md
+      - reference/metrics.md
       - reference/errors.md
-      - reference/outcomes.md
-      - reference/same-messages.md
-      - reference/message-cases.md
-      - reference/job-cases.md
       - reference/message-format.md
       - reference/versions.md
       - reference/benchmarks.md

@@ -28,7 +28,13 @@ def print_asyncapi(
         str | None, typer.Option("--url", metavar="URL", help="Broker that the document names. Default: the App's.")
     ] = None,
 ) -> None:
-    """Print the AsyncAPI 3 document of an App, without connecting. It lists what the App receives and sends."""
+    """Print the AsyncAPI 3 document of an App, without connecting. It lists what the App receives and sends.
+
+    It reads your declarations and not your code. So it lists as sent the notices of `failures_to=`, the results that
+    your steps pass on in a pipeline, and everything that the `App` declares but does not consume: routes of a bus,
+    ordered queues, streams, queues and exchanges. The last two have no payload class there. If your services share
+    their `Routes`, the list therefore includes the messages of the other services.
+    """
     with exit_on_error(StandardError()), redirect_stdout(sys.stderr):  # a program may print while it is imported
         try:
             declared = program_of(load_object(program, App))

@@ -167,7 +167,7 @@ class _Play(DisturbedPlay):
 def handler_attempts(play):
     """A message reaches its next attempt only by a failure of its own.
 
-    messages.md: "A full disk of the database uses no attempt of a handler in an `App` with `database=`"
+    retries.md: "A full disk of the database uses no attempt of a handler in an `App` with `database=`"
     """
     for label, attempt in play.unearned_attempts:
         yield f"{label} has reached attempt {attempt} without a failure of its own"
@@ -176,7 +176,7 @@ def handler_attempts(play):
 def healthy_messages(play):
     """A healthy message is booked once, and is never dead-lettered.
 
-    ../guide/retries.md: "The message returns every 5 s until there is room"
+    ../../guide/retries.md: "The message returns every 5 s until there is room"
     """
     for label in sorted(play.copies_in(is_dead_letter_queue).intersection(play.healthy())):
         yield f"{label} is a dead letter"
@@ -187,8 +187,8 @@ def healthy_messages(play):
 def outbox_records(play):
     """Each row has its receipt, whose record has used no attempt.
 
-    messages.md: "uses no attempt of a handler in an `App` with `database=`, or of an outbox record."
-    messages.md: "A message is published at least once if its transaction was committed"
+    retries.md: "uses no attempt of a handler in an `App` with `database=`, or of an outbox record."
+    outbox.md: "A message is published at least once if its transaction was committed"
     """
     if charged := play.world.database.charged():
         yield f"the records {charged} have used attempts"
@@ -199,7 +199,7 @@ def outbox_records(play):
 def queues_return(play):
     """A message that has failed for good reaches its dead-letter or parked queue.
 
-    ../operations/troubleshooting.md: "acemq declares the queue again, and goes on."
+    ../../operations/troubleshooting.md: "acemq declares the queue again, and goes on."
     """
     for label in sorted(play.troubles.keys() - play.healthy() - play.copies_in(is_dead_letter_queue)):
         yield f"{label} has failed for good, and is no dead letter"
@@ -208,8 +208,8 @@ def queues_return(play):
 def work_goes_on(play):
     """No message is left waiting, and a partition keeps its order.
 
-    ../operations/troubleshooting.md: "acemq declares the queue again, and goes on."
-    messages.md: "The next message starts only after the previous one is acknowledged."
+    ../../operations/troubleshooting.md: "acemq declares the queue again, and goes on."
+    ordered.md: "The next message starts only after the previous one is acknowledged."
     """
     if waiting := play.waiting():
         yield f"{waiting} still wait"
@@ -220,9 +220,9 @@ def work_goes_on(play):
 def losses_are_reported(play):
     """The log and the health name each queue that was declared again, and the log names no other.
 
-    ../operations/troubleshooting.md: "acemq notices the loss when it has the next message for such a queue."
-    ../operations/troubleshooting.md: "and degrades the health for an hour."
-    messages.md: "A consumer that starts or takes over a partition before then declares the queue without a report."
+    ../../operations/troubleshooting.md: "acemq notices the loss when it has the next message for such a queue."
+    ../../operations/troubleshooting.md: "and degrades the health for an hour."
+    retries.md: "A consumer that starts or takes over a partition before then declares the queue without a report."
     """
     for report in play.reports:
         if not any(repr(queue) in report for queue in play.deleted):

@@ -191,8 +191,8 @@ class DrawnRun:
         return self._world.database.held() + [each.message_id for each in stored if each.queue.startswith("accounts")]
 
     def _faults(self, booked):
-        """messages.md: "A held message takes effect once, after the earlier ones of its key and before the later ones."
-        messages.md: "A message that was skipped or rejected while it was held takes no effect until you replay it."
+        """held-keys.md: "takes effect once, after the earlier ones of its key and before the later ones."
+        held-keys.md: "A message that was skipped or rejected while it was held takes no effect until you replay it."
         """
         dead = {each.message_id for each in self._world.broker.snapshot() if each.queue.endswith(".dlq")}
         if waiting := self._waiting():

@@ -1,11 +1,16 @@
-"""Compares the sentences that a checker quotes with the guarantees of the manual."""
+"""Compares the sentences that a checker quotes with the pages of exact behaviour."""
 
 import inspect
 import re
 from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
-GUARANTEES = ROOT / "docs" / "guarantees"
+BEHAVIOUR = ROOT / "docs" / "reference" / "behaviour"
+
+
+def text_of(page):
+    """Return a page of exact behaviour on one line."""
+    return " ".join((BEHAVIOUR / page).read_text().split())
 
 
 def missing_quotes(checker):
@@ -13,5 +18,5 @@ def missing_quotes(checker):
     folders = {Path(inspect.getfile(rule)).parent for rule in checker.RULES.values()}
     source = "".join(file.read_text() for folder in folders for file in sorted(folder.glob("*.py")))
     quotes = re.findall(r'([\w./-]+\.md): "(.+)"', source)
-    missing = [quote for page, quote in quotes if quote not in " ".join((GUARANTEES / page).read_text().split())]
+    missing = [quote for page, quote in quotes if quote not in text_of(page)]
     return missing + [rule.__name__ for rule in checker.RULES.values() if '.md: "' not in rule.__doc__]

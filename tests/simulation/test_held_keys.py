@@ -7,7 +7,7 @@ import pytest
 from tests.bad_day import BadDay, ledger_of
 from tests.simulation.held_keys import DrawnHeldKeys, DrawnRun, HeldStage, simulate
 from tests.simulation.memory.connection import connect
-from tests.simulation.quotes import GUARANTEES
+from tests.simulation.quotes import text_of
 
 
 @pytest.mark.parametrize("seed", [3, *(pytest.param(seed, marks=pytest.mark.full) for seed in range(4, 14))])
@@ -30,5 +30,5 @@ def test_five_of_a_thousand_accounts_fail_for_ten_minutes(broker, concurrency):
 
 
 def test_the_check_quotes_the_manual():
-    page = " ".join((GUARANTEES / "messages.md").read_text().split())
+    page = text_of("held-keys.md")
     assert [quote in page for quote in re.findall('"(.+)"', DrawnRun._faults.__doc__)] == [True, True]

@@ -50,7 +50,7 @@ GUARANTEES = (
     "A replayed message does reach the handler, and its work is committed once.",
     "With `failures_to=`, each final failure gives one notice, which is committed together with the refusal.",
 )
-"""The sentences of `messages.md` that this simulation checks."""
+"""The sentences of `docs/reference/behaviour` that this simulation checks."""
 
 _WRITE = text("INSERT INTO effects SELECT count(*) * 1000 + :number * 10 + :stop, :cause FROM effects")
 """The count keeps a second row of one stop from being refused as a duplicate key."""

@@ -17,13 +17,20 @@ class ReplayStopReason(StrEnum):
     DRAINED = "drained"
     """All messages that were waiting at the start have been checked."""
     LIMIT = "limit"
+    """The run has replayed `limit` messages. Run it again for the rest, as after `DEADLINE` and `CANCELLED`."""
     DEADLINE = "deadline"
     """The time of `until` is over."""
     HELD = "held"
-    """The run has skipped as many messages as may stay unacknowledged."""
+    """The run has skipped as many messages as may stay unacknowledged. Pass a larger `hold=` to `run`.
+
+    The default is 10,000, or 250,000 with `fault=`. The command `acemq replay` always allows 250,000.
+    """
     CANCELLED = "cancelled"
     FAILED = "failed"
-    """A copy or the connection failed, or a function of yours raised. The other messages stay in their queue."""
+    """A copy or the connection failed, or a function of yours raised. The other messages stay in their queue.
+
+    Fix the cause and run it again.
+    """
 
 
 class ReplayResult(msgspec.Struct, frozen=True):

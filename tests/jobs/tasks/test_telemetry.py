@@ -16,7 +16,7 @@ from tests.engine.telemetry.recorded import reader as reader
 from tests.engine.telemetry.recorded import spans as spans
 from tests.waiting import until
 
-PAGE = Path(__file__).parents[3] / "docs" / "jobs" / "operating.md"
+PAGE = Path(__file__).parents[3] / "docs" / "reference" / "metrics.md"
 
 
 async def test_metrics_have_the_names_and_tags_of_the_manual(reader, sim):

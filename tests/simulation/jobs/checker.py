@@ -33,7 +33,7 @@ def each_job_ends_as_its_handler_says(scenario, history):
     jobs.md: "A job whose handler returns has succeeded, even after a request to stop."
     jobs.md: "is retried, and is dead after the last attempt"
     jobs.md: "is dead as `zombie`, since its work may be half done; with `retry_after_crash=True` it runs again"
-    jobs.md: "the return value is stored together with the success of the job"
+    steps.md: "the return value is stored together with the success of the job"
     """
     for label in dict.fromkeys([*(each.job for each in history.enqueued), *history.labels()]):
         if (state := history.state_of(label)) not in ENDED:
@@ -221,7 +221,7 @@ def _wrong_due_time(scenario, history, run, change, wait):
         yield f"{run.label} waits {change.due - change.store_time:.3f} s from {change.at:.3f} on, and not {wait} s"
     is_requeued = any(each.call == "requeue" for each in history.changes_of(run.label))
     source = scenario.source_of(run.label)
-    # jobs.md: "count from the moment when a job is free to run"
+    # locks.md: "count from the moment when a job is free to run"
     is_due_later = is_requeued or source.lock or getattr(source, "after", ()) or scenario.task_of(run.label).waits
     is_limited = scenario.task_of(run.label).has_max_age and not is_due_later
     is_old = run.ended > history.call_of(run.label, run.began).due + times.MAX_AGE_SECONDS + 1
@@ -258,13 +258,13 @@ def _may_linger(scenario, history, run):
 def locks_keep_jobs_in_order(scenario, history):
     """The jobs of a lock run one at a time, in the order of their enqueue.
 
-    jobs.md: "A job with a lock runs when the older jobs with that lock have ended."
-    jobs.md: "with one lock run in the order of their enqueue, regardless of their priority"
-    jobs.md: "A job keeps its lock until it succeeds or is dead, also while it is delayed, paused, or waits"
-    jobs.md: "A requeued job runs before the newer jobs that still wait, but after the job that has the lock"
-    jobs.md: "A worker that is frozen or cut off from the store can still write after the next job has begun."
-    jobs.md: "So can a handler that ignores its cancellation."
-    jobs.md: "get the lock first if its transaction commits first, or if the store's clock has jumped back."
+    locks.md: "A job with a lock runs when the older jobs with that lock have ended."
+    locks.md: "with one lock run in the order of their enqueue, regardless of their priority"
+    locks.md: "A job keeps its lock until it succeeds or is dead, also while it is delayed, paused, or waits"
+    locks.md: "A requeued job runs before the newer jobs that still wait, but after the job that has the lock"
+    locks.md: "A worker that is frozen or cut off from the store can still write after the next job has begun."
+    locks.md: "So can a handler that ignores its cancellation."
+    locks.md: "get the lock first if its transaction commits first, or if the store's clock has jumped back."
     """
     for lock in sorted({scenario.source_of(label).lock for label in history.labels()} - {None}):
         labels = [label for label in history.labels() if scenario.source_of(label).lock == lock]
@@ -290,11 +290,11 @@ def _comes_first(history, label, start):
 def dependencies_come_first(scenario, history):
     """A job runs after its dependencies and has their results. It is dead for them only while one of them is dead.
 
-    jobs.md: "A job with `after=` runs when the named jobs, its **dependencies**, have succeeded."
-    jobs.md: "With `after_end=True`, they may also be dead."
-    jobs.md: "If a dependency is a duplicate by its dedupe key, the job waits for the original."
-    jobs.md: "the jobs that wait for it, directly or through others, are dead with the reason `dependency`."
-    jobs.md: "Requeue the dead dependencies, and those jobs wait again, unless another job has taken their dedupe"
+    locks.md: "A job with `after=` runs when the named jobs, its **dependencies**, have succeeded."
+    locks.md: "With `after_end=True`, they may also be dead."
+    locks.md: "If a dependency is a duplicate by its dedupe key, the job waits for the original."
+    locks.md: "the jobs that wait for it, directly or through others, are dead with the reason `dependency`."
+    locks.md: "Requeue the dead dependencies, and those jobs wait again, unless another job has taken their dedupe"
     """
     for job in scenario.jobs:
         needed = [history.job_of(label) for label in job.after]
@@ -318,11 +318,11 @@ def dependencies_come_first(scenario, history):
 def steps_are_not_repeated(scenario, history):
     """A step that is recorded does not run again, and each attempt gets its result.
 
-    jobs.md: "calls the function, and returns after the store has committed its result"
-    jobs.md: "Recorded steps outlast retries, stops, lost workers and requeues."
-    jobs.md: "**A step can run twice** if a crash or timeout comes between effect and record."
-    jobs.md: "A cancelled run records the steps that have returned, and begins no others."
-    jobs.md: "tries again each second, until the job is cancelled or times out"
+    steps.md: "calls the function, and returns after the store has committed its result"
+    steps.md: "Recorded steps outlast retries, stops, lost workers and requeues."
+    steps.md: "**A step can run twice** if a crash or timeout comes between effect and record."
+    steps.md: "A cancelled run records the steps that have returned, and begins no others."
+    steps.md: "tries again each second, until the job is cancelled or times out"
     """
     for one, later in combinations(history.steps, 2):
         if (one.label, one.name) != (later.label, later.name):
@@ -346,8 +346,8 @@ def one_job_of_a_key_does_the_work(scenario, history):
     """Of the jobs with one idempotency key, one succeeds. Of those with one dedupe key, one is stored at a time.
 
     jobs.md: "one job of each key does the work. The others wait, also for its retries, then succeed"
-    jobs.md: "Effects outside the store's database can happen twice: after a crash or a timeout"
-    jobs.md: "A duplicate by idempotency key gets the first job's result, if that is still kept."
+    ../../guarantees/index.md: "Effects outside the store's database can happen twice: after a crash or a timeout"
+    steps.md: "A duplicate by idempotency key gets the first job's result, if that is still kept."
     jobs.md: "While a job holds a dedupe key, no other job of its task is stored with that key."
     jobs.md: "The key is free again at `Until.STARTED`, at `Until.DONE`, or a duration after the enqueue."
     jobs.md: "With `idempotency=`, first deploy the new name as an alias, or old workers repeat work."
@@ -430,14 +430,14 @@ def _wrong_duplicates(scenario, history, until, labels):
 def each_occurrence_is_recorded_once(scenario, history):
     """Each occurrence makes one job at its time, or is recorded as skipped or missed for a true reason.
 
-    jobs.md: "Any number of workers makes at most one job for an occurrence, also when they are killed."
-    jobs.md: "An occurrence is late after `tolerance`"
-    jobs.md: "The others are recorded as `missed`."
-    jobs.md: "`Misfire.ALL` runs all within `window`"
-    jobs.md: "an occurrence is `skipped` until the schedule's earlier job has succeeded or is dead"
-    jobs.md: "each node gets and runs its own job for each occurrence"
-    jobs.md: "A lower one is ignored with a warning, so an old build cannot undo the change."
-    jobs.md: "Other changes lose no occurrence."
+    schedules.md: "Any number of workers makes at most one job for an occurrence, also when they are killed."
+    schedules.md: "An occurrence is late after `tolerance`"
+    schedules.md: "The others are recorded as `missed`."
+    schedules.md: "`Misfire.ALL` runs all within `window`"
+    schedules.md: "an occurrence is `skipped` until the schedule's earlier job has succeeded or is dead"
+    schedules.md: "each node gets and runs its own job for each occurrence"
+    schedules.md: "A lower one is ignored with a warning, so an old build cannot undo the change."
+    schedules.md: "Other changes lose no occurrence."
     """
     for schedule in scenario.schedules:
         own = [each for each in history.occurrences if each.schedule == schedule.name]
@@ -499,7 +499,7 @@ def _wrong_outcome(scenario, history, schedule, occurrence, occurrences):
 
 
 def _wrongly_late(history, schedule, occurrence, occurrences, what):
-    # jobs.md: "is the occurrence in UTC, also in a late run or a retry"
+    # schedules.md: "is the occurrence in UTC, also in a late run or a retry"
     for run in [run for run in history.runs if run.label == occurrence.label and run.scheduled_for != occurrence.due]:
         yield f"{what}, and its job is scheduled for {run.scheduled_for}"
     lateness, made = occurrence.recorded - occurrence.due, history.changes_of(occurrence.label)[0].at
@@ -509,8 +509,8 @@ def _wrongly_late(history, schedule, occurrence, occurrences, what):
         yield f"{what} {lateness:.1f} s late"
     if lateness < times.TOLERANCE_SECONDS + SLACK_SECONDS:
         return
-    # jobs.md: "`Misfire.SKIP` runs none."
-    # jobs.md: "runs only the newest within `window`"
+    # schedules.md: "`Misfire.SKIP` runs none."
+    # schedules.md: "runs only the newest within `window`"
     newer = [
         each for each in occurrences if occurrence.due < each.due < occurrence.recorded - times.TOLERANCE_SECONDS - 1
     ]
@@ -605,14 +605,14 @@ def calls_keep_their_options(scenario, history):
 def sagas_are_done_or_undone(scenario, history):
     """A saga does all its steps or undoes them, for a true reason. Otherwise operators see it as half done.
 
-    jobs.md: "A saga ends with all steps done, with all undone, or is shown as half done."
-    jobs.md: "Steps are undone in reverse order. Once the undoing has begun, no step runs again"
-    jobs.md: "A recorded step or undo does not run again. One that a crash or a stop has interrupted does"
-    jobs.md: "A cancel lets the running step end, and then undoes the saga."
-    jobs.md: "**The failed step is not undone.**"
-    jobs.md: "the saga ends as `unresolved`, never as `compensated`"
-    jobs.md: "Each undo function has the attempts of `retry=` too, and holds no worker between them."
-    jobs.md: "After it, the running step may end, and then the undoing begins."
+    sagas.md: "A saga ends with all steps done, with all undone, or is shown as half done."
+    sagas.md: "Steps are undone in reverse order. Once the undoing has begun, no step runs again"
+    sagas.md: "A recorded step or undo does not run again. One that a crash or a stop has interrupted does"
+    sagas.md: "A cancel lets the running step end, and then undoes the saga."
+    sagas.md: "**The failed step is not undone.**"
+    sagas.md: "the saga ends as `unresolved`, never as `compensated`"
+    sagas.md: "Each undo function has the attempts of `retry=` too, and holds no worker between them."
+    sagas.md: "After it, the running step may end, and then the undoing begins."
     """
     for label in history.labels():
         if _is_saga(scenario, label):

@@ -28,9 +28,9 @@ async def record_turns(world, process, request, fetched):
 def groups_take_turns(scenario, history):
     """No worker serves a group twice while another one waits, and no group exceeds its cap.
 
-    jobs.md: "workers take one due job of each group in turn, regardless of its task"
-    jobs.md: "The jobs without a group take their turns like one more group."
-    jobs.md: "limits the running jobs of each of its groups, on all workers together"
+    rates.md: "workers take one due job of each group in turn, regardless of its task"
+    rates.md: "The jobs without a group take their turns like one more group."
+    rates.md: "limits the running jobs of each of its groups, on all workers together"
     """
     for index, turn in enumerate(history.turns):
         if turn.excess:

@@ -135,7 +135,7 @@ def violations_of_saga(scenario, history, label):
 
 def _wrong_ends(scenario, history, label, calls):
     """Yield what is wrong with the ends of a saga before and after a requeue."""
-    # jobs.md: "requeue, which tries the remaining ones"
+    # sagas.md: "requeue, which tries the remaining ones"
     since = 0
     for end in history.changes_of(label):
         if end.reason not in ("compensated", "unresolved"):

@@ -36,7 +36,7 @@ def handlers_are_cancelled_for_a_cause(scenario, history):
             yield f"{what}, and is cancelled before its time limit"
         ends = [each.began for each in losses] + ([run.began + times.TIMEOUT_SECONDS] if task.has_timeout else [])
         due = min(ends, default=inf)
-        # jobs.md: "A cancelled run records the steps that have returned"
+        # steps.md: "A cancelled run records the steps that have returned"
         is_late = run.ended > due + SLACK_SECONDS + (scenario.round_trip if task.steps else 0)
         is_held = history.happened(DELAYS if task.steps and run.cancelled else {"freeze"}, due, run.ended, run.process)
         if is_late and not is_held and not (is_deaf(scenario, run) and (run.cancelled or run.result == "killed")):
@@ -48,7 +48,7 @@ def due_jobs_start_in_order(scenario, history):
 
     jobs.md: "fetches only tasks that it knows, and only as many jobs as it can start at once"
     jobs.md: "those with a higher priority run first"
-    jobs.md: "After a dead job, the next one runs."
+    locks.md: "After a dead job, the next one runs."
     """
     spans = [(start, history.end_of(start.label, start.fence)) for start in history.starts()]
     spans = [(start, end.at if end else inf) for start, end in spans]

@@ -16,11 +16,11 @@ RECORD_SECONDS = 1
 def nothing_is_lost(scenario, history):
     """Each confirmed message was handled, is dead-lettered or parked, or still waits.
 
-    messages.md: "Each step handles a message at least once."
-    messages.md: "A message is published at least once if its transaction was committed"
-    messages.md: "Otherwise it is not published."
-    messages.md: "A message leaves the source after the broker has confirmed its copy in the target."
-    messages.md: "The message is delivered at least once, at its time, while an `App` or a scheduler runs."
+    pipelines.md: "Each step handles a message at least once."
+    outbox.md: "A message is published at least once if its transaction was committed"
+    outbox.md: "Otherwise it is not published."
+    replay.md: "A message leaves the source after the broker has confirmed its copy in the target."
+    delays.md: "The message is delivered at least once, at its time, while an `App` or a scheduler runs."
     """
     kept = {label for label, _ in history.waiting} | {each.label for each in history.dead_letters if each.is_final}
     for label in dict.fromkeys(sent.label for sent in history.confirmed()):
@@ -42,8 +42,8 @@ def _is_handled(scenario, history, label):
 
 def _may_be_gone(scenario, history, label):
     if isinstance(flow := scenario.flow_of(label), Stream):
-        # messages.md: "the reader passes it without a copy"
-        # messages.md: "`start=` is `From.next()` by default"
+        # streams.md: "the reader passes it without a copy"
+        # streams.md: "`start=` is `From.next()` by default"
         opened = history.befell(flow.name, {"reader_is_open"})[0].began
         is_older = flow.start == "next" and history.copies_of(label)[0].at < opened
         return is_older or bool(history.befell(label, {"skip"}))
@@ -52,7 +52,7 @@ def _may_be_gone(scenario, history, label):
 
 def is_past_brokers_limit(history, label):
     """Whether RabbitMQ 4 has given this message up, after it had refused its copy at the last delivery."""
-    # messages.md: "If acemq can publish no copy at all, RabbitMQ's delivery limit applies."
+    # rabbitmq.md: "If acemq can publish no copy at all, RabbitMQ's delivery limit applies."
     for limit in history.befell(label, {"broker_limit"}):
         last = history.deliveries_of(label, limit.began)[-1]
         refusals = history.befell(label, {"refused_confirm", "slow_confirm"}, last.began, last.ended)
@@ -64,14 +64,14 @@ def is_past_brokers_limit(history, label):
 def repeats_are_explained(scenario, history):
     """A message is handled again only for what has befallen it. With idempotency, only if its record is missing.
 
-    messages.md: "A message can arrive twice: a process died between the work and the acknowledgement"
-    messages.md: "With `idempotency=`, one handler runs at a time for each key."
-    messages.md: "After a confirmed success, the handler does not run again"
-    messages.md: "A step does not run again because its result could not be sent."
+    consuming.md: "A message can arrive twice: a process died between the work and the acknowledgement"
+    once.md: "With `idempotency=`, one handler runs at a time for each key."
+    once.md: "After a confirmed success, the handler does not run again"
+    pipelines.md: "A step does not run again because its result could not be sent."
     """
     for first, second in facts.pairs(history.runs, lambda run: (run.label, run.passed, run.step)):
         label, flow = first.label, scenario.flow_of(first.label)
-        # messages.md: "it and the steps after it run again, also with `idempotency`"
+        # pipelines.md: "it and the steps after it run again, also with `idempotency`"
         if isinstance(flow, Stream) or history.befell(label, {"rewind"}, until=second.began):
             continue
         has_succeeded = facts.verdict_of(scenario, history, first) == "ok"
@@ -87,27 +87,27 @@ def repeats_are_explained(scenario, history):
 
 def _record_may_be_missing(flow, history, run, until):
     recorded, delivery = run.ended + RECORD_SECONDS, history.delivery_of(run)
-    # messages.md: "Until the next queue has a result, only the process has it."
+    # pipelines.md: "Until the next queue has a result, only the process has it."
     if facts.has_next_step(history, run):
         doubts = history.befell(run.label, {"lost_confirm"}, run.ended, until)
         since = max([run.ended, *(each.ended + SLACK_SECONDS for each in doubts)])
         results = [each for each in history.copies_of(run.label, since, until, run.process) if each.stage > run.stage]
         recorded = results[0].at + RECORD_SECONDS if results else until
-        # messages.md: "If the process crashes in that time, loses its lease,"
+        # pipelines.md: "If the process crashes in that time, loses its lease,"
         has_lost_lease = delivery.end == "lease" and delivery.ended <= recorded
         if has_lost_lease or facts.may_have_lost_claim(flow, history, run, min(recorded, delivery.ended)):
             return True
-    # messages.md: "If the store cannot record a success"
+    # once.md: "If the store cannot record a success"
     return bool(history.happened({*ENDS, "store_away"}, run.ended, recorded, run.process))
 
 
 def messages_arrive_as_sent(scenario, history):
     """Id, envelope and headers reach each attempt, each step and each dead letter as they were sent.
 
-    messages.md: "A copy keeps the body, id, type, correlation, headers and priority."
-    messages.md: "Id, correlation, headers and the time of the first publish stay the same in all steps."
-    messages.md: "keeps its id and headers on every transport"
-    messages.md: "A delayed message keeps its id, type and headers"
+    retries.md: "A copy keeps the body, id, type, correlation, headers and priority."
+    pipelines.md: "Id, correlation, headers and the time of the first publish stay the same in all steps."
+    outbox.md: "keeps its id and headers on every transport"
+    delays.md: "A delayed message keeps its id, type and headers"
     """
     for each in (*history.runs, *history.dead_letters):
         sent = scenario.send_of(each.label).options
@@ -118,7 +118,7 @@ def messages_arrive_as_sent(scenario, history):
     for run in history.runs:
         tries = history.sent_of(run.label)
         is_original = not facts.was_sent_back(history, run.label, 0, run.began)
-        # messages.md: "Its age for `give_up_after` counts from its due time."
+        # outbox.md: "Its age for `give_up_after` counts from its due time."
         waited = scenario.send_of(run.label).delay
         if is_original and not any(sent.at - 0.002 <= run.first_seen - waited <= sent.ended for sent in tries):
             yield f"{run.label} was sent at {tries[0].at:.3f}, and says {run.first_seen:.3f}"
@@ -127,12 +127,12 @@ def messages_arrive_as_sent(scenario, history):
 def times_are_kept(scenario, history):
     """No message is handled before its delay or after its expiry. Without events, none comes late.
 
-    messages.md: "On RabbitMQ and Kafka, delivery can be about one second early or late."
-    messages.md: "Their messages are never early."
-    messages.md: "it can be one `interval` late"
-    messages.md: "A commit wakes the relay"
-    messages.md: "A message that was sent with `expires_in=` is not handled after that time"
-    messages.md: "A dead-lettered, parked or replayed message has none, so it can still be handled."
+    delays.md: "On RabbitMQ and Kafka, delivery can be about one second early or late."
+    delays.md: "Their messages are never early."
+    outbox.md: "it can be one `interval` late"
+    outbox.md: "A commit wakes the relay"
+    retries.md: "A message that was sent with `expires_in=` is not handled after that time"
+    retries.md: "A dead-lettered, parked or replayed message has none, so it can still be handled."
     """
     for send in scenario.sends:
         label, flow = send.label, scenario.flow_of(send.label)
@@ -170,8 +170,8 @@ def _has_arrived(history, send, by):
 def relays_keep_their_waits(scenario, history):
     """A record that has failed is tried again after its wait. One that has met a blocked broker goes out with its end.
 
-    messages.md: "A message that no queue accepts is tried again after 1, 4, 16, 64 and 256 s"
-    messages.md: "While the broker is away or blocked, the relay waits. This does not count as a failure."
+    outbox.md: "A message that no queue accepts is tried again after 1, 4, 16, 64 and 256 s"
+    outbox.md: "While the broker is away or blocked, the relay waits. This does not count as a failure."
     """
     for send in scenario.sends:
         if not (scenario.flow_of(send.label).has_outbox and (copies := history.copies_of(send.label))):
@@ -198,11 +198,11 @@ def relays_keep_their_waits(scenario, history):
 def transactions_are_whole(scenario, history):
     """With `once`, a row and its message exist together, once, and only after a success. A relay publishes once.
 
-    messages.md: "With `once`, the changes in the database are made once for each key"
-    messages.md: "An exception, or any result other than success, rolls back everything in its session"
-    messages.md: "Two relays do not publish the same message"
-    messages.md: "An id that already exists is not written again."
-    messages.md: "Messages with the same key keep the order of their commits to each destination."
+    once.md: "With `once`, the changes in the database are made once for each key"
+    once.md: "An exception, or any result other than success, rolls back everything in its session"
+    outbox.md: "Two relays do not publish the same message"
+    outbox.md: "An id that already exists is not written again."
+    outbox.md: "Messages with the same key keep the order of their commits to each destination."
     """
     for index, run in enumerate(history.runs):
         if run.is_committed and run.result != "ok":

@@ -58,18 +58,18 @@ def verdict_of(scenario, history, run):
     `None`: the run has no result.
     """
     flow, verdict = scenario.flow_of(run.label), _VERDICTS.get(run.result)
-    # messages.md: "does the same at once, with `StreamRetryError`"
+    # streams.md: "does the same at once, with `StreamRetryError`"
     if isinstance(flow, Stream) and run.result in ("retry_later", "release", "in_progress"):
         return "fatal"
     if is_once(flow) and _has_lost_transaction(history, run):
-        # messages.md: "only a second lost connection counts as a failed attempt."
+        # once.md: "only a second lost connection counts as a failed attempt."
         runs = [each for each in history.runs_in(history.delivery_of(run)) if each.began <= run.began]
         verdict = "retry" if sum(_has_lost_transaction(history, each) for each in runs) > 1 else None
     if verdict != "retry" or (isinstance(flow, Ordered) and flow.on_failure == "RETRY_IN_PLACE"):
         return verdict
     if run.attempt >= flow.attempts:
         return "exhausted"
-    # messages.md: "After a replay, the age for `give_up_after` counts anew."
+    # replay.md: "After a replay, the age for `give_up_after` counts anew."
     age = run.ended - max(run.first_seen, run.replayed_at)
     return "too_old" if flow.has_max_age and age >= MAX_AGE_SECONDS else "retry"
 
@@ -93,12 +93,12 @@ def is_tried_again(flow, verdict):
 def wait_after(flow, run):
     """Return the shortest and the longest time from the end of a run to the next one of its message."""
     if retries_halts(flow) and run.attempt >= flow.attempts and _VERDICTS.get(run.result) == "retry":
-        # messages.md: "with pauses that grow from 5 to 40 s"
+        # ordered.md: "with pauses that grow from 5 to 40 s"
         seconds = min(5 * 2 ** (run.attempt - flow.attempts), 40)
     elif run.result in ("retry_later", "in_progress"):
         seconds = ASKED_SECONDS
     elif run.result == "release":
-        # messages.md: "and 1 s after `Ack.release()`"
+        # ordered.md: "and 1 s after `Ack.release()`"
         return (1, 1) if keeps_places(flow) else (0, 0)
     else:
         seconds = flow.wait_after(run.attempt)
@@ -151,13 +151,13 @@ def was_cut_short(history, delivery):
 
 def may_exist_twice(scenario, history, label, until):
     """Whether something has befallen this message that lets it, or the work on it, come twice."""
-    # messages.md: "a sender could not tell whether its publish had arrived and sent it again"
+    # consuming.md: "a sender could not tell whether its publish had arrived and sent it again"
     if sum(sent.result != "refused" for sent in history.sent_of(label)) > 1 and not scenario.flow_of(label).has_outbox:
         return True
-    # messages.md: "If the copy is not confirmed, the original goes back to its queue unchanged."
+    # retries.md: "If the copy is not confirmed, the original goes back to its queue unchanged."
     if history.befell(label, {"lost_confirm"}, until=until):
         return True
-    # messages.md: "a process died between the work and the acknowledgement"
+    # consuming.md: "a process died between the work and the acknowledgement"
     for delivery in history.deliveries_of(label, until):
         has_effect = history.runs_in(delivery) or history.copies_of(label, delivery.began, until, delivery.process)
         is_unsettled = was_cut_short(history, delivery) or (
@@ -170,20 +170,20 @@ def may_exist_twice(scenario, history, label, until):
 
 def _may_be_unmarked(scenario, history, label, until):
     """Whether something has kept the relay from marking this message after it had published it."""
-    # messages.md: "If a relay or PostgreSQL crashes, the last batch can arrive twice."
-    # messages.md: "A message is published at least once if its transaction was committed"
+    # outbox.md: "If a relay or PostgreSQL crashes, the last batch can arrive twice."
+    # outbox.md: "A message is published at least once if its transaction was committed"
     first = history.copies_of(label)[0]
     if history.happened({*ENDS, *DATABASE_FAULTS}, first.at, until, first.process):
         return True
-    # messages.md: "On SQLite, writers wait for each other"
-    # messages.md: "unless one was suspended for longer than its lease"
+    # once.md: "On SQLite, writers wait for each other"
+    # outbox.md: "unless one was suspended for longer than its lease"
     writers = [run for run in history.runs if is_once(scenario.flow_of(run.label))]
     locked = sum(max(min(run.ended, first.at + RELAY_LEASE_SECONDS) - max(run.began, first.at), 0) for run in writers)
     return locked > RELAY_LEASE_SECONDS / 2
 
 
 def may_have_lost_claim(flow, history, run, until):
-    # messages.md: "If the claim is lost while the handler runs, the handler is cancelled"
+    # once.md: "If the claim is lost while the handler runs, the handler is cancelled"
     is_old_enough = until - run.began >= CLAIM_SECONDS - SLACK_SECONDS
     return flow.is_idempotent and is_old_enough and bool(history.happened({"store_away"}, run.began, until))
 

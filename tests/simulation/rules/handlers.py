@@ -15,11 +15,11 @@ MAX_IDLE_SECONDS = 1
 def limits_of_consumers_hold(scenario, history):
     """A consumer keeps to its concurrency, prefetch and batch size, and starts nothing while it pauses or stops.
 
-    messages.md: "`concurrency` is the number of handlers that run at once."
-    messages.md: "limits the messages that a consumer has received and not settled"
-    messages.md: "a consumer starts no handlers and fetches no messages until you call `resume()`"
-    messages.md: "It stops fetching, waits for running handlers"
-    messages.md: "A batch ends at `most` messages"
+    consuming.md: "`concurrency` is the number of handlers that run at once."
+    consuming.md: "limits the messages that a consumer has received and not settled"
+    consuming.md: "a consumer starts no handlers and fetches no messages until you call `resume()`"
+    consuming.md: "It stops fetching, waits for running handlers"
+    consuming.md: "A batch ends at `most` messages"
     """
     for (process, queue), runs in _runs_by_consumer(history).items():
         flow = scenario.flow_of(runs[0].label)
@@ -70,9 +70,9 @@ def _running(runs, at):
 def no_message_waits_for_a_free_handler(scenario, history):
     """A fetched message starts as soon as a handler is free. Only a suspect of a crash runs alone, and stops make none.
 
-    messages.md: "calls the handler for each message of a queue, several at a time"
-    messages.md: "the message stays unacknowledged and does not occupy a handler"
-    messages.md: "Pauses and stops do not count toward these 15 deliveries, even if a stop cancels the handler"
+    consuming.md: "calls the handler for each message of a queue, several at a time"
+    retries.md: "the message stays unacknowledged and does not occupy a handler"
+    retries.md: "Pauses and stops do not count toward these 15 deliveries, even if a stop cancels the handler"
     """
     for (process, _), runs in _runs_by_consumer(history).items():
         flow = scenario.flow_of(runs[0].label)
@@ -101,11 +101,11 @@ def _is_held_up(history, process, since, until):
 
 
 def _may_be_suspect(history, delivery):
-    # messages.md: "A crash counts as a delivery for every fetched message."
+    # retries.md: "A crash counts as a delivery for every fetched message."
     for each in history.deliveries_of(delivery.label, delivery.began):
         if each.is_lost or any(run.result == "release" for run in history.runs_in(each)):
             return True
-        # messages.md: "If the copy is not confirmed, the original goes back to its queue unchanged."
+        # retries.md: "If the copy is not confirmed, the original goes back to its queue unchanged."
         faults = history.befell(each.label, {*facts.PUBLISH_FAULTS, *facts.SETTLE_FAULTS}, each.began, each.ended)
         if each.end in ("requeued", "returned") and (faults or history.happened({"block"}, each.began, each.ended)):
             return True
@@ -115,12 +115,12 @@ def _may_be_suspect(history, delivery):
 def cancellations_have_a_cause(scenario, history):
     """A handler is cancelled at its time limit, at the limit of a stop, and with its lease or claim; never otherwise.
 
-    messages.md: "`handler_timeout=` cancels a handler that runs too long."
-    messages.md: "cancels those that exceed the time limit"
-    messages.md: "A stop drains all steps at once, so each running step has the whole time limit."
-    messages.md: "If the claim is lost while the handler runs, the handler is cancelled"
-    messages.md: "its handlers are cancelled, and their results are ignored"
-    messages.md: "and is renewed while the handler runs"
+    consuming.md: "`handler_timeout=` cancels a handler that runs too long."
+    consuming.md: "cancels those that exceed the time limit"
+    pipelines.md: "A stop drains all steps at once, so each running step has the whole time limit."
+    once.md: "If the claim is lost while the handler runs, the handler is cancelled"
+    databases.md: "its handlers are cancelled, and their results are ignored"
+    once.md: "and is renewed while the handler runs"
     """
     for key, end in history.expired_claims:
         if not history.happened({"store_away"}, end - times.CLAIM_SECONDS, end):
@@ -157,8 +157,8 @@ def _may_be_cancelled(flow, history, run):
 def everything_ends(scenario, history):
     """When the events end, everything is finished within a bound. Then no task, thread, lease or claim is left.
 
-    messages.md: "returns all other messages to the queue"
-    messages.md: "Success confirms the claim, and every other outcome releases it."
+    consuming.md: "returns all other messages to the queue"
+    once.md: "Success confirms the claim, and every other outcome releases it."
     """
     for label, place in history.waiting:
         yield f"{label} still waits in {place}"

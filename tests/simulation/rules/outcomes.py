@@ -27,11 +27,11 @@ _ERROR_TYPES = {
 def deliveries_are_settled_by_their_result(scenario, history):
     """A delivery is acknowledged only after its work, or after its copy is in the right queue. Otherwise it returns.
 
-    messages.md: "acemq publishes a copy, waits for its confirm, and then acknowledges the original"
-    messages.md: "It acknowledges the message after the next queue has the result."
-    messages.md: "A step that returns `None` ends the run."
-    messages.md: "A duplicate of a handled message is acknowledged, and the handler does not run."
-    messages.md: "It holds a lease of 30 s, which the connection renews while the handler runs."
+    retries.md: "acemq publishes a copy, waits for its confirm, and then acknowledges the original"
+    pipelines.md: "It acknowledges the message after the next queue has the result."
+    pipelines.md: "A step that returns `None` ends the run."
+    once.md: "A duplicate of a handled message is acknowledged, and the handler does not run."
+    databases.md: "It holds a lease of 30 s, which the connection renews while the handler runs."
     """
     for delivery, flow in facts.deliveries_in(scenario, history):
         what = f"{delivery.label} of {delivery.queue} is {delivery.end} at {delivery.ended:.3f}"
@@ -56,7 +56,7 @@ def deliveries_are_settled_by_their_result(scenario, history):
 
 def _when_database_is_free(scenario, history, since):
     """Return the time from which no handler keeps a refusal from being stored."""
-    # messages.md: "On SQLite, writers wait for each other"
+    # once.md: "On SQLite, writers wait for each other"
     for run in history.runs:
         if is_once(scenario.flow_of(run.label)) and run.began <= since + 1:
             since = max(since, run.ended)
@@ -65,7 +65,7 @@ def _when_database_is_free(scenario, history, since):
 
 def _is_interrupted(flow, history, run):
     """Whether a step has lost its result before it could send it."""
-    # messages.md: "Until the next queue has a result, only the process has it."
+    # pipelines.md: "Until the next queue has a result, only the process has it."
     delivery = history.delivery_of(run)
     has_lost = facts.was_cut_short(history, delivery) or facts.may_have_lost_claim(flow, history, run, delivery.ended)
     return has_lost and facts.has_next_step(history, run)
@@ -76,8 +76,8 @@ def _is_final(flow, verdict):
 
 
 def _may_lose_lease(history, delivery):
-    # messages.md: "a consumer crashes, or cannot renew a lease"
-    # messages.md: "handled message also returns when its lease ends."
+    # aws.md: "a consumer crashes, or cannot renew a lease"
+    # aws.md: "handled message also returns when its lease ends."
     span = delivery.began, delivery.ended
     is_cut_off = history.happened({*facts.ENDS, *facts.STOPS, *facts.DISCONNECTS}, *span, delivery.process)
     if len(history.befell(delivery.label, {"failed_renewal"}, *span)) > RENEWALS_TO_SPARE:
@@ -99,7 +99,7 @@ def _wrong_acknowledgement(scenario, history, delivery, run, verdict, copies):
             return f"with a copy in {copies[0].queue}, although its work is done"
         return None
     if verdict in DEAD_LETTER_QUEUES:
-        # messages.md: "If it succeeds, the original is acknowledged and does not become a dead letter."
+        # once.md: "If it succeeds, the original is acknowledged and does not become a dead letter."
         if any(each.is_committed and run.ended < each.ended < delivery.ended for each in history.runs_of(label)):
             return None
         target = delivery.queue.removesuffix(".head") + DEAD_LETTER_QUEUES[verdict]
@@ -116,7 +116,7 @@ def _wrong_acknowledgement(scenario, history, delivery, run, verdict, copies):
 
 def _is_hindered(history, delivery, run):
     """Whether something has kept this delivery from its settlement."""
-    # messages.md: "If the copy is not confirmed, the original goes back to its queue unchanged."
+    # retries.md: "If the copy is not confirmed, the original goes back to its queue unchanged."
     span = run.ended, delivery.ended
     has_fault = history.befell(delivery.label, {*facts.PUBLISH_FAULTS, *facts.SETTLE_FAULTS}, *span)
     needs_copy = run.result not in ("ok", "end")
@@ -127,13 +127,13 @@ def _is_hindered(history, delivery, run):
 def attempts_are_counted_and_on_time(scenario, history):
     """Each failure costs one attempt, and nothing else does. The next run comes after its wait, and not later.
 
-    messages.md: "If a handler raises an exception, acemq delivers the message again after a wait."
-    messages.md: "`Ack.retry(delay=…)` replaces the wait for one attempt. The limits of the policy still apply."
-    messages.md: "The number of the attempt stays the same, except for a retry."
-    messages.md: "The attempt starts at 1 in each step."
-    messages.md: "The attempt of a replayed message starts at 1 again. `keeping_attempts()` prevents that."
-    messages.md: "the count starts again at 1 in another process and after a `resume`"
-    messages.md: "the message returns with the same attempt."
+    retries.md: "If a handler raises an exception, acemq delivers the message again after a wait."
+    retries.md: "`Ack.retry(delay=…)` replaces the wait for one attempt. The limits of the policy still apply."
+    retries.md: "The number of the attempt stays the same, except for a retry."
+    pipelines.md: "The attempt starts at 1 in each step."
+    replay.md: "The attempt of a replayed message starts at 1 again. `keeping_attempts()` prevents that."
+    ordered.md: "the count starts again at 1 in another process and after a `resume`"
+    once.md: "the message returns with the same attempt."
     """
     for (label, _), runs in facts.groups(history.runs, lambda run: (run.label, run.stage)).items():
         flow, verdicts = scenario.flow_of(label), [facts.verdict_of(scenario, history, run) for run in runs]
@@ -156,7 +156,7 @@ def _wrong_sequel(scenario, history, before, verdict, run):
     label, flow, delivery = run.label, scenario.flow_of(run.label), history.delivery_of(before)
     what, span = f"{label} has attempt {run.attempt} at {run.began:.3f}", (before.ended, run.began)
     is_waiting = verdict in ("retry", "in_progress", "released")
-    # messages.md: "They are requeued at once, as are messages that wait for a retry."
+    # consuming.md: "They are requeued at once, as are messages that wait for a retry."
     is_stopped = history.happened(facts.STOPS, delivery.ended, delivery.ended, before.process)
     is_returned = delivery.end in ("requeued", "returned") and _is_hindered(history, delivery, before)
     is_interrupted = delivery.ended < run.began and bool(is_stopped or is_returned)
@@ -169,7 +169,7 @@ def _wrong_sequel(scenario, history, before, verdict, run):
             if history.copies_of(label, each.began, each.ended, each.process)
         ]
         expected = expected | {before.attempt, 1} if any(is_kept) and len(is_kept) > 1 else {1}
-        # messages.md: "Attempts are not stored"
+        # ordered.md: "Attempts are not stored"
         if is_kept == [True] and not keeps_places(flow) and not history.befell(label, {"send_back", "rewind"}, *span):
             expected = {before.attempt + (verdict == "retry")} if run.stage == before.stage else {1}
         is_waiting = False
@@ -226,11 +226,11 @@ def _is_overdue(flow, history, before, run, due):
 def dead_letters_are_deserved(scenario, history):
     """A message is dead-lettered or parked only for its own fault, and says why.
 
-    messages.md: "After the last attempt, the message goes to the dead-letter queue"
-    messages.md: "messages that a handler parked, or whose body could not be decoded"
-    messages.md: "`message.failure` says what happened"
-    messages.md: "So the consumer finds out which one is at fault"
-    messages.md: "After its last attempt, a failed message halts its partition."
+    retries.md: "After the last attempt, the message goes to the dead-letter queue"
+    retries.md: "messages that a handler parked, or whose body could not be decoded"
+    retries.md: "`message.failure` says what happened"
+    retries.md: "So the consumer finds out which one is at fault"
+    ordered.md: "After its last attempt, a failed message halts its partition."
     """
     for letter in history.dead_letters:
         label, flow = letter.label, scenario.flow_of(letter.label)
@@ -244,7 +244,7 @@ def dead_letters_are_deserved(scenario, history):
             facts.halts(flow, "fatal") and letter.how == "delivery_limit"
         )
         if isinstance(flow, Stream):
-            # messages.md: "the handler rejects or parks the entry, or it cannot be decoded"
+            # streams.md: "the handler rejects or parks the entry, or it cannot be decoded"
             if needs_operator and letter.how != "undecodable":
                 yield f"{what}, although its reader should have stopped"
         elif needs_operator and not history.befell(label, {"skip"}, until=letter.seen):
@@ -254,7 +254,7 @@ def dead_letters_are_deserved(scenario, history):
 def _is_deserved(scenario, history, letter, runs):
     send, flow = scenario.send_of(letter.label), scenario.flow_of(letter.label)
     if letter.how in (None, "expired"):
-        # messages.md: "A broker removes some messages itself"
+        # retries.md: "A broker removes some messages itself"
         sent = history.sent_of(letter.label)[0].at
         moved = [each.at for each in history.copies_of(letter.label, until=letter.seen) if each.queue == letter.queue]
         has_expired = send.expires_in and moved[-1] >= sent + send.expires_in - 0.002
@@ -276,15 +276,15 @@ def _is_deserved(scenario, history, letter, runs):
 def refusals_are_remembered(scenario, history):
     """With `once`, a dead-lettered or parked message does not run again until an operator sends it back.
 
-    messages.md: "A copy of a message that was rejected, parked, skipped or given up does not reach a handler"
+    once.md: "A copy of a message that was rejected, parked, skipped or given up does not reach a handler"
     """
     for run in history.runs:
         label = run.label
-        # messages.md: "Failed requests and expired messages are not remembered."
+        # once.md: "Failed requests and expired messages are not remembered."
         if is_once(scenario.flow_of(label)) and not scenario.send_of(label).expires_in:
             copies = history.copies_of(label, until=run.began)
             letters = [each for each in copies if each.process and facts.is_dead_letter_queue(each.queue)]
-            # messages.md: "Nor does a repeat, unless the message has only run out of attempts."
+            # once.md: "Nor does a repeat, unless the message has only run out of attempts."
             is_repeated = sum(each.label == label and each.at <= run.began for each in history.sent) > 1
             is_decided = any(each.how not in (None, "exhausted", "too_old", "delivery_limit") for each in letters)
             is_refused = is_decided if is_repeated else bool(letters)
@@ -311,16 +311,16 @@ def _is_refused_again(scenario, history, letter, runs):
 
 def _never_ends(scenario, history, letter):
     """Whether this message has had its deliveries without an outcome, and the last of them are its own fault."""
-    # messages.md: "acemq dead-letters it after 15 deliveries without an outcome"
+    # retries.md: "acemq dead-letters it after 15 deliveries without an outcome"
     deliveries = [each for each in history.deliveries_of(letter.label, letter.seen) if each.stage == letter.stage]
     deliveries = [each for each in deliveries if not facts.is_dead_letter_queue(each.queue)]
     if len(deliveries) <= MAX_DELIVERIES:
         return False
     if isinstance(scenario.flow_of(letter.label), Ordered):
-        # messages.md: "A crash counts for the first message of each partition"
-        # messages.md: "After a crash, earlier lost connections count as crashes, too."
+        # ordered.md: "A crash counts for the first message of each partition"
+        # ordered.md: "After a crash, earlier lost connections count as crashes, too."
         has_met_crash = any(history.happened(DEATHS, each.began, each.ended, each.process) for each in deliveries)
-        # messages.md: "On SQS, so do lost leases."
+        # ordered.md: "On SQS, so do lost leases."
         has_lost_lease = scenario.broker == "aws" and any(each.is_lost for each in deliveries)
         if has_met_crash or has_lost_lease or _has_met_hasty_stop(history, letter.label):
             return True
@@ -329,7 +329,7 @@ def _never_ends(scenario, history, letter):
 
 def _has_met_hasty_stop(history, label):
     """Whether a stop with a time limit far below the default has ended while a copy in the head queue was in doubt."""
-    # messages.md: "the deliveries that earlier restarts have caused count as well."
+    # ordered.md: "the deliveries that earlier restarts have caused count as well."
     for doubt in history.befell(label, {"lost_confirm", "slow_confirm"}):
         stops = history.happened({"forced_stop"}, doubt.began, doubt.ended + 1, doubt.process)
         if any(stop.limit <= 1 for stop in stops):
@@ -338,10 +338,10 @@ def _has_met_hasty_stop(history, label):
 
 
 def _is_at_fault(history, delivery):
-    # messages.md: "A message is also dead-lettered if its handler releases it 15 times."
-    # messages.md: "A message whose handler crashes the process returns each time."
+    # retries.md: "A message is also dead-lettered if its handler releases it 15 times."
+    # retries.md: "A message whose handler crashes the process returns each time."
     runs = history.runs_in(delivery)
     if any(run.result in ("release", "crash", "killed") for run in runs):
         return True
-    # messages.md: "unless the handler never ends"
+    # retries.md: "unless the handler never ends"
     return delivery.is_lost and any(run.ended > delivery.ended for run in runs)

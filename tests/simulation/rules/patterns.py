@@ -16,11 +16,11 @@ SAVE_SECONDS = 5
 def order_is_kept(scenario, history):
     """Messages of one key are applied in order and never two at once. None passes a halted one without an operator.
 
-    messages.md: "Messages with the same key succeed in the order in which the broker received them."
-    messages.md: "a key always belongs to the same one"
-    messages.md: "Two handlers of one partition do not run at the same time"
-    messages.md: "The next message starts only after the previous one is acknowledged."
-    messages.md: "Messages with the same key keep the order of their commits to each destination."
+    ordered.md: "Messages with the same key succeed in the order in which the broker received them."
+    ordered.md: "a key always belongs to the same one"
+    ordered.md: "Two handlers of one partition do not run at the same time"
+    ordered.md: "The next message starts only after the previous one is acknowledged."
+    outbox.md: "Messages with the same key keep the order of their commits to each destination."
     """
     ordered = {sent.label: sent for sent in history.confirmed() if sent.partition is not None}
     partitions = {label: f"{scenario.flow_of(label).name}.{sent.partition}" for label, sent in ordered.items()}
@@ -41,7 +41,7 @@ def order_is_kept(scenario, history):
     runs = [run for run in history.runs if run.label in partitions]
     for first, second in facts.pairs(runs, lambda run: turn_of(run.label)):
         delivery = history.delivery_of(first)
-        # messages.md: "Handlers can overlap after a lost connection."
+        # ordered.md: "Handlers can overlap after a lost connection."
         if second.began < first.ended and not (
             facts.was_cut_short(history, delivery) and delivery.ended < second.began
         ):
@@ -54,7 +54,7 @@ def _has_left(scenario, history, label, by):
     """Whether a message had given up its place in the partition by this time."""
     if any(facts.verdict_of(scenario, history, run) == "ok" and run.ended <= by for run in history.runs_of(label)):
         return True
-    # messages.md: "Skipped messages lose their position."
+    # ordered.md: "Skipped messages lose their position."
     is_moved = any(facts.is_dead_letter_queue(each.queue) for each in history.copies_of(label, until=by))
     return is_moved or is_past_brokers_limit(history, label)
 
@@ -62,9 +62,9 @@ def _has_left(scenario, history, label, by):
 def routes_are_followed(scenario, history):
     """A run passes each step of its route in order, and skips none.
 
-    messages.md: "A run passes each step of its route in order, and skips none."
-    messages.md: "Messages keep the route they were sent with."
-    messages.md: "runs only these steps, in this order."
+    pipelines.md: "A run passes each step of its route in order, and skips none."
+    pipelines.md: "Messages keep the route they were sent with."
+    pipelines.md: "runs only these steps, in this order."
     """
     for run in history.runs:
         if run.step:
@@ -78,9 +78,9 @@ def routes_are_followed(scenario, history):
 def streams_are_read_in_order(scenario, history):
     """A reader handles the entries in order. It skips none, and repeats only those since its last save, after a crash.
 
-    messages.md: "After a lost connection, a reader skips no entry and repeats none"
-    messages.md: "The offset is saved every 100 entries (`save_every`), after 5 s, and at the close."
-    messages.md: "A reader never appends a failed entry again."
+    streams.md: "After a lost connection, a reader skips no entry and repeats none"
+    streams.md: "The offset is saved every 100 entries (`save_every`), after 5 s, and at the close."
+    streams.md: "A reader never appends a failed entry again."
     """
     for flow in [each for each in scenario.flows if isinstance(each, Stream)]:
         entries = [each for each in history.copies if each.queue == flow.name]
@@ -111,7 +111,7 @@ def streams_are_read_in_order(scenario, history):
 
 
 def _may_be_unsaved(history, run, later):
-    # messages.md: "the entries since then come again"
+    # streams.md: "the entries since then come again"
     saved = min([run.ended + SAVE_SECONDS, *(each.ended for each in later[SAVE_EVERY - 2 :])]) + SLACK_SECONDS
     faults = history.happened({"store_away", "slow_ack"}, run.ended - SAVE_SECONDS, saved + SAVE_SECONDS)
     return bool(faults or history.happened(facts.ENDS, run.ended, saved, run.process))
@@ -120,12 +120,12 @@ def _may_be_unsaved(history, run, later):
 def replays_are_exact(scenario, history):
     """A replay moves the messages that it was asked for, to their queue, in order and at its rate, and counts them.
 
-    messages.md: "Each message returns to the queue in which it failed."
-    messages.md: "Messages keep the order of the source queue."
-    messages.md: "It reads only as many messages as were waiting at its start"
-    messages.md: "`ReplayResult` is exact."
-    messages.md: "`dry_run()` counts what a replay would do. It publishes nothing."
-    messages.md: "`at_rate(50)` replays at most 50 messages a second, evenly distributed."
+    replay.md: "Each message returns to the queue in which it failed."
+    replay.md: "Messages keep the order of the source queue."
+    replay.md: "It reads only as many messages as were waiting at its start"
+    replay.md: "`ReplayResult` is exact."
+    replay.md: "`dry_run()` counts what a replay would do. It publishes nothing."
+    replay.md: "`at_rate(50)` replays at most 50 messages a second, evenly distributed."
     """
     for replay in history.replays:
         what, asked = f"the replay of {replay.source} at {replay.began:.3f}", replay.asked
