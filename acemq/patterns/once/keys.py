@@ -8,7 +8,7 @@ from typing import Any, TypeAlias
 import msgspec
 from msgspec.structs import replace
 
-from acemq.core.derived import inherited_id
+from acemq.core.envelope import inherited_id
 from acemq.core.idempotency import check_claim_key
 from acemq.core.message import Message
 from acemq.engine.telemetry import text_of

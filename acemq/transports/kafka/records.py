@@ -4,7 +4,7 @@ The value is the body, and a text header is its UTF-8. The numbers of the envelo
 JSON, and the header `x-acemq-json` lists the names of those. Each property of a message has a header of its own.
 
 A stream processor copies the headers of a record to each record that it derives. So a checksum ties the envelope to the
-key and the value for which it was written. `acemq.core.derived` says what another record inherits of it.
+key and the value for which it was written. Another record inherits only a part of it.
 """
 
 from __future__ import annotations

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from acemq._util.aio import run_to_end
 from acemq._util.aio.deadline import Deadline
-from acemq.core.derived import choose_types
+from acemq.core.envelope import choose_types
 from acemq.core.transport import (
     Delivery,
     LostBy,
