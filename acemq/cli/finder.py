@@ -108,12 +108,20 @@ class SourceFinder:
         return {name: value for name, value in self.program.options.items() if name in wanted} if self.program else {}
 
     def find_topology(self) -> Topology | None:
-        return settings.find_topology(self.topology) if self.topology or not self.program else self.program.topology
+        return (
+            settings.find_topology(self.topology)
+            if self.topology or not self.program
+            else self._topology_of(self.program)
+        )
 
     def require_topology(self) -> tuple[Topology, Sequence[Part]]:
         if self.topology or not self.program:
             return settings.require_topology(self.topology)
-        return self.program.topology, self.program.parts
+        return self._topology_of(self.program), self.program.parts
+
+    def _topology_of(self, program: Program) -> Topology:
+        program.url_of_command = self.url or self.default_url
+        return program.topology
 
     @property
     def handled_queues(self) -> tuple[str, ...]:

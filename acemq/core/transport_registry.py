@@ -64,7 +64,11 @@ def transport_for(url: str, **options: object) -> Transport:
 
 
 def is_database(url: str) -> bool:
-    return "://" in url and read_scheme(url)[0].partition("+")[0] in TRANSPORTS["sql"].schemes
+    return is_url_of("sql", url)
+
+
+def is_url_of(transport: str, url: str) -> bool:
+    return "://" in url and read_scheme(url)[0].partition("+")[0] in TRANSPORTS[transport].schemes
 
 
 def _factory_of(scheme: str) -> Factory:

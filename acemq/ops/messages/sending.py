@@ -15,6 +15,7 @@ from acemq.ops.messages.queues import missing_queue
 from acemq.patterns.base.partition_count import count_partitions
 from acemq.patterns.ordered.builder import Ordered
 from acemq.patterns.ordered.queue import OrderedQueue
+from acemq.patterns.ordered.topics import as_on_its_broker
 from acemq.patterns.pipeline import Pipeline
 
 if TYPE_CHECKING:
@@ -82,7 +83,10 @@ async def _send_ordered(
 ) -> Receipt:
     name = described.name
     value = _read(body, described.payload, options)
-    if is_of_program and (count := await count_partitions(mq, name)) != described.count:
+    if described.codecs is not None:
+        options = {**options, "codec": described.codecs}
+    has_own_count = as_on_its_broker(described).source is None
+    if is_of_program and has_own_count and (count := await count_partitions(mq, name)) != described.count:
         raise TopologyError(
             f"the ordered queue {name!r} has {described.count} partitions in the program, and {count} on this broker",
             advice="Check the broker, or start the service",

@@ -1,0 +1,107 @@
+"""`reading()` on brokers without topics. `tests/transports/kafka/test_own_topic.py` has the same on Kafka."""
+
+import sys
+
+import pytest
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+
+import acemq
+from acemq import App, ApplyMode, CapabilityError, ConfigurationError, PartitionCountError, Topology
+from acemq.testing import MessageHarness
+from tests.cli.conftest import run as run
+from tests.cli.expecting import expect
+from tests.waiting import until
+
+EXTERNAL = Topology().queue("transfers", external=True)
+
+
+@pytest.fixture
+def acemq_url(tmp_path):
+    return f"sqlite:///{tmp_path}/broker.db"
+
+
+@pytest.fixture
+async def engine(tmp_path):
+    made = create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/bank.db?timeout=30")
+    yield made
+    await made.dispose()
+
+
+class Bank:
+    def __init__(self, url, engine, *, writes=True):
+        self.engine, self.handled = engine, []
+        self.app = App(url, name="bank", database=engine)
+        self.outbox = self.app.outbox()
+        self.queue = self.app.ordered("settle", str).reading("transfers", group="old").keyed_by(lambda text: text[0])
+        if writes:
+            self.app.declare(EXTERNAL)  # It may follow the queue.
+
+        @self.queue.consume()
+        async def settle(text: str) -> None:
+            self.handled.append(text)
+
+    async def through_outbox(self, text):
+        async with AsyncSession(self.engine) as session, session.begin():
+            await self.outbox.bind(session).send(self.queue, text)
+
+
+async def test_a_service_that_writes_its_topic_runs_on_another_broker(acemq_url, engine):
+    bank = Bank(acemq_url, engine)
+    await bank.app.create_tables()
+    await bank.through_outbox("c1")
+    async with bank.app.lifespan():
+        await bank.queue.send("a1")
+        await bank.queue.send_many(["a2", "b1"])
+        await until(lambda: len(bank.handled) == 4)
+        assert len((await bank.queue.declared()).queues) == 4
+    assert sorted(bank.handled, key=lambda text: text[0]) == ["a1", "a2", "b1", "c1"]
+
+
+@pytest.mark.parametrize("writes", [True, False])
+async def test_a_test_can_send_to_each_reader_of_a_topic(writes, engine):
+    bank = Bank(None, engine, writes=writes)
+    await bank.app.create_tables()
+    async with MessageHarness(bank.app) as harness:
+        await bank.through_outbox("a1")
+        await harness.run_until_idle()
+    assert bank.handled == ["a1"]
+
+
+async def test_a_service_that_only_reads_does_not_start_on_another_broker(acemq_url, engine):
+    async with acemq.connect(acemq_url) as other_service:
+        await other_service.declare(EXTERNAL)
+    bank = Bank(acemq_url, engine, writes=False)
+    await bank.app.create_tables()
+    with pytest.raises(CapabilityError, match=r"queue\('transfers', external=True\)"):
+        async with bank.app.lifespan():
+            pass
+
+
+@pytest.mark.parametrize("mode", [ApplyMode.CREATE, ApplyMode.VERIFY])
+async def test_on_another_broker_its_number_of_partitions_is_checked(mode, acemq_url):
+    async with acemq.connect(acemq_url) as mq:
+        await mq.declare(EXTERNAL)
+        await mq.ordered("settle", str).reading("transfers").declare()
+    async with acemq.connect(acemq_url) as mq:
+        await mq.declare(EXTERNAL, mode=mode)
+        with pytest.raises(PartitionCountError):
+            await mq.ordered("settle", str).reading("transfers").partitions(2).declare()
+        await mq.delete("transfers")
+        with pytest.raises(CapabilityError):
+            await mq.ordered("settle", str).reading("transfers").declare()
+
+
+async def test_an_outbox_that_does_not_know_the_broker_refuses_to_guess(engine, monkeypatch):
+    monkeypatch.delenv("ACEMQ_URL", raising=False)
+    bank = Bank(None, engine)
+    await bank.app.create_tables()
+    with pytest.raises(ConfigurationError, match="set ACEMQ_URL"):
+        await bank.through_outbox("a1")
+    monkeypatch.setenv("ACEMQ_URL", "memory://")
+    await bank.through_outbox("a1")
+
+
+async def test_the_commands_declare_all_its_partitions_on_another_broker(run, engine, monkeypatch):
+    bank = Bank(None, engine)
+    monkeypatch.setattr(sys.modules[__name__], "app", bank.app, raising=False)
+    await expect(run, (f"topology apply --yes --app {__name__}:app", 0, "settle.3"))

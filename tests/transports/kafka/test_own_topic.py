@@ -1,0 +1,108 @@
+"""A service writes to the topic that it reads."""
+
+import sys
+from dataclasses import dataclass
+
+import pytest
+from confluent_kafka import Producer
+from sqlalchemy.ext.asyncio import AsyncSession
+
+from acemq import App, ConfigurationError, EncryptedCodec, From, JsonCodec, Keyring, Message, Topology
+from tests.cli.conftest import run as run
+from tests.cli.expecting import expect
+from tests.transports.kafka.client import Inbox
+
+pytestmark = [pytest.mark.full, pytest.mark.timeout(240)]
+
+ENCRYPTED = EncryptedCodec(JsonCodec(), Keyring({"one": bytes(range(32))}, current="one"))
+
+
+@dataclass
+class Transfer:
+    account: str
+
+
+@pytest.fixture
+def acemq_url(url):
+    return url
+
+
+class Bank:
+    def __init__(self, url, engine, topic, *, writes=True, **options):
+        self.engine, self.inbox = engine, Inbox()
+        self.app = App(url, name="bank", database=engine, **options)
+        self.outbox = self.app.outbox()
+        self.queue = self.app.ordered("settle", Transfer).reading(topic, start=From.first())
+        self.queue.keyed_by(lambda transfer: transfer.account)
+        if writes:
+            self.app.declare(Topology().queue(topic, external=True))
+
+        @self.queue.consume()
+        async def settle(message: Message[Transfer]) -> None:
+            self.inbox.append(message)
+
+        self.ways = (self.queue.send, lambda transfer: self.queue.send_many([transfer]), self.through_outbox)
+
+    async def through_outbox(self, transfer):
+        async with AsyncSession(self.engine) as session, session.begin():
+            await self.outbox.bind(session).send(self.queue, transfer)
+
+
+@pytest.mark.parametrize("codec", [JsonCodec(), ENCRYPTED], ids=["plain", "encrypted"])
+async def test_each_way_to_send_writes_to_the_partition_that_other_clients_choose(codec, url, engine, other, caplog):
+    bank = Bank(url, engine, other.create("transfers", 6), codec=codec)
+    accounts = [f"SE-471{number}" for number in range(5)]
+    other.create("theirs", 6)
+    other.write_each("theirs", [{"key": account, "value": b""} for account in accounts])
+    await bank.app.create_tables()
+    await bank.through_outbox(Transfer(accounts[0]))  # The App does not run yet.
+    async with bank.app.lifespan():
+        for account in accounts:
+            for send in bank.ways:
+                await send(Transfer(account))
+        await bank.inbox.has(16)
+
+    theirs = {(each.key().decode(), f"settle.{each.partition()}") for each in other.read("theirs")}
+    assert {(each.payload.account, each.queue) for each in bank.inbox} == theirs
+    records = other.read("transfers")
+    assert (len(records), other.read("settle.retry")) == (16, [])
+    assert sum("SE-471" in f"{each.key()} {each.headers()}" for each in records) == (0 if codec is ENCRYPTED else 16)
+    assert "murmur2_random" not in caplog.text
+
+
+async def test_a_service_that_only_reads_cannot_send_although_another_may(mq, url, engine, other):
+    topic = other.create("transfers", 2)
+    await mq.declare(Topology().queue(topic, external=True))
+    bank = Bank(url, engine, topic, writes=False)
+    await bank.app.create_tables()
+    async with bank.app.lifespan():
+        for send in bank.ways:
+            with pytest.raises(ConfigurationError, match=rf"only reads .*queue\('{topic}', external=True\)"):
+                await send(Transfer("a"))
+    assert other.read("transfers") == other.read("settle.retry") == []
+
+    await (await mq.ordered("audit", Transfer).reading(topic).declare()).send(Transfer("a"), key="a")
+    assert [each.key() for each in other.read("transfers")] == [b"a"]
+
+
+@pytest.mark.parametrize("writes", [True, False])
+async def test_a_writer_is_warned_once_of_a_producer_with_another_partitioner(writes, url, engine, other, caplog):
+    bank = Bank(url, engine, topic := other.create("transfers", 6), writes=writes)
+    producer = Producer(other.settings)
+    for number in range(20):
+        producer.produce(topic, b'{"account":"a"}', key=str(number))
+    assert producer.flush(30) == 0
+    await bank.app.create_tables()
+    async with bank.app.lifespan():
+        await bank.inbox.has(20)
+    assert caplog.text.count("partitioner=murmur2_random") == writes
+
+
+async def test_the_command_sends_to_the_topic(run, url, engine, other, monkeypatch):
+    bank = Bank(url, engine, topic := other.create("transfers", 3))
+    monkeypatch.setattr(sys.modules[__name__], "app", Bank(url, engine, topic).app, raising=False)
+    await bank.app.create_tables()
+    async with bank.app.lifespan(consume=False):
+        pass
+    await expect(run, (f"""send settle {{"account":"a"}} --app {__name__}:app""", 0, "transfers"))
+    assert [each.key() for each in other.read("transfers")] == [b"a"]
