@@ -19,7 +19,7 @@ from docs.tables import TABLES
 
 INTERNAL = {
     "Batch": "settle end",
-    "Codecs": "is_async are_builtin names_records encrypts write write_async reader_of unwrapper_of",
+    "Codecs": "is_async are_builtin names_records names_protobuf encrypts write write_async reader_of unwrapper_of",
     "Consumer": "halts stage handler queues fetched_at stuck settler idempotency_guard handler_task_name set_lanes "
     "halted orphaned_handlers running_tasks is_prefetch_exhausted start report_failed_start deliver lost changed "
     "within workers_ended exclude_current_task excuse_caller wait_for_others waits hold_handlers_until "
@@ -31,7 +31,8 @@ INTERNAL = {
     "Task": "kept result_codec",
     "Message": "delivery listeners is_over fill came_from",
     "Opening": "drop",
-    "Ordered": "connection name payload count key failure attempts delay share moves_keys policy",
+    "Ordered": "connection name payload count key failure attempts delay share moves_keys policy "
+    "sets_attempts codecs is_external",
     "Outbox": "encode_hop",
     "Pipeline": "check_steps",
     "PulledMessage": "fetch",

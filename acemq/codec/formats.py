@@ -27,6 +27,7 @@ from acemq.codec.foreign_classes import (
 )
 from acemq.codec.pydantic_models import contains_rows, may_have_unset_fields, with_validated_rows
 from acemq.codec.pydantic_types import as_original, for_msgspec
+from acemq.codec.schemas import FRAME_BYTES, schema_id_of
 from acemq.codec.unset_fields import keeping_unset
 from acemq.core.reasons import text_of
 from acemq.errors import DecodeError, EncodeError
@@ -90,6 +91,9 @@ class JsonCodec:
     Unset fields of a pydantic model are written with their values, and with a mark that is lost if a tool rewrites the
     JSON. `exclude_unset=True` leaves them out, so that a partial update stays partial for every reader. It still writes
     `Literal` fields, and values that the receiver could not restore, such as a new UUID.
+
+    It passes over the schema id that Confluent's serializer puts before an object or an array. It does not write one,
+    and does not check the body against that schema.
     """
 
     content_type = "application/json"
@@ -122,8 +126,10 @@ class JsonCodec:
         try:
             return decode(body.removeprefix(BOM_UTF8))  # .NET writes a byte order mark
         except UNREADABLE as error:
+            if _is_json_in_frame(body):
+                return self.decode(body[FRAME_BYTES:], into)
             said, cause = without_refused_value(error)
-            text = _other_encoding(body) or said + class_hint(error, into)
+            text = _other_format(body) or said + class_hint(error, into)
             raise DecodeError(text if body else "the body is empty", content_type=self.content_type) from cause
 
 
@@ -176,11 +182,32 @@ def _encode(encoder: msgspec.json.Encoder | msgspec.msgpack.Encoder, payload: ob
     return body
 
 
-def _other_encoding(body: bytes) -> str | None:
-    """The error text for a JSON body that is compressed or in another encoding than UTF-8."""
+def _is_json_in_frame(body: bytes) -> bool:
+    """Only an object or an array counts, because a short record of Avro can look like a number."""
+    return (
+        schema_id_of(body) is not None and body.startswith((b"{", b"["), FRAME_BYTES) and _is_json(body[FRAME_BYTES:])
+    )
+
+
+def _is_json(text: bytes) -> bool:
+    try:
+        msgspec.json.decode(text, type=msgspec.Raw)
+    except UNREADABLE:
+        return False
+    return True
+
+
+def _other_format(body: bytes) -> str | None:
+    """Return the error text for a body that is compressed, has a schema id, or is in another encoding than UTF-8."""
     from json import detect_encoding
 
     encoding = "gzip" if body.startswith(b"\x1f\x8b") else detect_encoding(body)
+    # JSON in UTF-16 and UTF-32 can begin with a zero byte, too.
+    if (id := schema_id_of(body)) is not None and not _is_json(body.decode(encoding, "replace").encode()):
+        return (
+            f"the body is not JSON, and seems to begin with the schema id {id}; "
+            "read it with AvroCodec.registered(…) or ProtobufCodec"
+        )
     return None if encoding.startswith("utf-8") else f"the body is in {encoding}, which is not read; send UTF-8"
 
 

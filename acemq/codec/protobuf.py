@@ -2,16 +2,23 @@
 
 from __future__ import annotations
 
+import logging
+from datetime import timedelta
 from importlib import import_module
 from typing import Any
 
 from acemq._util.inspection import type_name
-from acemq.codec.class_parts import union_members
+from acemq.codec.class_parts import MAX_CACHED_CLASSES, is_protobuf, union_members
 from acemq.codec.formats import media_type
+from acemq.codec.protobuf_places import Place, names_by_place, split_place
+from acemq.codec.registry_calls import RegistryCalls
+from acemq.codec.schemas import FRAME_BYTES, SchemaLookup, schema_id_of
+from acemq.core.clock import Duration
 from acemq.errors import DecodeError, EncodeError, MissingExtraError
 
+log = logging.getLogger("acemq")
+
 _READ = (None, "application/x-protobuf", "application/protobuf", "application/vnd.google.protobuf")
-_SCHEMA_ID_BYTES = 4
 
 
 class ProtobufCodec:
@@ -20,16 +27,22 @@ class ProtobufCodec:
     It also reads `application/protobuf`, `application/vnd.google.protobuf` and a missing content type. A body does not
     name its class, so the consumer's class decides. For several classes in one queue, use `one_of` with `names=`.
 
-    It passes over the schema id that Confluent's serializer puts before a body, but does not write one.
+    It passes over the schema id that Confluent's serializer puts before a body, but does not write one. It warns once
+    if it has read several classes of one schema as the same. To tell those apart, use `registered`.
     """
 
     content_type = "application/x-protobuf"
 
     def __init__(self) -> None:
-        try:
-            self._library: Any = import_module("google.protobuf.message")
-        except ModuleNotFoundError:
-            raise MissingExtraError("ProtobufCodec", "protobuf") from None
+        self._library = _library()
+        self._places: dict[tuple[bytes, type], Place] = {}
+        """The place in the first record with each schema id that was read as each class."""
+        self._warned_of: set[type] = set()
+
+    @staticmethod
+    def registered(registry: SchemaLookup, *, timeout: Duration = timedelta(seconds=10)) -> RegisteredProtobufCodec:
+        """Return a codec that chooses the class of a record by its schema. `timeout`: longest wait for the registry."""
+        return RegisteredProtobufCodec(registry, timeout)
 
     def can_decode(self, content_type: str | None) -> bool:
         return media_type(content_type) in _READ
@@ -47,15 +60,28 @@ class ProtobufCodec:
 
     def decode(self, body: bytes, into: Any) -> Any:
         kind = into if self._is_generated(into) else self._class_in(into)
+        # No field has the number 0, so a message itself never begins with that byte.
+        if not body.startswith(b"\0"):
+            return _parse(kind, body)
         try:
-            # No field has the number 0, so a message itself never begins with that byte.
-            payload = kind.FromString(_without_schema_id(body) if body.startswith(b"\0") else body)
-        except (self._library.DecodeError, ValueError) as error:
-            raise self._refusal(f"the body is not Protobuf of {kind.__name__}: {error}") from error
-        if not payload.IsInitialized():
-            missing = ", ".join(payload.FindInitializationErrors())
-            raise self._refusal(f"the body lacks required fields of {kind.__name__}: {missing}")
+            place, message = split_place(body)
+        except ValueError as error:
+            raise _refusal(f"the body is not Protobuf of {kind.__name__}: {error}") from error
+        payload = _parse(kind, message)
+        self._note_place(body[:FRAME_BYTES], kind, place)
         return payload
+
+    def _note_place(self, frame: bytes, kind: type, place: Place) -> None:
+        """Two places in one schema are two classes, whatever the order in the reader's copy of the file."""
+        if len(self._places) >= MAX_CACHED_CLASSES:
+            self._places.clear()
+        if self._places.setdefault((frame, kind), place) != place and kind not in self._warned_of:
+            self._warned_of.add(kind)
+            log.warning(
+                "records of several classes of schema %s are all read as %s; to tell them apart, use "
+                "ProtobufCodec.registered(registry) and one_of()",
+                schema_id_of(frame), kind.__name__,
+            )  # fmt: skip
 
     def _is_generated(self, kind: Any) -> bool:
         return isinstance(kind, type) and issubclass(kind, self._library.Message)
@@ -63,27 +89,73 @@ class ProtobufCodec:
     def _class_in(self, into: Any) -> Any:
         kinds = [each for each in union_members(into) if each is not type(None)]
         if len(kinds) != 1 or not self._is_generated(kinds[0]):
-            raise self._refusal(f"Protobuf cannot be read as {type_name(into)}; give one class from protoc")
+            raise _refusal(f"Protobuf cannot be read as {type_name(into)}; give one class from protoc")
         return kinds[0]
 
-    def _refusal(self, text: str) -> DecodeError:
-        return DecodeError(text, content_type=self.content_type)
 
+class RegisteredProtobufCodec:
+    """Protobuf whose class a schema registry names. Made by `ProtobufCodec.registered`. It must be awaited.
 
-def _without_schema_id(body: bytes) -> bytes:
-    """Remove Confluent's frame: a zero, the id, and the path of the class in its file.
+    It reads a record of Confluent's serializers as the class with the full name that the writer's schema has, and
+    raises `DecodeError` if the payload has no such class. So `one_of` needs no `names=`. It asks the registry once for
+    each schema, and raises `SchemaRegistryError` if that cannot be reached.
 
-    The path is a count and as many numbers, all of them zigzag varints. A count below 64 is one byte with its double.
+    It registers nothing, and writes no schema id. A body without one is read as `ProtobufCodec` does, also if its id is
+    in a header. To read your own messages of several classes beside such records, give `one_of` its `names=`.
     """
-    at = 1 + _SCHEMA_ID_BYTES
+
+    content_type = ProtobufCodec.content_type
+
+    def __init__(self, registry: SchemaLookup, timeout: Duration) -> None:
+        self.without_io = ProtobufCodec()
+        self._calls = RegistryCalls(
+            registry, timeout, "Protobuf", self.content_type, lambda definition, _: names_by_place(definition)
+        )
+
+    def can_decode(self, content_type: str | None) -> bool:
+        return self.without_io.can_decode(content_type)
+
+    async def encode(self, payload: Any) -> bytes:
+        return self.without_io.encode(payload)
+
+    async def decode(self, body: bytes, into: Any) -> Any:
+        kinds = [*filter(is_protobuf, union_members(into))]
+        id = schema_id_of(body)
+        if id is None and len(kinds) > 1:
+            raise _refusal(f"the body has no schema id to choose among {type_name(into)}; give one_of() its names=")
+        if id is None or not kinds:
+            return self.without_io.decode(body, into)
+        try:
+            place, message = split_place(body)
+        except ValueError as error:
+            raise _refusal(f"the body is not Protobuf: {error}") from error
+        name = (self._calls.known.get(id) or await self._calls.fetch(id)).get(place)
+        if name is None:
+            raise _refusal(f"schema {id} has no message at {list(place)}; does the sender use another registry?")
+        for kind in kinds:
+            if kind.DESCRIPTOR.full_name == name:
+                return _parse(kind, message)
+        known = " or ".join(kind.DESCRIPTOR.full_name for kind in kinds)
+        raise _refusal(f"the record is a {name}, and not a {known}; add its class with one_of()")
+
+
+def _parse(kind: Any, message: bytes) -> Any:
     try:
-        count, is_negative = divmod(body[at], 2)
-        if is_negative or count >= 64:
-            raise ValueError("it begins with a zero byte")
-        for _ in range(count):
-            at += 1
-            while body[at] & 0x80:
-                at += 1
-    except IndexError:
-        raise ValueError("it ends within its schema id") from None
-    return body[at + 1 :]
+        payload = kind.FromString(message)
+    except (_library().DecodeError, ValueError) as error:
+        raise _refusal(f"the body is not Protobuf of {kind.__name__}: {error}") from error
+    if not payload.IsInitialized():
+        missing = ", ".join(payload.FindInitializationErrors())
+        raise _refusal(f"the body lacks required fields of {kind.__name__}: {missing}")
+    return payload
+
+
+def _library() -> Any:
+    try:
+        return import_module("google.protobuf.message")
+    except ModuleNotFoundError:
+        raise MissingExtraError("ProtobufCodec", "protobuf") from None
+
+
+def _refusal(text: str) -> DecodeError:
+    return DecodeError(text, content_type=ProtobufCodec.content_type)

@@ -11,6 +11,8 @@ from acemq.errors import ConfigurationError
 MAX_NAME_BYTES = 255
 MAX_DEFINITION_BYTES = 1_048_576
 MAX_SCHEMA_ID = 2**32 - 1
+FRAME_BYTES = 5
+"""A body that names its schema begins with a zero byte, and the id in four bytes."""
 
 
 @dataclass(frozen=True)
@@ -51,6 +53,15 @@ class SchemaRegistry(SchemaLookup, Protocol):
     async def versions(self, subject: str) -> list[Schema]:
         """Return all versions of a subject, the oldest first."""
         ...
+
+
+def frame_of(id: int) -> bytes:
+    return b"\0" + id.to_bytes(FRAME_BYTES - 1)
+
+
+def schema_id_of(body: bytes) -> int | None:
+    """Return the id in the frame of a body. `None`: it has no frame."""
+    return int.from_bytes(body[:FRAME_BYTES]) if len(body) >= FRAME_BYTES and not body[0] else None
 
 
 def fingerprint_of(definition: str) -> str:

@@ -237,6 +237,15 @@ async def test_a_default_of_the_sender_does_not_matter():
     assert await changed(old, new, fixed(new).encode({"id": UUID(int=7)})) == {"id": UUID(int=7)}
 
 
+async def test_an_invalid_default_is_refused_only_in_the_own_schema():
+    registry, invalid = MemorySchemaRegistry(), json.dumps(record(default=("string", None)))
+    schema = await registry.register("s", "avro", invalid)
+    codec = AvroCodec.registered(registry, "s", json.dumps(record(default="string")))
+    assert await codec.decode(b"\0" + schema.id.to_bytes(4) + b"\2a", dict) == {"default": "a"}
+    with pytest.raises(ConfigurationError, match="no usable Avro schema"):
+        AvroCodec.fixed(invalid)
+
+
 async def test_a_handler_that_changes_a_default_changes_no_other_message():
     registry = MemorySchemaRegistry()
     body = await AvroCodec.registered(registry, "s", json.dumps(record())).encode({})

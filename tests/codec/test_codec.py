@@ -355,10 +355,24 @@ def test_json_of_other_encodings_is_read_or_named() -> None:
     for body, name in [
         (text.encode("utf-16"), "utf-16"),
         (text.encode("utf-32-be"), "utf-32"),
+        (text.encode("utf-16-be"), "utf-16"),
+        ("[[[]]]".encode("utf-16-be"), "utf-16"),
         (compress(b"{}"), "gzip"),
     ]:
         with pytest.raises(DecodeError, match=f"{name}.*send UTF-8"):
             Reader(DEFAULT, Order).read(body, None)
+
+
+@pytest.mark.parametrize("frame", [b"\0\0\0\0\7", b"\0\0\1\x87\x1b"])
+def test_only_an_object_or_an_array_is_read_behind_a_schema_id(frame: bytes) -> None:
+    assert Reader(DEFAULT, Order).read(frame + b'{"id":"o-1"}', None) == Order("o-1")
+    assert Reader(DEFAULT, list[int]).read(frame + b"[1]", None) == [1]
+    assert Reader(DEFAULT, bytes).read(frame + b"{}", "application/json") == frame + b"{}"
+    with pytest.raises(DecodeError, match="does not fit Order"):
+        Reader(DEFAULT, Order).read(frame + b"{}", None)
+    for avro in (b"2", b"{", b"\2a\xf4\3", b""):  # The first two are the numbers 25 and -62.
+        with pytest.raises(DecodeError, match=f"schema id {int.from_bytes(frame)}; .*AvroCodec.*ProtobufCodec"):
+            Reader(DEFAULT, int).read(frame + avro, None)
 
 
 @pytest.mark.parametrize("content_type", ["application/msgpack", "application/x-msgpack", "Application/MsgPack; v=1"])

@@ -143,3 +143,10 @@ async def test_a_missing_codec_or_extra_is_named(monkeypatch):
     monkeypatch.setitem(sys.modules, "google.protobuf.message", None)
     with pytest.raises(MissingExtraError, match=r"acemq\[protobuf\]"):
         ProtobufCodec()
+
+
+def test_a_task_is_told_that_it_can_take_only_the_bytes():
+    with pytest.raises(acemq.TaskDefinitionError, match=r"whole payload of a message.*SerializeToString"):
+
+        @acemq.Jobs(acemq.MemoryJobStore()).task("note")
+        async def note(field: Field) -> None: ...

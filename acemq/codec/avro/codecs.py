@@ -2,28 +2,23 @@
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import AsyncGenerator, Callable, Collection
-from contextlib import asynccontextmanager, suppress
+from collections.abc import Callable, Collection
+from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
 from typing import Any, ClassVar, cast
-from weakref import WeakValueDictionary
 
-from acemq._util.checks import check_object
 from acemq.codec.avro.payloads import converter_of
 from acemq.codec.avro.schema import AvroSchema, definition_in
 from acemq.codec.class_parts import MAX_CACHED_CLASSES
 from acemq.codec.foreign_classes import without_refused_value
 from acemq.codec.formats import UNREADABLE, class_hint, media_type
-from acemq.codec.schemas import SchemaLookup, check_registration
-from acemq.core.clock import Duration, check_duration
-from acemq.core.reasons import text_of
-from acemq.errors import ConfigurationError, DecodeError, EncodeError, SchemaNotFoundError, SchemaRegistryError
+from acemq.codec.registry_calls import RegistryCalls
+from acemq.codec.schemas import FRAME_BYTES, SchemaLookup, check_registration, frame_of, schema_id_of
+from acemq.core.clock import Duration
+from acemq.errors import ConfigurationError, DecodeError, EncodeError
 
 _KIND = "avro"
-_MAGIC = b"\0"
-_FRAME_BYTES = 5
 _Read = tuple[Callable[[bytes, AvroSchema], Any], Callable[[Any], Any]]
 """Reads a body of a sender's schema, and makes a payload from the result."""
 
@@ -168,71 +163,38 @@ class RegisteredAvroCodec(AvroCodec):
         also_reads: Collection[str | None] = (),
     ) -> None:
         super().__init__(definition, also_reads)
-        check_object("registry", registry)
+        self._calls = RegistryCalls(registry, timeout, "Avro", self.content_type, self._writer_of)
         check_registration(subject, _KIND, self._definition)
-        self._registry, self._subject = registry, subject
-        self._timeout = check_duration("timeout", timeout).total_seconds()
+        self._subject = subject
         self.without_io = FixedAvroCodec(self._definition)
         self._frame: bytes | None = None
-        self._writers: dict[bytes, AvroSchema] = {}
-        """Schemas by their frame."""
-        self._turns: WeakValueDictionary[asyncio.AbstractEventLoop, asyncio.Lock] = WeakValueDictionary()
 
     async def encode(self, payload: object) -> bytes:
         body = self._write(payload)
         return (self._frame or await self._register()) + body
 
     async def decode(self, body: bytes, into: Any) -> Any:
-        frame = body[:_FRAME_BYTES]
-        return self._read(body[_FRAME_BYTES:], self._writers.get(frame) or await self._fetch(frame), into)
+        if (id := schema_id_of(body)) is None:
+            raise DecodeError(
+                "the body does not begin with a zero byte and a schema id; read bare Avro with AvroCodec.fixed(…). "
+                "A schema id in the header __value_schema_id is not read, so let the producer put it before the body",
+                content_type=self.content_type,
+            )
+        return self._read(body[FRAME_BYTES:], self._calls.known.get(id) or await self._calls.fetch(id), into)
 
     @staticmethod
     def schema_id_of(body: bytes) -> int | None:
         """Return the id of the schema that a body was written with. `None`: the body names none."""
-        return int.from_bytes(body[1:_FRAME_BYTES]) if len(body) >= _FRAME_BYTES and body.startswith(_MAGIC) else None
+        return schema_id_of(body)
 
     async def _register(self) -> bytes:
-        async with self._asking(f"register a schema of {self._subject!r}"):
+        async with self._calls.asking(f"register a schema of {self._subject!r}"):
             if self._frame is not None:
                 return self._frame
-            schema = await self._registry.register(self._subject, _KIND, self._definition)
-        frame = self._frame = _MAGIC + schema.id.to_bytes(_FRAME_BYTES - len(_MAGIC))
-        self._writers[frame] = self._schema
+            schema = await self._calls.registry.register(self._subject, _KIND, self._definition)
+        frame = self._frame = frame_of(schema.id)
+        self._calls.known[schema.id] = self._schema
         return frame
 
-    async def _fetch(self, frame: bytes) -> AvroSchema:
-        if (id := self.schema_id_of(frame)) is None:
-            raise DecodeError(
-                "the body does not begin with a zero byte and a schema id; read bare Avro with AvroCodec.fixed(…)",
-                content_type=self.content_type,
-            )
-        try:
-            async with self._asking(f"return schema {id}"):
-                if frame in self._writers:
-                    return self._writers[frame]
-                found = await self._registry.by_id(id)
-        except SchemaNotFoundError as error:
-            raise DecodeError(f"{error}; does the sender use another one?", content_type=self.content_type) from error
-        name = f"{id} ({found.subject!r}, version {found.version})" if found.subject else str(id)
-        if found.kind.lower() != _KIND:
-            raise DecodeError(f"schema {name} is of kind {found.kind!r}, not Avro", content_type=self.content_type)
-        try:
-            writer = self._schema if found.definition == self._definition else AvroSchema(found.definition, name)
-        except ConfigurationError as error:
-            raise DecodeError(f"schema {name} cannot be used: {error}", content_type=self.content_type) from error
-        self._writers[frame] = writer
-        return writer
-
-    @asynccontextmanager
-    async def _asking(self, what: str) -> AsyncGenerator[None]:
-        """Let one task of an event loop ask at a time. A burst of first messages would overload the registry."""
-        turn = self._turns.setdefault(asyncio.get_running_loop(), asyncio.Lock())
-        try:
-            async with asyncio.timeout(self._timeout), turn:
-                yield
-        except SchemaNotFoundError:
-            raise
-        except Exception as error:
-            cause = getattr(error, "orig", None) or error  # SQLAlchemy's own text has the whole statement
-            why = f"no answer within {self._timeout:g} s" if isinstance(error, TimeoutError) else text_of(cause)
-            raise SchemaRegistryError(f"the schema registry could not {what}: {type(error).__name__}: {why}") from error
+    def _writer_of(self, definition: str, name: str) -> AvroSchema:
+        return self._schema if definition == self._definition else AvroSchema(definition, name)
