@@ -281,7 +281,10 @@ def _headlines(folder: Path) -> list[tuple[str, Verdict, Results]]:
 
 def headline_ratios(folder: Path = PUBLISHED) -> str:
     """Return the few rows of the summary that the README shows."""
-    rows = ((row, each.target.peer or "", f"{two_digits(each.median)} ×") for row, each, _ in _headlines(folder))
+    rows = (
+        ("A whole service" if row == _DISTANT else row, each.target.peer or "", f"{two_digits(each.median)} ×")
+        for row, each, _ in _headlines(folder)
+    )
     return table(("", "compared with", "acemq"), rows)
 
 

@@ -401,8 +401,8 @@ def test_the_pages_show_the_distant_service(distant_measures, tmp_path):
 
     assert "| acemq with its defaults | 300 | 9 | 2.5 |" in page.service(tmp_path)
     assert "| A whole service, 1 ms away: rate | DBOS | 1.5 | 1.5 – 1.5 |" in page.summary(tmp_path)
-    assert "| A whole service, 1 ms away: rate | DBOS | 1.5 × |" in page.headline(tmp_path)
-    assert "| A whole service, 1 ms away: rate | SQLAlchemy and aio-pika | 1.5 × |" in page.headline(tmp_path)
+    assert "| A whole service | DBOS | 1.5 × |" in page.headline(tmp_path)
+    assert "| A whole service | SQLAlchemy and aio-pika | 1.5 × |" in page.headline(tmp_path)
 
 
 def test_all_published_results_are_of_one_commit():

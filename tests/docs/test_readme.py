@@ -42,7 +42,7 @@ async def test_the_commands_as_they_are_printed_make_the_bank_book_a_payment(tmp
             reader.type(line)
 
 
-@pytest.mark.parametrize(("runs", "test"), [(STORED, "soak test"), (STORED / "bad-day", "bad day")])
+@pytest.mark.parametrize(("runs", "test"), [(STORED, "soak test"), (STORED / "bad-day", "outage test")])
 def test_the_limits_say_so_while_a_long_test_has_not_run_on_kafka(runs, test):
     limit = re.search(r"[^.]* not run on Kafka", README.read_text().partition("## Limits")[2])
     assert bool(limit and test in limit[0]) == (not any(runs.glob("kafka*.json")))

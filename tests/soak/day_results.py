@@ -58,12 +58,15 @@ def stored_days_headline(folder=STORED_DAYS):
     if any(map(_is_final_check, missed)):
         outcome = "The final check of the results failed."
     payments = sum(day.payments for day in days)
-    bounds = f" Of {about(len(figures))} measurements, {len(missed)} exceeded the bound of the test." if missed else ""
+    late = (
+        f"\nOf {about(len(figures))} measurements, such as the time to recover, "
+        f"{len(missed)} exceeded the limit that we had set."
+    )
     return (
-        f"On the [bad day](docs/reference/soak.md#the-bad-day), a service took {about(payments)} "
-        "payments through failovers, frozen\n"
-        f"processes and rollbacks, without an operator. {outcome}\n"
-        f"Apart from the outages themselves, no account stood still for more than {ceil(longest)} s.{bounds}"
+        f"In an [outage test](docs/reference/soak.md#the-bad-day), a service took {about(payments)} payments\n"
+        f"through failovers, frozen processes and rollbacks, without an operator. {outcome}\n"
+        f"Apart from the outages themselves, no account waited more than {ceil(longest)} s for its next booking."
+        f"{late if missed else ''}"
     )
 
 

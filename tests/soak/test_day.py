@@ -49,6 +49,7 @@ def test_the_readme_has_the_longest_standstill_and_admits_each_failure(tmp_path)
     day_on("Redis 8", Figure("scaling: standstill, s", 7.4, 5), Figure("lost effects", 0, 0)).store(tmp_path)
     headline = stored_days_headline(tmp_path)
     assert "once and in order" in headline
-    assert "more than 8 s. Of 2 measurements, 1 exceeded" in headline
+    assert "more than 8 s" in headline
+    assert "Of 2 measurements, such as the time to recover, 1 exceeded" in headline
     day_on("PostgreSQL 15", Figure("lost effects", 1, 0)).store(tmp_path)
     assert "once and in order" not in stored_days_headline(tmp_path)
