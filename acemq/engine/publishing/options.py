@@ -45,11 +45,12 @@ class PublishOptions(TypedDict, total=False):
     expires_in: Duration
     """Time after which the message is no longer handled. Must be longer than `delay`."""
     delay: Duration
-    """Time before the delivery. On RabbitMQ, a running `App` or a scheduler delivers the message."""
+    """Time before the delivery. On RabbitMQ and Kafka, a running `App` or a scheduler delivers the message."""
     reply_to: str
     """Queue for the reply."""
     ordering_key: str
-    """Key of the order, for queues that are declared with `ordered`."""
+    """Key whose messages keep their order. On Kafka, any queue takes it as the record's key. On SQS, the queue must be
+    declared with `ordered`."""
     transaction: object
     """If the broker is your database: your session or connection, whose commit sends it. Otherwise use an outbox."""
     timeout: Duration

@@ -45,7 +45,7 @@ SEPARATE_CONNECTIONS = Capabilities(
         "Priority levels need a classic queue declared with priorities=.",
         "Quorum queues count deliveries. RabbitMQ 4 drops or dead-letters a message after 20 of them, "
         "unless a policy sets another limit, which AMQP does not show. acemq replaces it by a copy before that.",
-        "hold_limit is the default of the broker's consumer_timeout.",
+        "The longest time unacknowledged is the default of the broker's consumer_timeout, which AMQP does not show.",
         "Exclusive consumers lock the queue acemq.owner.{queue}. Only consumers with exclusive=True respect that lock.",
     ),
 )

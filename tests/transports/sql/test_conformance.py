@@ -42,7 +42,7 @@ class FileFaults:
         raise Impossible("a file has no connection that could be cut")
 
     async def refuse(self, on: bool) -> None:
-        raise Impossible("a file has no door that could be shut")
+        raise Impossible("a file has no server that could refuse connections")
 
     async def swallow(self, on: bool) -> None:
         raise Impossible("a file has no link that could go silent")
