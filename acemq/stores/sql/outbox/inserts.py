@@ -100,7 +100,8 @@ class OutboxInserts:
 
         self.add = self._insert(f"VALUES ({self._values})")
         self.add_keyed = self._add_keyed()
-        """The index is the number of ranges that the table of slots lacks. MySQL adds no row if a slot is missing."""
+        """The inserts for a record with a key. On MySQL, the second and third serve a table of slots that lacks one or
+        two ranges. An insert adds no row there if one of its slots is missing."""
         self.add_many = lru_cache(maxsize=16)(self._add_many)
         """Returns the insert of so many records, which locks no key. Each parameter ends in its record's number."""
         self.lock_keys = self._sql(

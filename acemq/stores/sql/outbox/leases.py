@@ -19,7 +19,7 @@ from acemq.stores.sql.outbox.floors import OutboxFloors
 from acemq.stores.sql.outbox.statements import TOKEN_TAGS, OutboxStatements
 from acemq.stores.sql.store_engine import StoreEngine
 
-_FEW = 2_000
+_MAX_RECORDS_TO_SCAN = 2_000
 """Up to this number of pending records, MySQL and MariaDB read them all, in some 20 ms."""
 _FETCHES_BETWEEN_RETRIES = 9
 """Fetches that leave out failed records, after a full batch had some. They are the oldest, and would fill each one."""
@@ -81,7 +81,7 @@ class RowLeases:
 
     @asynccontextmanager
     async def new_tag(self) -> AsyncGenerator[int]:
-        """Give the tag for one fetch. If the block raises, the next fetch first frees the rows with that tag."""
+        """Yield the tag that marks the rows of one fetch. If the block raises, the next fetch first frees them."""
         for lost, until in list(self._lost_tags.items()):
             if time.monotonic() < until:
                 with self._engine.translate_errors(self._table):
@@ -101,8 +101,9 @@ class RowLeases:
             await self._engine.run(lambda connection: connection.execute(sql.end_lease, given).rowcount)
 
     async def take(self, most: int, max_attempts: int, tag: int, mark: Mark | None) -> Leased:
-        """Lease up to `most` rows that are not retired. While batches are full, failed rows get one in ten.
+        """Lease up to `most` rows that are not retired.
 
+        While batches are full, nine of ten fetches leave out the rows that have failed before.
         With a `mark`, even an empty one, the following rows are leased, too.
         """
         due = {"most": most, "lease": self._lease_milliseconds, "looked_at": 4 * most}
@@ -181,7 +182,7 @@ class RowLeases:
     def _lease_following(
         self, connection: Connection, due: dict[str, int], firsts: Sequence[Row[Any]]
     ) -> Sequence[Row[Any]]:
-        """Lease the rows behind these. Each key ends before its first row that cannot be taken."""
+        """Lease the later rows of the same keys. For each key, stop at the first row that cannot be leased."""
         sql = self.statements
         bytes_left = MAX_BATCH_BYTES - _bytes_of(firsts)
         # MySQL reads each body to learn its length, so large first rows limit the search.
@@ -221,8 +222,9 @@ class RowLeases:
         locked = list(connection.execute(sql.fetch, due).all())
         if len(locked) < most and waiting == due["looked_at"]:
             there = {row.seq for row in locked}
-            # The index that finds keys among many records holds published records, too.
-            is_few = connection.execute(sql.count_pending, {"looked_at": _FEW}).scalar_one() < _FEW
+            # The index of the keys also has the published records, so a scan is faster while few are pending.
+            pending = connection.execute(sql.count_pending, {"looked_at": _MAX_RECORDS_TO_SCAN}).scalar_one()
+            is_few = pending < _MAX_RECORDS_TO_SCAN
             found = connection.execute(sql.others_of_few if is_few else sql.find_others, due).scalars()
             others = [seq for seq in found if seq not in there]
             if others:
