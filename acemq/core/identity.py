@@ -157,3 +157,5 @@ class OnceRefusal(msgspec.Struct, frozen=True):
     ending: Ending
     faults: tuple[str, ...]
     """The `FailureInfo.faults` of its dead letter."""
+    is_skip: bool = False
+    """Whether an operator has given the message up. Only its notice says so; the stored refusal does not."""

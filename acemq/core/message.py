@@ -9,8 +9,10 @@ from datetime import datetime, timedelta
 from typing import Any, Generic, ParamSpec, Protocol, TypeAlias, TypeVar, overload
 
 import msgspec
+from msgspec.structs import replace
 
 from acemq.core import headers as h
+from acemq.core import notices
 from acemq.core.ack import Ack
 from acemq.core.clock import SYSTEM, Clock
 from acemq.core.envelope import (
@@ -26,7 +28,6 @@ from acemq.core.envelope import (
 )
 from acemq.core.faults import fault_id, is_fault_id
 from acemq.core.headers import Headers
-from acemq.core.notices import noticed_failure
 from acemq.core.transport import Delivery
 
 T = TypeVar("T")
@@ -55,6 +56,16 @@ class FailureInfo(msgspec.Struct, frozen=True):
     """It has at most 4,000 bytes."""
     original_faults: tuple[str, ...] = ()
     """For a duplicate that `once` has refused, the `faults` of its original. Empty for other messages."""
+    is_final: bool = True
+    """Whether the message has ended. False if it is parked, and so waits for a person or another build.
+
+    In a notice, it is also true for an undecodable message that an operator has skipped.
+    """
+    key: str | None = None
+    """In a notice, the `ordering_key` of the failed message, which on Kafka is the key of its record.
+
+    It is `None` if there is none, if the body is encrypted, and outside of a notice.
+    """
 
     @property
     def reason(self) -> str:
@@ -80,6 +91,8 @@ class FailureInfo(msgspec.Struct, frozen=True):
         return own, fault_id("any text", *causes, text="")
 
 
+PARKED_AS = ("parked", "undecodable")
+"""The values of `FailureInfo.how` with which a message goes to its parked queue."""
 NO_FAILURE = FailureInfo("")
 """Stands in for the failure of a dead letter whose headers record none."""
 
@@ -215,7 +228,10 @@ class Message(Generic[T_co]):
         `None` for other messages.
         """
         headers = self.delivery.headers
-        return failure_of(headers) or failure_of(noticed_failure(headers))
+        if (own := failure_of(headers)) is None:
+            return _noticed_failure(headers)
+        # Other libraries do not say how a message has failed.
+        return replace(own, is_final=False) if own.how is None and self.queue.endswith(".parked") else own
 
     @property
     def state(self) -> dict[str, Any]:
@@ -352,7 +368,15 @@ def failure_of(headers: Headers) -> FailureInfo | None:
         raised_in=raised_in or None,
         traceback=traceback or None,
         original_faults=tuple(filter(is_fault_id, _after_time(headers.get(h.FAILED_LIKE), at, " ").split(" ", 2))),
+        is_final=how not in PARKED_AS,
     )
+
+
+def _noticed_failure(headers: Headers) -> FailureInfo | None:
+    told = notices.noticed_failure(headers)
+    if (failure := failure_of(told)) is None:
+        return None
+    return replace(failure, is_final=failure.is_final or notices.SKIPPED in told, key=h.text(told.get(notices.KEY)))
 
 
 def has_old_failure(headers: Headers) -> bool:
