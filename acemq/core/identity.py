@@ -22,7 +22,7 @@ class Later(Enum):
     COPY = auto()
     """The same send, which a relay, a scheduler or the broker has delivered again."""
     REPEAT = auto()
-    """A new send with the same id and body."""
+    """A new send with the same id and body. After a failure, the order of the keys in JSON does not count."""
     NEW_REQUEST = auto()
     """A send with another id or another body."""
     REPLAY = auto()
@@ -86,6 +86,8 @@ class Send(msgspec.Struct, frozen=True):
     """Milliseconds of the epoch, or 0 if the message does not say."""
     replayed_at: int
     """Seconds of the epoch, or 0 before the first replay."""
+    content: str
+    """A hash that JSON bodies share if only the order of their keys differs. Empty if it is not known."""
 
     @staticmethod
     def of(claimant: Claimant) -> Send:
@@ -99,6 +101,7 @@ class Send(msgspec.Struct, frozen=True):
             body=_short_hash(without_marks(claimant.body)),
             first_seen=to_millis(envelope.first_seen) if envelope.age_known else 0,
             replayed_at=0 if replayed is None else int(replayed.timestamp()),
+            content=_content_hash(claimant.body),
         )
 
 
@@ -118,11 +121,26 @@ def compare(claimant: Claimant, earlier: Send, *, copies_may_vary: bool) -> Late
     if later.body == earlier.body:
         return Later.REPEAT if is_new_send else Later.COPY
     is_same_envelope = bool(later.id and earlier.id) and not is_new_send
-    return Later.COPY if copies_may_vary and is_same_envelope else Later.NEW_REQUEST
+    if copies_may_vary and is_same_envelope:
+        return Later.COPY
+    # Other bytes show that it is a new send, even if it does not say when it was made.
+    return Later.REPEAT if later.content and later.content == earlier.content else Later.NEW_REQUEST
 
 
 def _differ(one: object, other: object) -> bool:
     return bool(one and other) and one != other
+
+
+_decode_json = msgspec.json.Decoder(float_hook=msgspec.Raw).decode
+"""Keeps the digits of a fraction, since two amounts may give the same `float`."""
+
+
+def _content_hash(body: bytes) -> str:
+    """The items of a list keep their order, because a correction may swap two of them."""
+    try:
+        return _short_hash(msgspec.json.encode(_decode_json(body), order="sorted"))[:16]
+    except (ValueError, RecursionError):
+        return ""
 
 
 def _short_hash(data: bytes) -> str:

@@ -18,13 +18,19 @@ from acemq import (
     MemoryPayloadStore,
     Message,
     PartitionFailure,
+    RetryPolicy,
     RoutingSlip,
     Topology,
 )
+from acemq.core.identity import Claimant, Ending, OnceRefusal
+from acemq.core.transport import Outgoing
+from acemq.engine.connection import runtime_of
 from acemq.ops.corrections import correct_dead_letter
+from acemq.stores.sql.refusals import StoredRefusal
 from tests.jobs.databases import execute
 from tests.stores.shop import note, on_all, running
 from tests.stores.shop import shop as shop
+from tests.waiting import LIMIT
 
 TABLE = {
     "copy": {"success": "skip", "rejection": "refuse", "park": "refuse", "last attempt": "refuse"},
@@ -157,6 +163,62 @@ async def test_a_body_that_differs_at_each_send_is_not_compared(shop, codec):
             "skip",
         ]
     assert execute(shop.url, "SELECT fingerprint FROM acemq_idempotency WHERE token > 0") == [None]
+
+
+async def outcome_of_second(shop, first, second, outcome, *, says_when=True):
+    """Send two bodies under one id. The first ends with `outcome`. Return what `once` does with the second."""
+    app, calls = shop.app(retry=RetryPolicy.none()), []
+    app.declare(Topology().queue("pay", dead_letter=True))
+
+    @app.consume("pay", bytes)
+    @app.once()
+    async def pay(body: bytes, session: shop.Session):
+        calls.append(body)
+        return outcome
+
+    async with running(app) as h:
+        for body in (first, second):
+            if says_when:
+                await h.mq.send("pay", body, message_id="m-1")
+            else:
+                bare = Outgoing(
+                    exchange="", routing_key="pay", body=body, headers={}, message_id="m-1", content_type=None
+                )
+                await runtime_of(h.mq).transport.publish([bare], within=LIMIT)
+            await h.advance(1)
+        assert len(await h.dead_letters("pay", bytes)) == 2
+    return "run" if second in calls else "refuse"
+
+
+@on_all
+@pytest.mark.parametrize(
+    ("first", "second", "action"),
+    [
+        (b'{"fee":30,"items":[{"a":1,"b":2}]}', b'{"items": [{"b": 2, "a": 1}], "fee": 30}', "refuse"),
+        (b'{"accounts":["savings","current"]}', b'{"accounts":["current","savings"]}', "run"),
+        (b'{"rate":0.100000000000000001}', b'{"rate":0.100000000000000002}', "run"),
+        (b'{"cents":1}', b'{"cents":true}', "run"),
+        (b"\xff no JSON", b"\xfe no JSON", "run"),
+        (b"[" * 50_000 + b"1" + b"]" * 50_000, b"[" * 50_000 + b"2" + b"]" * 50_000, "run"),
+    ],
+    ids=["order of keys", "order of items", "last digit", "kind of value", "no JSON", "too deep"],
+)
+async def test_after_a_rejection_only_the_order_of_keys_makes_no_new_request(shop, first, second, action):
+    assert await outcome_of_second(shop, first, second, Ack.reject()) == action
+
+
+@pytest.mark.parametrize("says_when", [True, False], ids=["acemq", "another client"])
+async def test_a_repeat_with_another_order_of_keys_runs_after_the_last_attempt(shop, says_when):
+    assert await outcome_of_second(shop, b'{"a":1,"b":2}', b'{"b":2,"a":1}', Ack.retry(), says_when=says_when) == "run"
+
+
+def test_the_longest_refusal_fits_into_the_column_of_mysql():
+    envelope = Envelope.of("pay", id="m-1").to_headers()
+    headers = {**envelope, "acemq-replay-count": 2**63 - 1, "acemq-replayed-at": "2999-01-01T00:00:00Z"}
+    refusal = OnceRefusal("delivery_limit", Ending.LAST_ATTEMPT, ("f" * 16, "f" * 16))
+    stored = StoredRefusal.of(Claimant("pay", "m-1", b"{}", headers, None), refusal)
+    assert stored.content
+    assert len(bytes(stored)) <= 255
 
 
 async def test_a_skip_under_the_programs_own_key_is_not_reported(shop):

@@ -366,7 +366,8 @@ class DbIdempotencyStore(TableStore):
                 return OnceClaim("claimed", int(made[0]), has_found_nothing=made[1] is None)
         claim = self._try_claim(connection, sql, sql.claim_within, given, key, legacy)
         if is_of_tenant and claim is not None and claim.answer == "claimed" and claimant_of(key) is not None:
-            return OnceClaim("claimed", claim.token, schema=sql.schema)
+            is_sent_again = isinstance(claim, OnceClaim) and claim.is_sent_again
+            return OnceClaim("claimed", claim.token, schema=sql.schema, is_sent_again=is_sent_again)
         return claim
 
     def _try_lock(self, connection: Connection, sql: IdempotencyStatements, key: str) -> bool:
@@ -386,6 +387,7 @@ class DbIdempotencyStore(TableStore):
     ) -> IdempotencyClaim | None:
         """Claim the key once. `None`: the claim that was in the way is gone; try again."""
         token = self._upsert(connection, sql, taking, given)
+        is_sent_again = False
         if token is None:
             row = connection.execute(sql.read_claim, {"key": given["key"]}).first()
             if row is None:
@@ -398,9 +400,13 @@ class DbIdempotencyStore(TableStore):
             connection.execute(sql.undo, {"key": given["key"], "token": row.token})
             if (token := self._upsert(connection, sql, taking, given)) is None:
                 return None
-        if legacy is None:
-            return IdempotencyClaim("claimed", token)
-        return self._mark_legacy(connection, sql, given, key, legacy, token)
+            if (claimant := claimant_of(key)) is not None:
+                is_sent_again = StoredRefusal.read(bytes(row.fingerprint)).is_sent_again_as(claimant)
+        if legacy is not None:
+            marked = self._mark_legacy(connection, sql, given, key, legacy, token)
+            if marked is None or marked.answer != "claimed":
+                return marked
+        return OnceClaim("claimed", token, is_sent_again=True) if is_sent_again else IdempotencyClaim("claimed", token)
 
     def _mark_legacy(
         self,
