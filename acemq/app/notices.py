@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
+import logging
+from contextlib import suppress
+
 from acemq._util.inspection import implements
 from acemq.app.parts import Input, NoticeSender
 from acemq.app.program import Program
 from acemq.engine.consuming import atomic_handler
-from acemq.errors import ConfigurationError
+from acemq.errors import AcemqError, ConfigurationError
+from acemq.mq import AceMQ
 from acemq.patterns.once.handler import Once
 from acemq.patterns.once.notices import NoticeStore
+
+log = logging.getLogger("acemq")
 
 
 def check_notices(program: Program) -> None:
@@ -20,6 +26,19 @@ def check_notices(program: Program) -> None:
                 f"failures_to={queue!r} is the queue of its own handler, so each failure would cause the next; "
                 "name another queue"
             )
+
+
+async def warn_of_missing_queues(program: Program, mq: AceMQ) -> None:
+    """This is no error, because the service that handles the notices may declare their queue later."""
+    declared = {each.name for each in program.topology.queues}
+    for queue in sorted({each.queue for each in program.notice_senders} - declared):
+        with suppress(AcemqError):  # The user may lack the right to ask.
+            if not await mq.exists(queue):
+                log.warning(
+                    "failures_to=%r names a queue that does not exist, so no notice can be delivered; "
+                    "correct the name, or declare the queue",
+                    queue,
+                )
 
 
 def notice_queue_of(received: Input) -> str | None:

@@ -1,15 +1,19 @@
-"""`once(failures_to=…)`: one notice for each final failure."""
+"""`once(failures_to=…)`: one notice for each message that is dead-lettered or parked."""
 
 import asyncio
+import logging
 
 import pytest
 from sqlalchemy import event
+from sqlalchemy.orm import Session
 
 from acemq import (
     Ack,
     ConfigurationError,
     DbOutboxStore,
+    Depends,
     EncryptedCodec,
+    Envelope,
     FatalError,
     HandlerTypeError,
     JsonCodec,
@@ -17,11 +21,17 @@ from acemq import (
     Message,
     PartitionFailure,
     Topology,
+    UnitOfWork,
+    connect,
 )
 from acemq.app import program_of
 from acemq.app.asyncapi import describe
+from tests.jobs.databases import execute, sync_engine
 from tests.stores.shop import note, on_all, running
 from tests.stores.shop import shop as shop
+from tests.waiting import until
+
+SECRET = EncryptedCodec(JsonCodec(), Keyring({"k": b"k" * 32}, current="k"))
 
 
 class Service:
@@ -94,9 +104,178 @@ async def test_the_notice_has_the_failure_of_the_dead_letter(shop, outcomes):
         await send(h)
         (letter,) = await (h.parked("pay") if outcomes == [Ack.park()] else h.dead_letters("pay", int))
     (notice,) = service.notices
-    for field in ("text", "queue", "how", "error_type", "traceback", "faults"):
+    for field in ("text", "queue", "how", "error_type", "traceback", "faults", "is_final"):
         assert getattr(notice.failure, field) == getattr(letter.failure, field)
     assert notice.attempt == 1
+
+
+def warnings_with(text, caplog):
+    return [
+        each.getMessage() for each in caplog.records if each.levelno >= logging.WARNING and text in each.getMessage()
+    ]
+
+
+async def test_the_notice_of_a_parked_message_is_not_final_and_the_log_says_so(shop, caplog):
+    service = Service(shop, Ack.park("a person must approve it"), Ack.reject("not approved"))
+    async with service.consuming() as h:
+        await send(h)
+        await send(h)
+        await h.mq.replay("pay.parked").run(limit=1)
+        await h.run_until_idle(60)
+    told = [(each.failure.how, each.failure.is_final) for each in service.notices]
+    assert told == [("parked", False), ("rejected", True)]
+    (line,) = warnings_with("failure.is_final", caplog)
+    assert "moved to pay.parked: the handler parked it: a person must approve it. A notice has gone to 'failed'" in line
+
+
+@pytest.mark.parametrize("mode", [PartitionFailure.STOP, PartitionFailure.SKIP])
+async def test_the_notice_of_an_undecodable_message_is_final_only_after_the_skip_of_an_operator(shop, caplog, mode):
+    service, failures = Service(shop), []
+    ledger = service.app.ordered("ledger", int).partitions(1).keyed_by(str).on_failure(mode)
+    service.app.declare(Topology().queue("unread"))
+
+    @ledger.consume()
+    @service.app.once(failures_to="unread")
+    async def book(amount: int, session: shop.Session): ...
+
+    @service.app.consume("unread", bytes)
+    async def tell(notice: Message[bytes]):
+        failures.append(notice.failure)
+
+    service.app.consume("pay", int)(service.pay)
+    by_operator = mode is PartitionFailure.STOP
+    async with service.running() as h:
+        await h.mq.send("ledger.0", "five")
+        await h.advance(60)
+        if by_operator:
+            assert failures == []
+            await (await ledger.declared()).skip(0)
+            await h.advance(60)
+    assert [(each.how, each.is_final) for each in failures] == [("undecodable", by_operator)]
+    assert bool(warnings_with("failure.is_final", caplog)) != by_operator
+
+
+async def test_a_message_that_another_library_has_parked_is_not_final(shop):
+    async with Service(shop).consuming() as h:
+        for queue, is_final in (("pay.parked", False), ("pay.dlq", True)):
+            await h.mq.send(queue, 5, envelope=Envelope.of("pay").replace(error="could not be read"))
+            assert (await h.mq.pull(queue, int)).failure.is_final is is_final
+
+
+@pytest.mark.parametrize("is_encrypted", [False, True], ids=["plain", "encrypted"])
+async def test_a_notice_tells_the_ordering_key_unless_the_body_is_encrypted(shop, is_encrypted):
+    service = Service(shop, Ack.reject(), Ack.reject(), codec=SECRET if is_encrypted else JsonCodec())
+    async with service.consuming() as h:
+        await h.mq.send("pay", 5, ordering_key="amy")
+        await h.run_until_idle(60)
+        await send(h, 6)
+    assert [each.failure.key for each in service.notices] == [None if is_encrypted else "amy", None]
+    assert ("amy" in str(service.notices[0].wire_headers)) != is_encrypted
+    assert service.notices[0].delivery.ordering_key is None
+
+
+@on_all
+async def test_a_repeat_runs_after_the_notice_of_a_last_attempt_and_is_reported(shop, caplog):
+    service = Service(shop, *[ConnectionError("the bank is away")] * 3)
+    async with service.consuming() as h:
+        for _ in range(3):
+            await send(h)
+            await h.advance(1)
+        assert len(await h.dead_letters("pay", int)) == len(service.notices) == 1
+    (line,) = warnings_with("has had a notice", caplog)
+    assert line.startswith("message m-5 in 'pay' was sent again and has been handled, although its earlier failure")
+    assert "a notice to 'failed'" in line
+
+
+async def test_a_correction_after_a_notice_is_reported_also_in_a_batch(shop, caplog):
+    service = Service(shop)
+
+    @service.app.consume_batches("pay", int)
+    @service.app.once(failures_to="failed")
+    async def pay_all(amounts: list[int], session: shop.Session):
+        return Ack.reject() if 5 in amounts else None
+
+    async with service.running() as h:
+        await send(h)
+        await asyncio.gather(h.mq.send("pay", 1), h.mq.send("pay", 6, message_id="m-5"))
+        await h.run_until_idle(60)
+    assert [each.split()[1] for each in warnings_with("has had a notice", caplog)] == ["m-5"]
+
+
+async def test_neither_a_replay_nor_a_repeat_without_notices_is_reported(shop, caplog):
+    service, outcomes = Service(shop, Ack.reject()), [Ack.retry(), Ack.retry(), None]
+    service.app.declare(Topology().queue("plain"))
+
+    @service.app.consume("plain", int)
+    @service.app.once()
+    async def plain(amount: int, session: shop.Session):
+        return outcomes.pop(0)
+
+    async with service.consuming() as h:
+        await send(h)
+        await replay(h)
+        for _ in range(2):
+            await send(h, to="plain")
+        assert (await h.dead_letters("pay", int), outcomes) == ([], [])
+    assert warnings_with("has had a notice", caplog) == []
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("shop", ["mariadb"], indirect=True)
+@pytest.mark.parametrize("driver", ["asyncmy", "pymysql"])
+async def test_a_notice_that_is_too_large_for_the_server_does_not_stop_its_dead_letter(shop, caplog, driver):
+    (limit,) = execute(shop.url, "SELECT @@max_allowed_packet")
+    engine = shop.engine if driver == "asyncmy" else sync_engine(shop.url)
+    app, noticed = shop.app(database=engine), []
+    app.declare(Topology().queue("scans", dead_letter=True).queue("failed"))
+    outbox = app.outbox()
+
+    def get_session():
+        with Session(engine) as session:
+            yield session
+
+    def store_plainly(scan: bytes, session: Session = Depends(get_session)):
+        return Ack.reject()
+
+    async def store(scan: bytes, unit: UnitOfWork):
+        return Ack.reject()
+
+    app.consume("scans", bytes)(app.once(failures_to="failed")(store if driver == "asyncmy" else store_plainly))
+
+    @app.consume("failed", bytes)
+    async def tell(notice: Message[bytes]):
+        noticed.append(notice.envelope.causation_id)
+
+    async with running(app, outbox) as h:
+        # Each version of a driver sends two bytes for a NUL.
+        for id, size in (("large", limit // 2), ("fits", limit // 2 - 10_000), ("large", limit // 2)):
+            await h.mq.send("scans", bytes(size), message_id=id)
+            await h.run_until_idle(60)
+        assert [each.id for each in await h.dead_letters("scans", bytes)] == ["large", "fits", "large"]
+    if driver == "pymysql":
+        engine.dispose()
+    assert noticed == ["fits"]
+    (line,) = warnings_with("gets no notice", caplog)
+    assert "of message large" in line
+    assert "Raise max_allowed_packet" in line
+
+
+async def test_the_start_warns_of_a_queue_for_notices_that_does_not_exist(shop, caplog, name):
+    app = shop.app(url=(url := f"memory://{name[-24:].strip('-')}"))
+    app.declare(Topology().queue("pay").queue("own"))
+    app.outbox()
+
+    async def pay(amount: int, session: shop.Session): ...
+
+    app.consume("pay", int)(app.once(failures_to="of.another.service")(pay))
+    app.once(failures_to="own")(pay)
+    app.once(failures_to="typo")(pay)
+    await app.create_tables()
+    async with connect(url) as mq:
+        await mq.declare(Topology().queue("of.another.service"))
+        async with app.lifespan():
+            await until(lambda: "failures_to='typo' names a queue that does not exist" in caplog.text)
+    assert len(warnings_with("failures_to=", caplog)) == 1
 
 
 async def test_a_failed_attempt_gives_no_notice(shop):
@@ -222,9 +401,7 @@ async def test_the_message_of_a_held_key_has_its_notice_only_when_it_is_skipped(
 
 
 async def test_an_encrypted_body_stays_encrypted(shop):
-    service = Service(
-        shop, KeyError(4711), KeyError(4711), codec=EncryptedCodec(JsonCodec(), Keyring({"k": b"k" * 32}, current="k"))
-    )
+    service = Service(shop, KeyError(4711), KeyError(4711), codec=SECRET)
     async with service.consuming() as h:
         await send(h, 123456789)
         (letter,) = await h.dead_letters("pay", int)

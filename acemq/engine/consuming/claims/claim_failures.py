@@ -118,7 +118,8 @@ class ClaimFailures:
             self._telemetry.claim_mismatched(message.queue)
         text = (
             f"message {message.id} in {message.queue!r} is skipped as a duplicate, although the handled message with "
-            "that id had another body. If it is other work, give it an id of its own, or give once() a key="
+            "that id had another body. If it is other work, give it an id of its own, or give once() a key=. "
+            "A repeat with another order of keys, a new field or a new timestamp also causes this, and is harmless"
         )
         self._report(Diagnostic(IDEMPOTENCY_MISMATCH, "warning", text, message.queue, message_id=message.id))
 
