@@ -110,14 +110,13 @@ class Listener:
         await (self._report(request) if request.action == "status" else self._act_once(request))
 
     async def _report(self, request: Request) -> None:
-        consumers = self._runtime.consumers
         checks = self._tasks.start(self._runtime.checks.ask(HEALTH_LIMIT), "checks health for an operator")
         counts = self._tasks.start(count_behind_halts(self._runtime, HEALTH_LIMIT), "counts messages for an operator")
         if await _is_slow(checks, counts):
             await self._answer(
-                request, status_of(self._process, consumers, None, counts.result() if counts.done() else {})
+                request, status_of(self._process, self._runtime, None, counts.result() if counts.done() else {})
             )
-        await self._answer(request, status_of(self._process, consumers, await checks, await counts))
+        await self._answer(request, status_of(self._process, self._runtime, await checks, await counts))
 
     async def _act_once(self, request: Request) -> None:
         acting = self._acts.get(request.id)

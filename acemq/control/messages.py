@@ -117,6 +117,8 @@ class ConsumerStatus(msgspec.Struct, frozen=True, kw_only=True):
     """Why its partition waits for one message, such as for a claim that another process has."""
     mismatches: Mismatches | None = None
     """The messages that `once` has skipped since the start of the consumer, although their body differed."""
+    declared: tuple[str, ...] = ()
+    """Those of its dead-letter and parked queues that its connection has created or verified."""
 
     @property
     def dead_lettered(self) -> int:

@@ -16,7 +16,7 @@ class HelperQueues:
     def __init__(self) -> None:
         self._declarations: dict[str, Topology] = {}
 
-    def __contains__(self, queue: str) -> bool:
+    def __contains__(self, queue: object) -> bool:
         return queue in self._declarations
 
     def add(self, applied: Topology, findings: Iterable[Finding]) -> None:
