@@ -168,6 +168,8 @@ class ProcessStatus(msgspec.Struct, frozen=True, kw_only=True):
     ordered: tuple[OrderedStatus, ...]
     halts: tuple[HaltStatus, ...]
     held_keys: tuple[HeldKeyStatus, ...] = ()
+    room_waits: tuple[HaltStatus, ...] = ()
+    """Of each partition, the first message that waits for room in the database. An operator can skip it."""
     stopped_readers: tuple[ReaderStop, ...] = ()
     pipelines: Mapping[str, tuple[str, ...]] = {}
     """The queues of the steps of each pipeline, in their order."""

@@ -100,6 +100,15 @@ A stream, which refuses `in_progress`, compares it by identity.
 """
 
 
+class NoRoom(Ack):
+    """Puts off a message like `UNCLAIMED`, because the database had no room for it. Its reason is that error."""
+
+    __slots__ = ()
+
+    def __init__(self, error: BaseException) -> None:
+        super().__init__(Verdict.IN_PROGRESS, error, UNCLAIMED.delay)
+
+
 class RepeatedRefusal(Ack):
     """The answer of `once()` to the duplicate of a refused message. No handler has run, so its error names none."""
 

@@ -46,8 +46,16 @@ PASSING = frozenset({ErrorKind.TRANSIENT, ErrorKind.INTERRUPTED, ErrorKind.FULL,
 """After these, a statement of acemq may succeed later. A program's own statement may be interrupted each time."""
 
 _NO_SPACE = re.compile(r"No space left on device|Disk quota exceeded|could not write init file")
-_SCRATCH_SPACE = re.compile(r"pgsql_tmp|temporary file|shared memory segment|#sql")
-"""A statement that fills this space may do so each time, and frees it when it fails."""
+_SCRATCH_SPACE = re.compile(
+    r"pgsql_tmp|temporary file|shared memory segment|#sql"
+    r"|[/\\]MY(?:fd=\d+|\w{6})'"  # a sort file of MySQL
+    r"|pg_tblspc/\S*/t\d+_\d+"  # a temporary table in a tablespace of PostgreSQL
+)
+"""A statement that fills this space may do so each time, and frees it when it fails.
+
+Other temporary tables, and the `ML…` files of MySQL's binary log, lie on the disk of the tables by default. Ordinary
+work writes them, so they must count as a full disk.
+"""
 
 
 class Dialect(msgspec.Struct, frozen=True):

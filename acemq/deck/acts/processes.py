@@ -49,7 +49,8 @@ async def _skip_form(visit: Visit) -> ActForm:
     name = visit.fields.required("queue")
     (partition, id) = _halt_named(visit)
     processes = (await visit.snapshot()).processes
-    stops = {(each.name, each.partition, each.message_id): each for each in (*processes.held_keys, *processes.halts)}
+    skippable = (*processes.room_waits, *processes.held_keys, *processes.halts)
+    stops = {(each.name, each.partition, each.message_id): each for each in skippable}
     if (halt := stops.get((name, partition, id))) is None:
         raise HTTPException(409, _NOT_HALTED)
     ending = "parked" if halt.is_undecodable else "dlq"

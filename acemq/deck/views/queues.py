@@ -29,6 +29,7 @@ async def show_broker_queue(visit: Visit, name: str) -> Response:
         states={one.state for process, one in consumers if process.control == "all"},
         refusing=list(dict.fromkeys(process for process, _ in consumers if process.control != "all")),
         halts=visit.window([each for each in processes.halts if each.name == row.name], "halts_from", 10),
+        room_waits=visit.window([each for each in processes.room_waits if each.name == row.name], "waits_from", 10),
         held_keys=visit.window([each for each in held if each.name == row.name], "held_from", 10),
         owners={each.partition: each.process for each in processes.partitions if each.name == row.name},
         stops=visit.window(stops, "stops_from", 10),

@@ -89,6 +89,10 @@ class Processes(msgspec.Struct, frozen=True):
         return [halt for each in self.answers for halt in each.halts]
 
     @property
+    def room_waits(self) -> list[HaltStatus]:
+        return [wait for each in self.answers for wait in each.room_waits]
+
+    @property
     def held_keys(self) -> list[HeldKeyStatus]:
         """The held keys, the oldest first. On SQS, several processes report the same ones."""
         found = {(key.name, key.message_id, key.since): key for each in self.answers for key in each.held_keys}
@@ -233,7 +237,7 @@ async def skip_message(
     jobs: Jobs | None = None,
     wait: Duration = ANSWER_WAIT,
 ) -> ControlResult:
-    """Dead-letter or park the message, if it halts the partition or holds a key. So a repeat skips no second one.
+    """Dead-letter or park the message, if it holds up the partition or a key. So a repeat skips no second one.
 
     `since`: that of the halt. With it, this also holds if the next message has the same id.
     """

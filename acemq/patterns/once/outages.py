@@ -18,6 +18,8 @@ from acemq._drivers.sql.errors import (
 )
 from acemq.core.reasons import flatten_errors
 
+LONG_ROOM_WAIT_SECONDS = 600.0
+"""After this time, the log and the health name the message or job that waits for room."""
 _NOT_ACCEPTING_CONNECTIONS = "55000"
 
 
@@ -31,12 +33,22 @@ def is_connection_lost(error: Exception) -> bool:
 
 
 def full_disk_in(error: Exception) -> str | None:
-    """Return the problem as text for an operator, if a statement or a login has failed because the disk is full."""
+    """Return the words of the database, if a statement or a login has failed because the disk is full."""
     of_login = [error] if hasattr(error, "sqlstate") else []  # SQLAlchemy does not wrap that of asyncpg.
     for each in (*_database_errors(error), *of_login):
         if kind_of_error(each) is ErrorKind.FULL:
-            return f"the database has no room: {error_text(each)}. Free space on its disk"
+            return error_text(each)
     return None
+
+
+def no_room_text(cause: str, work: str, waited: float) -> str:
+    """Return the problem for an operator. The error does not tell a full disk from a statement that never fits."""
+    if waited < LONG_ROOM_WAIT_SECONDS:
+        return f"the database has no room: {cause}. Free space on its disk"
+    return (
+        f"the database has no room for {work}, which has waited {waited // 60:.0f} min. "
+        f"If the disk has room, its own statement may be too large: {cause}"
+    )
 
 
 def is_interrupted(error: Exception) -> bool:

@@ -17,7 +17,7 @@ from opentelemetry.trace import Span
 from acemq._util.aio import start_eagerly, waiting_for
 from acemq._util.aio.run_scope import run_scope
 from acemq._util.aio.waits import CURRENT_WAITS, WaitReasons
-from acemq.core.ack import UNCLAIMED, Ack, Verdict
+from acemq.core.ack import Ack, Verdict
 from acemq.core.message import CURRENT, IN_BATCH, Message
 from acemq.core.reasons import contains_error
 from acemq.core.time_limit import HandlerTimeLimit
@@ -163,11 +163,11 @@ class HandlerRunner:
         if self._outages is None or not isinstance(error, Exception) or contains_error(error, FatalError):
             return result
         message_id = given.id if isinstance(given, Message) else given[0].id
-        asking = self._outages.has_caused(error, f"{self._queue} {message_id}")
-        if not await waiting_for("the database to answer", asking):
+        asking = self._outages.put_off(error, self._queue, message_id)
+        if (wait := await waiting_for("the database to answer", asking)) is None:
             return result
         self._has_met_outage = True
-        return UNCLAIMED
+        return wait
 
     def abandoned_thread(self, message: Message[Any]) -> asyncio.Future[Any] | None:
         """Return the outcome of the message's thread, if that has outlived a stop."""
