@@ -1,5 +1,5 @@
 site_name: acemq
-site_description: Messaging patterns for asyncio, on the broker you already run
+site_description: Messages and jobs for Python that commit with your data, on the broker you already run
 docs_dir: docs
 site_dir: site
 use_directory_urls: true
@@ -19,9 +19,9 @@ not_in_nav: |
 
 nav:
   - Start:
-      - index.md
-      - start/install.md
+      - Overview: index.md
       - start/concepts.md
+      - start/install.md
       - guarantees/index.md
       - start/comparison.md
   - Tutorial:
@@ -33,12 +33,14 @@ nav:
       - tutorial/jobs.md
       - tutorial/testing.md
       - tutorial/deploy.md
-  - Guides:
-      - Messages:
+  - Messages:
+      - Guides:
           - guide/app.md
           - guide/publishing.md
           - guide/consuming.md
           - guide/retries.md
+          - guide/web.md
+          - guide/testing.md
           - guide/scaling.md
           - guide/topology.md
           - guide/connecting.md
@@ -46,7 +48,6 @@ nav:
           - guide/tenants.md
           - guide/interceptors.md
           - guide/blocking.md
-          - guide/testing.md
           - guide/larger-service.md
       - Patterns:
           - patterns/outbox.md
@@ -62,22 +63,25 @@ nav:
           - patterns/routing-slip.md
           - patterns/payloads.md
           - patterns/recipes.md
-      - Jobs:
+  - Jobs:
+      - Write jobs:
           - jobs/guide.md
           - jobs/schedules.md
           - jobs/order.md
-          - jobs/results.md
-          - jobs/waiting.md
-          - jobs/sagas.md
           - jobs/limits.md
           - jobs/processes.md
           - jobs/recipes.md
+      - Workflows:
+          - jobs/results.md
+          - jobs/waiting.md
+          - jobs/sagas.md
+      - Run them:
           - jobs/stores.md
-      - Web frameworks:
-          - guide/web.md
-          - guide/django.md
-          - guide/django-messages.md
-          - guide/django-admin.md
+          - jobs/operating.md
+  - Django:
+      - guide/django.md
+      - guide/django-messages.md
+      - guide/django-admin.md
   - Transports:
       - transports/index.md
       - transports/rabbitmq.md
@@ -91,7 +95,6 @@ nav:
           - operations/monitoring.md
           - operations/security.md
           - operations/changing.md
-          - jobs/operating.md
       - Tools:
           - operations/command-line.md
           - operations/deck.md
@@ -154,30 +157,43 @@ nav:
               - Redis: reference/behaviour/redis.md
               - SQS and SNS: reference/behaviour/aws.md
               - Databases: reference/behaviour/databases.md
-      - reference/options.md
-      - reference/metrics.md
-      - reference/errors.md
-      - reference/message-format.md
-      - reference/versions.md
-      - reference/benchmarks.md
-      - reference/soak.md
-      - reference/conformance.md
-      - reference/extending.md
+      - Look up:
+          - reference/options.md
+          - reference/errors.md
+          - reference/metrics.md
+          - reference/message-format.md
+          - reference/extending.md
+          - reference/moved.md
+      - Evidence:
+          - reference/versions.md
+          - reference/benchmarks.md
+          - reference/soak.md
+          - reference/conformance.md
 
 theme:
   name: material
   font: false
+  logo: assets/icon.svg
+  favicon: assets/icon.svg
   features:
     - content.code.copy
     - navigation.footer
+    - navigation.prune
     - navigation.sections
     - navigation.tabs
     - toc.follow
   palette:
     - media: "(prefers-color-scheme: light)"
       scheme: default
+      primary: custom
+      accent: custom
     - media: "(prefers-color-scheme: dark)"
       scheme: slate
+      primary: custom
+      accent: custom
+
+extra:
+  generator: false
 
 hooks:
   - docs/hooks.py

@@ -1,19 +1,23 @@
 """Hooks of mkdocs, which add what only the site shows.
 
-A mark such as `<!-- site: command-list -->` becomes that table of `docs.tables`. Below each table of the API reference,
-the site shows the signatures and docstrings of its names.
+A mark such as `<!-- site: command-list -->` becomes that table of `docs.tables`. Each name of the API gets a page with
+its signature and docstrings, except for the errors, which share one.
 """
 
 from __future__ import annotations
 
+import json
 import re
+from pathlib import Path
 from typing import Any
 
 from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files
 from mkdocs.structure.pages import Page
 
-from docs.api import import_path
+from docs.api import ROOT, import_path
+from docs.api_pages import NAMES, alphabet, page_of, short_name, with_pages_of_names
+from docs.redirects import redirects
 from docs.repository_links import added_pages, with_links_of_the_site
 from docs.tables import TABLES
 
@@ -50,6 +54,9 @@ INTERNAL = {
 WITH_BASES = {"Consumer", "DbIdempotencyStore", "DbOffsetStore", "DbOutboxStore", "DbSchemaRegistry", "MessageStream"}
 """Classes whose members are partly those of a base class that is not public."""
 
+MADE_BY_PROGRAMS = re.compile(r"App|Jobs|Keyring|deck\.Deck|[\w.]+(Store|Codec|Registry|Harness)")
+"""Classes whose constructor the site shows. acemq creates most other objects itself."""
+
 MARK = re.compile(r"^<!-- site: (\S+) -->$", re.MULTILINE)
 CELL = re.compile(r"<td.*?</td>")
 SOURCE = re.compile(r"\[`([\w.]+)`\]\(\S+?\.py\)")
@@ -57,8 +64,14 @@ FIRST_NAME = re.compile(r"\[`(\w+)`\]\(\S+?\.py\) \| `(acemq[\w.]*)`")
 """A name and its module on the first page of the reference. The site links it to its signature."""
 
 
+def on_config(config: MkDocsConfig) -> None:
+    config.nav = with_pages_of_names(config.nav or [])
+
+
 def on_files(files: Files, config: MkDocsConfig) -> None:
-    for name, text in added_pages():
+    of_names = ((page_of(name), _details(name, has_own_page=True)) for name in NAMES)
+    mark = ("assets/icon.svg", (ROOT / "acemq/deck/static/icon.svg").read_text())
+    for name, text in (*of_names, *added_pages(), mark):
         files.append(File.generated(config, name, content=text))
 
 
@@ -73,16 +86,33 @@ def on_page_content(html: str, **_: Any) -> str:
     return re.sub(r" \(fixtures/wire/CONTRACT\.md[^)]*\)", "", html)
 
 
+def on_post_build(config: MkDocsConfig) -> None:
+    for name, html in redirects():
+        file = Path(config.site_dir, name)
+        if not file.exists():  # `guarantees.md` had the address that `guarantees/index.md` has now.
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_text(html)
+
+
 def _table(mark: re.Match[str]) -> str:
+    if mark[1] == "alphabet":
+        return alphabet()
     table = TABLES[mark[1]]()
-    linked = SOURCE.sub(lambda found: f"[`{found[1]}`](#{import_path(found[1])})", table)
-    return "\n\n".join((linked, *map(_details, SOURCE.findall(table))))
+    linked = SOURCE.sub(lambda found: f"[`{short_name(found[1])}`][{import_path(found[1])}]", table)
+    without_page = [name for name in SOURCE.findall(table) if name not in NAMES]
+    return "\n\n".join((linked, *map(_details, without_page)))
 
 
-def _details(name: str) -> str:
+def _details(name: str, *, has_own_page: bool = False) -> str:
+    """The directive of mkdocstrings that shows a name."""
     members = INTERNAL.get(name, "").split()
     if name != "WorkerOptions":  # Everywhere else, `drain` is the former name of `close`.
         members.append("drain")
-    hidden = "".join(f", '!^{member}$'" for member in members)
-    bases = "\n      inherited_members: true" if name in WITH_BASES else ""
-    return f"::: {import_path(name)}\n    options:\n      filters: ['!^_'{hidden}]{bases}"
+    options: dict[str, object] = {"filters": ["!^_", *(f"!^{member}$" for member in members)]}
+    if name in WITH_BASES:
+        options["inherited_members"] = True
+    if MADE_BY_PROGRAMS.fullmatch(name):
+        options["merge_init_into_class"] = True
+    if has_own_page:
+        options |= {"heading_level": 1, "summary": {"functions": True}}
+    return f"::: {import_path(name)}\n    options: {json.dumps(options)}"

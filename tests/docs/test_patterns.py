@@ -143,6 +143,19 @@ async def test_the_loop_books_each_entry_of_a_batch_in_its_order(load, db):
 
 
 @pytest.mark.full
+async def test_the_first_page_makes_one_invoice_for_a_payment(load, db):
+    module = load("outbox_and_once")
+    await module.app.create_tables()
+    async with MessageHarness(module.app) as h:
+        await module.pay("ada", module.Order("o-1", 350))
+        await h.run_until_idle()
+        (first,) = h.handled(module.Order)
+        await h.mq.send("paid", first.message.payload, envelope=first.message.envelope)
+        await h.run_until_idle()
+    assert await rows(db, db.Invoice.order) == ["o-1"]
+
+
+@pytest.mark.full
 async def test_once_bills_a_duplicate_once(load, db):
     module = load("once_billing")
     await module.app.create_tables()
