@@ -20,18 +20,31 @@ if sys.version_info >= (3, 14):
 
 T = TypeVar("T")
 
+_ANY_ARGUMENTS = inspect.Signature(
+    [
+        inspect.Parameter("args", inspect.Parameter.VAR_POSITIONAL),
+        inspect.Parameter("kwargs", inspect.Parameter.VAR_KEYWORD),
+    ]
+)
+
 # Annotations. Since Python 3.14 they are evaluated when they are read, and an unknown name raises `NameError` there.
 
 
 def signature_of(call: Callable[..., Any], *, follow_wrapped: bool = True) -> inspect.Signature:
     """Return the signature, also if an annotation names a class that is imported for type checkers only.
 
-    Its annotations are not resolved. Raises `TypeError` and `ValueError` as `inspect.signature` does.
+    Its annotations are not resolved. Raises `TypeError` for a value that is not callable, and `ValueError` for a
+    builtin without a signature.
     """
     options: dict[str, Any] = {"follow_wrapped": follow_wrapped}
     if sys.version_info >= (3, 14):
         options["annotation_format"] = Format.FORWARDREF
-    return inspect.signature(call, **options)  # noqa: TID251
+    try:
+        return inspect.signature(call, **options)  # noqa: TID251
+    except TypeError:
+        if not callable(call):
+            raise
+        return _ANY_ARGUMENTS  # Early releases of Python 3.11 cannot read the signature of an `AsyncMock`.
 
 
 def annotation_texts(kind: Any) -> Mapping[str, str]:
