@@ -12,9 +12,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
-import pytest
-
-from tests.services import CannotBeHad, free_ports
+from tests.services import free_ports
 from tests.services.server import install
 
 
@@ -27,10 +25,7 @@ def is_listening(pooled: str) -> bool:
 def pooler_of(postgres_url: str) -> Iterator[str]:
     program = shutil.which("pgbouncer") or "/usr/sbin/pgbouncer"
     if not Path(program).exists():
-        try:
-            install("pgbouncer")
-        except CannotBeHad as reason:
-            pytest.skip(str(reason))
+        install("pgbouncer")
     server, (port,) = urlsplit(postgres_url), free_ports(1)
     settings = f"""[databases]
 * = host={server.hostname} port={server.port} user={server.username}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable
@@ -59,7 +60,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    if not hasattr(config, "workerinput"):  # xdist's controller gets all reports
+    # xdist's controller gets all reports.
+    if not hasattr(config, "workerinput") and (os.environ.get("CI") or config.option.durations is not None):
         config.pluginmanager.register(_Seconds())
 
 

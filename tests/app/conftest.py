@@ -20,9 +20,10 @@ import pytest
 
 import acemq
 from acemq import AceMQ, Topology
+from tests import processes
 from tests.crash.recording import Recorder
 from tests.leftovers import nothing_left_behind as nothing_left_behind
-from tests.services import RabbitMQ
+from tests.services import CannotBeHad, RabbitMQ
 from tests.waiting import LIMIT_SECONDS, until
 
 ONE_REQUEST_SECONDS = 0.8
@@ -73,16 +74,13 @@ class Command:
     @property
     def _pid(self) -> int:
         """Of `acemq run` itself, where another command has started it."""
-        path = Path(f"/proc/{self.process.pid}/task/{self.process.pid}/children")
-        if not self._is_behind_another or not path.exists():
-            return self.process.pid
-        return int(path.read_text() or self.process.pid)
+        started = processes.children(self.process.pid) if self._is_behind_another else []
+        return started[0] if started else self.process.pid
 
     @property
     def children(self) -> list[int]:
         """Ids of the processes that it has started and that have not ended."""
-        path = Path(f"/proc/{self._pid}/task/{self._pid}/children")
-        return [int(pid) for pid in path.read_text().split()] if path.exists() else []
+        return processes.children(self._pid)
 
     def send(self, number: signal.Signals) -> None:
         os.kill(self._pid, number)
@@ -103,7 +101,9 @@ class Command:
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, at: TracebackType | None) -> None:
         if self.process.poll() is None:
-            children = self.children
+            children = []
+            with suppress(CannotBeHad):
+                children = self.children
             self.process.kill()
             for pid in children:
                 with suppress(ProcessLookupError):

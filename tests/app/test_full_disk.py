@@ -38,7 +38,7 @@ def short_pauses(monkeypatch):
 def place(request, tmp_path):
     """The disk, and the URL of a database on it. PostgreSQL keeps its log elsewhere, as it would stop without room."""
     server = request.getfixturevalue("postgresql") if request.param == "postgresql" else None
-    (folder := (tmp_path if server is None else server.home) / "small").mkdir(exist_ok=True)
+    (folder := (tmp_path if server is None else server.data.parent) / "small").mkdir(exist_ok=True)
     with ExitStack() as stack:
         try:
             disk = stack.enter_context(small_disk(folder, megabytes=24))

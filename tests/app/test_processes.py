@@ -12,13 +12,13 @@ import textwrap
 import urllib.request
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
-from pathlib import Path
 from urllib.error import URLError
 
 import pytest
 
 from acemq import AceMQ, Message
 from acemq.cli.exit_codes import ExitCode
+from tests import processes
 from tests.app.as_pid_1 import AS_PID_1
 from tests.app.conftest import ENDLESS_STOP, GREETER, ONE_REQUEST_SECONDS, Command, Start, shop, write
 from tests.app.probing import WORKER, answers, asked
@@ -94,7 +94,7 @@ async def test_processes_whose_parent_was_killed_settle_what_runs_and_end(
     children = worker.children
     worker.send(signal.SIGKILL)
     await worker.ended()
-    await until(lambda: not any(Path(f"/proc/{pid}").exists() for pid in children))
+    await until(lambda: not any(map(processes.is_running, children)))
     done = start.recorder.ids("ended")
     assert sorted(done) == sorted(start.recorder.ids("began"))
     assert len(set(done)) == len(done)
@@ -135,7 +135,7 @@ async def test_processes_that_stand_still_end_when_their_parent_was_killed(start
     children = worker.children
     worker.send(signal.SIGKILL)
     await worker.ended()
-    await until(lambda: not any(Path(f"/proc/{pid}").exists() for pid in children))
+    await until(lambda: not any(map(processes.is_running, children)))
     assert worker.output.count("main thread is blocked in") == 2, worker.output
 
 
@@ -160,6 +160,7 @@ async def test_as_process_1_of_a_container_it_stops_and_reaps_what_the_program_l
 
 
 @pytest.mark.full
+@pytest.mark.skipif(not hasattr(resource, "prlimit"), reason="only Linux changes the limits of another process")
 async def test_a_process_that_the_system_refuses_is_tried_again_while_the_others_work(
     start: Start, mq: AceMQ, url: str, queue: str
 ) -> None:
@@ -311,7 +312,7 @@ async def test_a_process_replaced_every_two_seconds_loses_and_repeats_no_message
 ) -> None:
     worker = shop(start, url, queue, "--processes", "2")
     await until(started(worker, 2))
-    memory = resident_bytes(worker.process.pid)
+    memory = processes.resident_bytes(worker.process.pid)
     sent: list[str] = []
 
     async def send() -> None:
@@ -334,17 +335,9 @@ async def test_a_process_replaced_every_two_seconds_loses_and_repeats_no_message
     await until(lambda: len(start.recorder.ids("ended")) >= 1000)
     assert sorted(start.recorder.ids("ended")) == sorted(sent)
     assert len(start.recorder.ids("began")) == 1000
-    assert [state(pid) == "Z" for pid in worker.children] == [False, False]
-    assert resident_bytes(worker.process.pid) - memory < 5 * 2**20
+    assert [processes.is_running(pid) for pid in worker.children] == [True, True]
+    assert processes.resident_bytes(worker.process.pid) - memory < 5 * 2**20
     assert (await worker.ends_on())[0] == ExitCode.DONE, worker.output
-
-
-def state(pid: int) -> str:
-    return Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0]
-
-
-def resident_bytes(pid: int) -> int:
-    return int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * resource.getpagesize()
 
 
 # Health and metrics

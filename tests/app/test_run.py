@@ -10,7 +10,6 @@ import socket
 import subprocess
 import sys
 import textwrap
-from pathlib import Path
 
 import pytest
 import typer
@@ -22,6 +21,7 @@ from acemq.cli.run.arguments import READERS, parse_run_arguments
 from acemq.cli.run.command import run_app
 from tests.app.as_pid_1 import AS_PID_1
 from tests.app.conftest import ENDLESS_STOP, GREETER, Start, shop, write
+from tests.processes import process
 from tests.services import free_ports
 from tests.waiting import LIMIT_SECONDS, until
 
@@ -388,19 +388,18 @@ async def test_a_number_out_of_range_is_wrong_usage(start: Start, option: str, v
 
 
 @pytest.mark.full
-@pytest.mark.skipif(sys.platform != "linux", reason="It reads the listening sockets from /proc.")
 async def test_the_ports_listen_only_on_the_given_host(start: Start) -> None:
     write(start.folder, GREETER)
     ports = free_ports(2)
 
     def addresses():
-        tables = Path("/proc/net").glob("tcp*")
-        rows = (line.split() for table in tables for line in table.read_text().splitlines()[1:])
-        return [row[1][:-5] for row in rows if row[3] == "0A" and int(row[1][-4:], 16) in ports]
+        sockets = process(worker.process.pid).net_connections("tcp")
+        return [each.laddr.ip for each in sockets if each.status == "LISTEN" and each.laddr.port in ports]
 
-    start("shop:app", f"--health-port={ports[0]}", f"--metrics-port={ports[1]}", "--host=127.0.0.1", url="memory://")
+    words = (f"--health-port={ports[0]}", f"--metrics-port={ports[1]}", "--host=127.0.0.1")
+    worker = start("shop:app", *words, url="memory://")
     await until(lambda: len(addresses()) == 2)
-    assert addresses() == ["0100007F"] * 2
+    assert addresses() == ["127.0.0.1"] * 2
 
 
 @pytest.mark.full

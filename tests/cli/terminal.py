@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -13,7 +12,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import Self
 
-from tests.services import CannotBeHad, install
+from tests.services import CannotBeHad, require_programs
 from tests.waiting import LIMIT_SECONDS
 
 ROOT = Path(__file__).parents[2]
@@ -85,8 +84,7 @@ class Tmux:
     PROMPT = "$"
 
     def __init__(self, **environment: str) -> None:
-        if shutil.which("tmux") is None:
-            install("tmux")
+        require_programs(tmux="tmux")
         self._folder = tempfile.TemporaryDirectory(prefix="acemq-tmux-")
         path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
         given = {"PATH": path, "PYTHONPATH": str(ROOT), "LANG": "C.UTF-8", **environment}

@@ -305,7 +305,7 @@ async def test_show_has_the_options_of_the_call_and_no_expiry_after_a_requeue(jo
     task = jobs.task("t")(lambda: None).options(expires_in=HOUR, timeout=2 * HOUR, headers={"tenant": "acme"})
     handle = await task.enqueue()
     facts = dict(line.split(maxsplit=1) for line in (await acemq(f"show {handle.id}")).out.splitlines() if line)
-    assert f"{(await handle.get()).created_at + HOUR:%H:%M:%S}" in facts["expires"]
+    assert f"{((await handle.get()).created_at + HOUR).astimezone():%H:%M:%S}" in facts["expires"]
     assert (facts["timeout"].strip(), facts["headers"].strip()) == ("7200.0 s", '{"tenant":"acme"}')
     await handle.cancel()
     await jobs.dead.requeue(handle.id, by="amy")

@@ -21,7 +21,7 @@ from acemq.cli.exit_codes import ExitCode
 from tests.cli import screens
 from tests.cli.terminal import COLUMNS, CTRL_C, Pty
 from tests.foreign.client import Foreign
-from tests.services import CannotBeHad, RabbitMQ
+from tests.services import RabbitMQ
 from tests.waiting import until, until_async
 
 SCREENS = Path(__file__).parents[2] / "docs" / "screens"
@@ -204,10 +204,7 @@ def _shown(terminal: Pty) -> str:
 @pytest.mark.full
 @pytest.mark.timeout(400)
 def test_the_screens_in_the_documentation_are_what_the_commands_show(rabbitmq: RabbitMQ) -> None:
-    try:
-        taken = dict(screens.take(rabbitmq))
-    except CannotBeHad as reason:
-        pytest.skip(str(reason))
+    taken = dict(screens.take(rabbitmq))
     assert taken.keys() == {path.stem for path in SCREENS.glob("*.txt")}
     for name, screen in taken.items():
         assert _same_each_time(screen) == _same_each_time((SCREENS / f"{name}.txt").read_text()), name

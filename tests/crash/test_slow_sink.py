@@ -3,23 +3,16 @@
 from __future__ import annotations
 
 import asyncio
-import resource
 from collections.abc import AsyncIterator
-from pathlib import Path
 
 import pytest
 
 import acemq
 from acemq import AceMQ, Message
+from tests import processes
 from tests.waiting import until
 
 MEGABYTE = 1 << 20
-
-
-def resident() -> int:
-    """Bytes of this process in memory now."""
-    pages = int(Path("/proc/self/statm").read_text().split()[1])
-    return pages * resource.getpagesize()
 
 
 @pytest.fixture(params=["rabbit_url", "redis_url"])
@@ -44,12 +37,12 @@ async def test_fifty_thousand_messages_and_ten_handled_a_second(mq: AceMQ, queue
 
     async with mq.consume(queue, bytes, slow, concurrency=1, prefetch=50) as consumer:
         await until(lambda: consumer.counters.acked == 10)
-        memory, tasks = resident(), len(asyncio.all_tasks())
+        memory, tasks = processes.resident_bytes(), len(asyncio.all_tasks())
         for second in range(1, 20):
             await until(lambda: consumer.counters.acked >= 10 * (second + 1))  # noqa: B023
             assert consumer.held + consumer.in_flight <= 50
             await until(lambda: len(asyncio.all_tasks()) <= tasks + 1)  # background work has tasks for a moment
-            assert resident() - memory < 30 * MEGABYTE
+            assert processes.resident_bytes() - memory < 30 * MEGABYTE
             handled = consumer.counters.acked
             ready = (await mq.depth(queue)).ready
             assert count - consumer.counters.acked - 50 <= ready <= count - handled

@@ -1,10 +1,11 @@
 """A real browser."""
 
-import os
 import shutil
 
 import pytest
 from playwright.async_api import async_playwright, expect
+
+from tests.lacking import CannotBeHad
 
 PATIENT_MS = 60_000
 
@@ -12,9 +13,7 @@ PATIENT_MS = 60_000
 @pytest.fixture(scope="module")
 def chromium():
     if (path := shutil.which("chromium")) is None:
-        if os.environ.get("ACEMQ_REQUIRE_SERVICES") == "1":
-            pytest.fail("chromium is not on PATH", pytrace=False)
-        pytest.skip("chromium is not on PATH")
+        raise CannotBeHad("chromium is not on the PATH", packages=["chromium"])
     return path
 
 

@@ -17,7 +17,7 @@ from tests.services.kafka import Kafka, KafkaCluster
 from tests.services.prometheus import Prometheus, promtool
 from tests.services.rabbitmq import RIPE, LocalRabbitMQ, RabbitMQ, RabbitMQCluster, Setting
 from tests.services.redis import RedisCluster, RedisSentinels, RedisServer
-from tests.services.server import CannotBeHad, LocalServer, Server, free_ports, install, nearest
+from tests.services.server import CannotBeHad, LocalServer, Server, free_ports, install, nearest, require_programs
 
 __all__ = [
     "RIPE",
@@ -42,4 +42,5 @@ __all__ = [
     "install",
     "nearest",
     "promtool",
+    "require_programs",
 ]

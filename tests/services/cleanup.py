@@ -55,6 +55,9 @@ def _clean_up(lines: Iterable[str]) -> None:
         if kind == "group":
             with suppress(ProcessLookupError):
                 os.killpg(int(what), signal.SIGKILL)
+        elif kind == "container":
+            with suppress(FileNotFoundError):
+                subprocess.run(["docker", "rm", "--force", "--volumes", what], check=False)
     for kind, what in left:
         if kind == "folder":
             shutil.rmtree(what, ignore_errors=True)

@@ -391,12 +391,12 @@ class DockerPostgreSQL(DockerServer, PostgreSQL):
     environment = {"POSTGRES_USER": "test", "POSTGRES_HOST_AUTH_METHOD": "trust", "POSTGRES_DB": "postgres"}  # noqa: RUF012
 
     def __init__(self, settings: dict[str, str]) -> None:
-        super().__init__()
+        super().__init__(settings)
         options = [option for name, value in settings.items() for option in ("-c", f"{name}={value}")]
         self._container.with_command(["postgres", *options])
 
     def url_of(self, database: str) -> str:
-        return f"postgresql://test@{self._host}:{self.port}/{database}"
+        return f"postgresql://test@{LOOPBACK}:{self.port}/{database}"
 
     def execute(self, statement: str, database: str | None = None) -> str:
         where = ("-U", "test", "-d", database or self._first_database)
@@ -421,12 +421,12 @@ class DockerMariaDB(DockerServer, MariaDB):
     environment = {"MARIADB_ALLOW_EMPTY_ROOT_PASSWORD": "1", "MARIADB_DATABASE": "test"}  # noqa: RUF012
 
     def __init__(self, settings: dict[str, str]) -> None:
-        super().__init__()
+        super().__init__(settings)
         options = [f"--{name.replace('_', '-')}={value}" for name, value in settings.items()]
         self._container.with_command(["mariadbd", *options])
 
     def url_of(self, database: str) -> str:
-        return f"mariadb://root@{self._host}:{self.port}/{database}"
+        return f"mariadb://root@{LOOPBACK}:{self.port}/{database}"
 
     def execute(self, statement: str, database: str | None = None) -> str:
         where = ("-u", "root", *(["-D", database] if database else []))

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 import fcntl
 import os
-import shutil
 import socket
 import subprocess
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
@@ -19,7 +19,7 @@ import trustme
 from cryptography.hazmat.primitives import serialization
 
 from tests.secret import PASSWORD
-from tests.services.server import LOOPBACK, CannotBeHad, LocalServer, Server, free_ports, install
+from tests.services.server import LOOPBACK, CannotBeHad, LocalServer, Server, free_ports, require_programs
 from tests.versions.install import programs_folder
 
 RELEASES = {"4.4": "4.4.0", "3.9": "3.9.1"}
@@ -45,21 +45,23 @@ _PROTOCOLS = {"PLAIN": "PLAINTEXT", "SASL": "SASL_PLAINTEXT", "TLS": "SSL", "STR
 """
 
 
-def _program(name: str, package: str) -> str:
-    if shutil.which(name) is None:
-        install(package)
-    if (program := shutil.which(name)) is None:
-        raise CannotBeHad(f"no {name} on this machine")
-    return program
-
-
 def _java(version: str, program: str, *, is_optimized: bool = False) -> list[str]:
+    jars = install_jars(version, program)
+    _require_java()
     return [
-        _program("java", "default-jre-headless"),
+        "java",
         *("-Xmx768m", "-XX:+UseSerialGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"),
         *(() if is_optimized else ("-XX:TieredStopAtLevel=1",)),
-        *("-cp", f"{install_jars(version, program)}/*"),
+        *("-cp", f"{jars}/*"),
     ]
+
+
+@cache
+def _require_java(**others: str) -> None:
+    require_programs(java="default-jre-headless", **others)
+    # Without a runtime, macOS still has a `java`, which only says where to get one.
+    if subprocess.run(["java", "-version"], capture_output=True, check=False).returncode != 0:
+        raise CannotBeHad("the java of this machine does not run", packages=["default-jre-headless"])
 
 
 def install_jars(version: str, program: str = "kafka") -> Path:
@@ -70,7 +72,8 @@ def install_jars(version: str, program: str = "kafka") -> Path:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (home / "complete").exists():
             (home / "pom.xml").write_text(_pom(version, program))
-            command = [_program("mvn", "maven"), "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=libs"]
+            _require_java(mvn="maven")
+            command = ["mvn", "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=libs"]
             done = subprocess.run(command, cwd=home, capture_output=True, text=True, timeout=600, check=False)
             if done.returncode != 0:
                 raise CannotBeHad(f"Maven has not fetched Kafka {version}: {done.stdout[-500:]}")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import shutil
 import subprocess
 from collections.abc import Sequence
 from datetime import timedelta
@@ -12,26 +11,22 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
 
-from tests.services.server import LOOPBACK, CannotBeHad, LocalServer, free_ports, install
+from tests.services.server import LOOPBACK, LocalServer, free_ports, require_programs
 
 RULES = Path(__file__).parents[2] / "monitoring" / "prometheus-rules.yml"
 """The rules that acemq ships."""
 WAIT_SECONDS = 60
 
 
-def _program(name: str) -> str:
-    if shutil.which(name) is None:
-        install("prometheus")
-    if shutil.which(name) is None:
-        install(name)  # since Debian 13, promtool is a package of its own
-    if (program := shutil.which(name)) is None:
-        raise CannotBeHad(f"no {name} on this machine")
-    return program
+def _require_prometheus() -> None:
+    require_programs(prometheus="prometheus")
+    require_programs(promtool="promtool")  # Since Debian 13, it is a package of its own.
 
 
 def promtool(*arguments: str | Path, stdin: str = "") -> subprocess.CompletedProcess[str]:
     """Run `promtool`. The result has all its output in `stdout`."""
-    command = [_program("promtool"), *map(str, arguments)]
+    _require_prometheus()
+    command = ["promtool", *map(str, arguments)]
     return subprocess.run(
         command, input=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False
     )
@@ -45,12 +40,12 @@ class Prometheus(LocalServer):
         cls, ports: Sequence[int], *, rules: Sequence[Path] = (RULES,), interval: timedelta = timedelta(seconds=1)
     ) -> Prometheus:
         """A server, not yet started. `interval`: between two scrapes, and between two evaluations of the rules."""
-        return cls(_program("prometheus"), ports, rules, interval)
+        _require_prometheus()
+        return cls(ports, rules, interval)
 
-    def __init__(self, program: str, ports: Sequence[int], rules: Sequence[Path], interval: timedelta) -> None:
+    def __init__(self, ports: Sequence[int], rules: Sequence[Path], interval: timedelta) -> None:
         super().__init__()
         (self.port,) = free_ports(1)
-        self._program = program
         every = f"{interval // timedelta(milliseconds=1)}ms"
         targets = [f"{LOOPBACK}:{port}" for port in ports]
         settings = {
@@ -90,7 +85,7 @@ class Prometheus(LocalServer):
 
     def _command(self) -> list[str]:
         return [
-            self._program,
+            "prometheus",
             f"--config.file={self.home / 'prometheus.yml'}",
             f"--storage.tsdb.path={self.home / 'data'}",
             f"--web.listen-address={LOOPBACK}:{self.port}",

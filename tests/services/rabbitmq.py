@@ -265,17 +265,17 @@ class DockerRabbitMQ(DockerServer, RabbitMQ):
     listens_on = 5672
 
     def __init__(self, settings: Mapping[str, Setting]) -> None:
-        super().__init__()
+        super().__init__(settings)
         config = self.home / "advanced.config"
         config.write_text(_advanced_config(settings))
         self._container.with_volume_mapping(str(config), "/etc/rabbitmq/advanced.config")
 
     @property
     def url(self) -> str:
-        return f"amqp://guest:{PASSWORD}@{self._host}:{self.port}"
+        return f"amqp://guest:{PASSWORD}@{LOOPBACK}:{self.port}"
 
     def _answers(self) -> bool:
-        return _speaks_amqp(self._host, self.port)
+        return _speaks_amqp(LOOPBACK, self.port)
 
     def ctl(self, *arguments: str) -> str:
         return self.demand("rabbitmqctl", "--quiet", *arguments)
@@ -317,7 +317,7 @@ def _rabbitmq_scripts() -> Path:
         return scripts
     found = shutil.which("rabbitmq-server", path="/usr/lib/rabbitmq/bin") or shutil.which("rabbitmq-server")
     if found is None:
-        raise CannotBeHad("no rabbitmq-server on this machine")
+        raise CannotBeHad("no rabbitmq-server on this machine", packages=["rabbitmq-server"])
     if shutil.which("epmd") is None:
         raise CannotBeHad("no epmd beside rabbitmq-server")
     return Path(found).resolve().parent

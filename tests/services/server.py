@@ -23,15 +23,13 @@ from pathlib import Path
 from types import TracebackType
 from typing import Self, TypedDict, TypeVar
 
+from tests import processes
+from tests.lacking import CannotBeHad
 from tests.services.cleanup import cleanup_process
 
 S = TypeVar("S", bound="Server")
 
 LOOPBACK = "127.0.0.1"
-
-
-class CannotBeHad(Exception):
-    """A server, or one route to it, is not to be had on this machine; the text says why."""
 
 
 _PORTS = range(20_000, 32_768)
@@ -179,10 +177,9 @@ class LocalServer(Server):
             raise RuntimeError(f"{type(self).__name__} at {self.url} does not run")
         sign = signal.SIGSTOP if on else signal.SIGCONT
         os.kill(self.pid, sign)
-        children = subprocess.run(["pgrep", "-P", str(self.pid)], capture_output=True, check=False).stdout
-        for child in children.split():  # Those of PostgreSQL have process groups of their own.
+        for child in processes.children(self.pid):  # Those of PostgreSQL have process groups of their own.
             with suppress(ProcessLookupError):
-                os.kill(int(child), sign)
+                os.kill(child, sign)
 
     def _spawn(self, command: list[str]) -> subprocess.Popen[bytes]:
         with (self.home / "output").open("ab") as output:
@@ -230,13 +227,27 @@ class LocalServer(Server):
 
 def nearest(what: str, *routes: Callable[[], S]) -> S:
     """By the first route that leads there."""
-    refusals: list[str] = []
+    refusals: list[CannotBeHad] = []
     for route in routes:
         try:
             return route()
         except CannotBeHad as refusal:
-            refusals.append(str(refusal))
-    raise CannotBeHad(f"{what} cannot be had: {'; '.join(refusals)}")
+            refusals.append(refusal)
+    packages = list(dict.fromkeys(package for each in refusals for package in each.packages))
+    raise CannotBeHad(f"{what} cannot be had: {'; '.join(map(str, refusals))}", packages=packages)
+
+
+def require_programs(**packages: str) -> None:
+    """Make sure that these programs are on the `PATH`. Each names the Debian package that has it."""
+    missing = {name: package for name, package in packages.items() if shutil.which(name) is None}
+    try:
+        for name, package in missing.items():
+            install(package)
+            if shutil.which(name) is None:
+                raise CannotBeHad(f"{package} is installed, but not on the PATH")
+    except CannotBeHad as refusal:
+        reason = f"no {' and no '.join(missing)} on this machine; {refusal}"
+        raise CannotBeHad(reason, packages=list(missing.values())) from None
 
 
 def install(package: str) -> None:
@@ -246,7 +257,7 @@ def install(package: str) -> None:
         fcntl.flock(lock, fcntl.LOCK_EX)
         refusal = _not_installable(package)
     if refusal:
-        raise CannotBeHad(refusal)
+        raise CannotBeHad(refusal, packages=[package])
 
 
 @cache

@@ -1,20 +1,20 @@
 from __future__ import annotations
 
-import os
 import subprocess
 import sys
 import textwrap
 import time
 from collections.abc import Callable
-from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
 from typing import cast
 
 import pika
 import pika.exceptions
+import psutil
 import pytest
 
+from tests import processes
 from tests.conftest import StartRabbitMQ
 from tests.services import CannotBeHad, Database, LocalServer, MariaDB, PostgreSQL, RabbitMQ, free_ports, nearest
 from tests.services.sleeper import Sleeper
@@ -22,11 +22,7 @@ from tests.waiting import LIMIT
 
 
 def gone(pid: int) -> bool:
-    try:
-        os.kill(pid, 0)
-    except ProcessLookupError:
-        return True
-    return Path(f"/proc/{pid}/stat").exists() and Path(f"/proc/{pid}/stat").read_text().split()[2] == "Z"
+    return not processes.is_running(pid)
 
 
 def eventually(condition: Callable[[], bool], *, within: timedelta = LIMIT) -> bool:
@@ -218,10 +214,6 @@ def check_what_was_committed_stays(server: Database) -> None:
 
 def processes_in(server: RabbitMQ) -> list[str]:
     """Every process that was started with the server's folder in its environment."""
-    folder = str(cast(LocalServer, server).home).encode()
-    found: list[str] = []
-    for process in Path("/proc").glob("[0-9]*"):
-        with suppress(OSError):
-            if folder in (process / "environ").read_bytes():
-                found.append((process / "cmdline").read_text())
-    return found
+    folder = str(cast(LocalServer, server).home)
+    every = [each.info for each in psutil.process_iter(["environ", "cmdline"])]
+    return [each["cmdline"] for each in every if folder in str(each["environ"])]

@@ -10,9 +10,9 @@ import time
 from collections import Counter, defaultdict
 from contextlib import AsyncExitStack
 from datetime import UTC, datetime
-from pathlib import Path
 
 from benches.running import cpu_count, current_commit
+from tests import processes
 from tests.crash.process import Worker
 from tests.crash.recording import Recorder
 from tests.proxy import WAYS
@@ -120,10 +120,8 @@ class Soak:
 
     def _measure(self):
         if (survivor := self._workers[SURVIVOR]).is_running:
-            process = Path(f"/proc/{survivor.pid}")
-            pages = int((process / "statm").read_text().split()[1])
-            self._megabytes.append(pages * os.sysconf("SC_PAGE_SIZE") / 2**20)
-            self._files.append(len(os.listdir(process / "fd")))
+            self._megabytes.append(processes.resident_bytes(survivor.pid) / 2**20)
+            self._files.append(processes.process(survivor.pid).num_fds())
 
     def _print_progress(self):
         checker = self._checker

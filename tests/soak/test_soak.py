@@ -4,23 +4,19 @@ import sys
 
 import pytest
 
-from tests.services import CannotBeHad
 from tests.soak.runner import Soak
 from tests.soak.servers import WITHOUT_DISK, start_servers
 
 pytestmark = [
     pytest.mark.full,
     pytest.mark.timeout(900),
-    pytest.mark.skipif(sys.platform != "linux", reason="the soak reads /proc"),
+    pytest.mark.skipif(sys.platform != "linux", reason="the soak has run only on Linux"),
 ]
 
 
 async def soak(broker, folder):
-    try:
-        with start_servers(broker) as servers:
-            result = await Soak(servers, folder, seed=1, seconds=72, rate=80, kills_per_minute=10).run()
-    except CannotBeHad as reason:
-        pytest.skip(str(reason))
+    with start_servers(broker) as servers:
+        result = await Soak(servers, folder, seed=1, seconds=72, rate=80, kills_per_minute=10).run()
     print(result)
     return result
 

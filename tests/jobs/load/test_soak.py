@@ -2,19 +2,18 @@
 
 import asyncio
 import os
-import resource
 import threading
-from pathlib import Path
 
 import pytest
 
 from acemq import DbJobStore, JobContext, Jobs, MemoryJobStore, RetryPolicy
+from tests import processes
 
 JOBS = int(os.environ.get("ACEMQ_SOAK_JOBS", "40000"))
 
 
 def resident_mb():
-    return int(Path("/proc/self/statm").read_text().split()[1]) * resource.getpagesize() / 1e6
+    return processes.resident_bytes() / 1e6
 
 
 @pytest.mark.full

@@ -1,9 +1,9 @@
 """Tasks that run in child processes, and how they end."""
 
 from datetime import timedelta
-from pathlib import Path
 
 from acemq import RetryPolicy
+from tests import processes
 from tests.waiting import until, until_async
 
 ONCE = RetryPolicy.none()
@@ -29,19 +29,12 @@ async def result_of(task, *args):
     return await handle.result()
 
 
-def is_running(pid):
-    try:
-        return Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0] != "Z"
-    except (FileNotFoundError, ProcessLookupError):
-        return False
-
-
 async def all_gone(pids):
-    await until(lambda: not any(map(is_running, pids)))
+    await until(lambda: not any(map(processes.is_running, pids)))
 
 
 def own_children():
-    return {int(pid) for listed in Path("/proc/self/task").glob("*/children") for pid in listed.read_text().split()}
+    return set(processes.children())
 
 
 def failures(told):

@@ -30,10 +30,10 @@ from tests.jobs.worker.children import (
     ended,
     failures,
     in_child,
-    is_running,
     own_children,
     result_of,
 )
+from tests.processes import is_running
 from tests.waiting import until, until_async
 
 ROOT = Path(__file__).parents[3]

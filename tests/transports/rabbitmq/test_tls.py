@@ -20,7 +20,7 @@ from acemq import AceMQ, ConnectionFailedError, Credentials, Opening, SecurityEr
 from acemq.core.security import ALLOW_DEVELOPMENT, DEVELOPMENT
 from acemq.transports.rabbitmq.connection import AmqpConnection
 from tests.conftest import StartRabbitMQ
-from tests.services import LocalRabbitMQ, RabbitMQ, free_ports
+from tests.services import RabbitMQ, free_ports
 from tests.waiting import LIMIT_SECONDS, NEVER, QUICK, until
 
 
@@ -51,8 +51,6 @@ def secured(start_rabbitmq_for_module: StartRabbitMQ, tmp_path_factory: pytest.T
         ssl_options=f'[{{certfile, "{folder}/server.pem"}}, {{keyfile, "{folder}/server.pem"}}, '
         f'{{cacertfile, "{folder}/ca.pem"}}, {{verify, verify_peer}}, {{fail_if_no_peer_cert, false}}]',
     )
-    if not isinstance(node, LocalRabbitMQ):
-        pytest.skip("a node in a container has neither our certificates nor a way to its TLS port")
     return Secured(node, port, folder, authority)
 
 

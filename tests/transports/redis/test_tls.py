@@ -8,7 +8,6 @@ import pytest
 import acemq
 from acemq import Jobs, RedisJobStore, StoreUnavailableError, Tls
 from acemq.errors import SecurityError
-from tests.conftest import _or_skip
 from tests.jobs.cluster import end_of
 from tests.services import RedisCluster, RedisSentinels
 from tests.services.server import LOOPBACK
@@ -19,7 +18,7 @@ pytestmark = pytest.mark.services
 
 
 def certified(kind, name="localhost", **settings):
-    group = _or_skip(lambda: kind.obtain(tls=True, password="p", **settings))
+    group = kind.obtain(tls=True, password="p", **settings)
     for node in group.nodes:
         node.certify(name)
     return group

@@ -20,7 +20,7 @@ from acemq.core.security import development
 from acemq.errors import ConnectionFailedError
 from acemq.jobs.stores.sql import DbJobStore
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
-from tests.services import Database, LocalDatabase, MariaDB, PostgreSQL
+from tests.services import Database, MariaDB, PostgreSQL
 from tests.services.databases import account_of, with_login
 from tests.waiting import LIMIT, LIMIT_SECONDS, NEVER, until
 
@@ -78,8 +78,6 @@ def secured_mariadb(certified: tuple[Path, trustme.CA], start_mariadb_for_module
 
 
 def _secured(server: Database, certified: tuple[Path, trustme.CA]) -> Secured:
-    if not isinstance(server, LocalDatabase):
-        pytest.skip("a server in a container has no way to our certificates")
     return Secured(server, server.create_database("mine"), *certified)
 
 
