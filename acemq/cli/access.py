@@ -8,6 +8,7 @@ from datetime import timedelta
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from acemq._util.aio import run_in_chosen_loop
 from acemq.cli import options as o
 from acemq.cli.finder import SourceFinder, close_engine_of
 from acemq.cli.logs import printable
@@ -71,7 +72,7 @@ class BrokerAccess(Access):
             async with connect(url, name="acemq-cli", connect_timeout=self.timeout, **options) as mq:
                 return await work(mq)
 
-        return asyncio.run(run())
+        return run_in_chosen_loop(run())
 
     def run_audited(self, work: Callable[[AceMQ, Jobs | None], Awaitable[T]], **options: Any) -> T:
         """Run `work` also with the job store that keeps the audit, if there is one."""
@@ -141,4 +142,4 @@ class OutboxAccess(Access):
             finally:
                 await close_engine_of(store)
 
-        return asyncio.run(run())
+        return run_in_chosen_loop(run())

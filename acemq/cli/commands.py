@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable
 from contextlib import suppress
 from datetime import timedelta
@@ -13,6 +12,7 @@ import typer
 from msgspec.structs import asdict, replace
 
 from acemq import __version__
+from acemq._util.aio import run_in_chosen_loop
 from acemq._util.urls import without_secrets
 from acemq.cli import asyncapi, correction, dead_letters, deck, erasure, overview, purging, sending
 from acemq.cli.access import BrokerAccess
@@ -443,13 +443,15 @@ def doctor(
     described = finder.find_topology()
     url = finder.broker_url()
     options = finder.connect_options()
-    found = asyncio.run(doctors.run_checks(url, described, within=broker.timeout, workers=workers or (), **options))
+    found = run_in_chosen_loop(
+        doctors.run_checks(url, described, within=broker.timeout, workers=workers or (), **options)
+    )
     checks = list(found.checks)
     if found.answered and (databases := finder.databases()):
         with suppress(ImportError):  # The extra `sql` is not installed.
             from acemq.ops.setup.poolers import check_poolers
 
-            checks += asyncio.run(check_poolers(databases, broker.timeout))
+            checks += run_in_chosen_loop(check_poolers(databases, broker.timeout))
     output.json_items("doctor", checks, answered=found.answered, abilities=found.capabilities, notes=found.notes)
     rows: list[tuple[str, ...]] = [(each.what, each.verdict, output.complete(each.detail)) for each in checks]
     output.table(("CHECK", "VERDICT", "DETAIL"), rows)

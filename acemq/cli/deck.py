@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import logging
 from collections.abc import Awaitable, Callable
 from contextlib import AsyncExitStack, suppress
@@ -15,7 +14,7 @@ from typing import TYPE_CHECKING, Annotated, Literal
 import typer
 from msgspec.structs import replace
 
-from acemq._util.aio import run_to_end
+from acemq._util.aio import run_in_chosen_loop, run_to_end
 from acemq._util.urls import read_variable
 from acemq.cli.command import command
 from acemq.cli.finder import operator
@@ -68,7 +67,7 @@ def serve_deck(
     server = DeckServer(host, port, token, operator(by).by, role, title, access.output)
     with server.listening, suppress(KeyboardInterrupt):
         if demo:
-            asyncio.run(_serve_demo(server, access.output))
+            run_in_chosen_loop(_serve_demo(server, access.output))
         else:
             access.run(lambda sources: _serve_sources(server, sources, access))
 

@@ -10,6 +10,7 @@ from typing import Annotated, TypeVar
 
 import typer
 
+from acemq._util.aio import run_in_chosen_loop
 from acemq.cli import options as o
 from acemq.cli import settings
 from acemq.cli.access import Access
@@ -81,7 +82,7 @@ class SourcesAccess(Access):
                 with suppress(Exception):  # the result says already that a source does not answer
                     await asyncio.wait_for(closing.aclose(), CLOSE_SECONDS)
 
-        found = asyncio.run(run())
+        found = run_in_chosen_loop(run())
         read = found.sources if isinstance(found, Overview | Explanation) else ()
         self.steps.has_job_store = not any(each.name == "job store" and each.state == "absent" for each in read)
         return found

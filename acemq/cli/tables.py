@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import sys
 import time
 from collections.abc import Callable
@@ -12,6 +11,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from acemq._util.aio import run_in_chosen_loop
 from acemq._util.inspection import signature_of
 from acemq.app import App
 from acemq.cli.access import Access
@@ -88,7 +88,7 @@ class TablesAccess(Access):
         async def run() -> list[TablesReport]:
             return [await examine(part, within=self.timeout, create=create) for part in parts]
 
-        reports = asyncio.run(run())
+        reports = run_in_chosen_loop(run())
         rows = [(each.part, each.state, each.table, each.database) for each in reports]
         self.output.table(("part", "state", "table", "database"), rows)
         return reports

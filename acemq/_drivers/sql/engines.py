@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import ssl
+import sys
 from collections.abc import AsyncGenerator, Generator
 from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
 from functools import partial
@@ -29,7 +30,7 @@ from . import asyncmy_driver
 from .address import Address, making_engine
 from .driver_connection import is_ended_by_server
 from .errors import is_refused_login
-from .postgresql_drivers import connect_asyncpg, connect_psycopg, has_psycopg, missing_file
+from .postgresql_drivers import check_refused_loop, connect_asyncpg, connect_psycopg, has_psycopg, missing_file
 
 log = logging.getLogger("acemq.sql")
 
@@ -170,7 +171,8 @@ def check_login(address: Address | None, tls: Tls | None, credentials: Credentia
 
 def for_pooler(address: Address, tls: Tls | None) -> Address:
     """Use psycopg if possible. asyncpg prepares each statement, and a pooler may run it on another session."""
-    if address.may_change_driver and (tls is None or tls.server_name is None) and has_psycopg():
+    can_run = has_psycopg() and sys.platform != "win32"  # psycopg refuses the default event loop of Windows.
+    if address.may_change_driver and (tls is None or tls.server_name is None) and can_run:
         return replace(address, url=address.url.set(drivername="postgresql+psycopg"))
     return address
 
@@ -201,6 +203,9 @@ def connecting() -> Generator[None]:
     try:
         with own_lookups(), unwatched():
             yield
+    except exc.InterfaceError as error:
+        check_refused_loop(error)
+        raise
     except exc.InvalidRequestError as error:
         if str(error) != "This connection is closed":  # The pool says this after two lost connections in a row.
             raise

@@ -18,6 +18,7 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 from sqlalchemy.util import await_only
 
+from acemq._util.aio import run_in_driver_loop
 from acemq.errors import WrongDatabaseError
 
 from .borrowed_connection import is_borrowed
@@ -95,7 +96,7 @@ class HomeSchema:
         if is_async:
             return await_only(asyncio.create_task(asking, context=Context()))
         with ThreadPoolExecutor(1) as thread:
-            return thread.submit(Context().run, asyncio.run, asking).result()
+            return thread.submit(Context().run, run_in_driver_loop, asking).result()
 
     def _choose_without_engine(self, copies: Sequence[_Copy]) -> str:
         for copy in copies:

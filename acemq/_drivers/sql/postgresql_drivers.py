@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import ssl
-import sys
 from collections.abc import Collection, Mapping
 from importlib import import_module
 from importlib.util import find_spec
@@ -12,6 +11,7 @@ from typing import Any
 from urllib.parse import urlencode
 
 from acemq._drivers.reads import reuse_read_buffer
+from acemq._util.aio.event_loops import LOOP_VARIABLE, RefusedLoopError
 from acemq.core.reasons import failure_text
 from acemq.core.security import Tls
 from acemq.errors import ConfigurationError, SecurityError
@@ -29,8 +29,18 @@ _MODES = ("disable", "allow", "prefer", "require", "verify-ca", "verify-full")
 
 
 def has_psycopg() -> bool:
-    """Whether psycopg can be chosen. On Windows it does not run on the default event loop."""
-    return sys.platform != "win32" and find_spec("psycopg") is not None
+    return find_spec("psycopg") is not None
+
+
+def check_refused_loop(error: BaseException) -> None:
+    """Raise `RefusedLoopError` if psycopg has refused the event loop. Its own error looks like an outage."""
+    if "ProactorEventLoop" in str(error):
+        raise RefusedLoopError(
+            "psycopg does not run on the default event loop of Windows. Choose a selector loop, which cannot start "
+            f"subprocesses: set the variable {LOOP_VARIABLE}=selector, and where your own code starts the loop, use "
+            "asyncio.SelectorEventLoop. Or use asyncpg: leave out the options that only libpq knows, such as "
+            "channel_binding, and begin a URL with postgresql+asyncpg://"
+        ) from None
 
 
 def psycopg_options() -> Collection[str]:

@@ -10,6 +10,7 @@ from acemq._util.aio.cancellation import (
 )
 from acemq._util.aio.deadline import Deadline
 from acemq._util.aio.eager import start_eagerly
+from acemq._util.aio.event_loops import chosen_loop, run_in_chosen_loop, run_in_driver_loop
 from acemq._util.aio.log_thread import LogThread, report
 from acemq._util.aio.lookups import own_lookups
 from acemq._util.aio.loop_watch import LoopWatch
@@ -37,6 +38,7 @@ __all__ = [
     "SingleThreadExecutor",
     "TaskSet",
     "ThreadPool",
+    "chosen_loop",
     "described",
     "end_task",
     "in_own_thread",
@@ -44,6 +46,8 @@ __all__ = [
     "mark_as_read",
     "own_lookups",
     "report",
+    "run_in_chosen_loop",
+    "run_in_driver_loop",
     "run_in_own_thread",
     "run_to_end",
     "shield_from_anyio",

@@ -14,6 +14,7 @@ from functools import partial
 from typing import TypeVar
 
 from acemq._util.aio.daemons import is_in_last_finalizer, paused_at_exit
+from acemq._util.aio.event_loops import chosen_loop
 from acemq._util.aio.log_thread import LogThread
 from acemq.errors import ClosedError, LoopError
 
@@ -235,10 +236,10 @@ class LoopThread:
         if threading.get_native_id() == starter:
             running.set_exception(LoopError(_GREENLETS_TEXT))
             return
-        runner = asyncio.Runner()
         try:
+            runner = asyncio.Runner(loop_factory=chosen_loop())
             runner.get_loop()
-        except Exception as error:  # there may be no more open files
+        except Exception as error:  # The setting may be wrong, or there may be no more open files.
             running.set_exception(error)
             return
         self._log.serve()

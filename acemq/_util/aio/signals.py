@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import signal
+import sys
 import threading
 import time
 from collections.abc import Callable
@@ -79,11 +80,13 @@ class StopSignals:
 
 def _block_signals() -> None:
     """A signal that reaches a forked child before it has its own handlers would be lost."""
-    _forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, tuple(_earlier_handlers))
+    if sys.platform != "win32":
+        _forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, tuple(_earlier_handlers))
 
 
 def _unblock_signals() -> None:
-    signal.pthread_sigmask(signal.SIG_SETMASK, _forking.mask)
+    if sys.platform != "win32":
+        signal.pthread_sigmask(signal.SIG_SETMASK, _forking.mask)
 
 
 def _reset_in_child() -> None:

@@ -10,6 +10,7 @@ from typing import Annotated, TypeVar
 
 import typer
 
+from acemq._util.aio import run_in_chosen_loop
 from acemq.cli.access import Access
 from acemq.cli.finder import SourceFinder
 from acemq.cli.finder import operator as operator
@@ -75,7 +76,7 @@ class StoreAccess(Access):
                 self.took = timedelta(seconds=time.monotonic() - began)
                 await jobs.close()
 
-        return asyncio.run(run())
+        return run_in_chosen_loop(run())
 
     def acted(self, text: str, affected: int = 1, skipped: Mapping[str, int] | None = None, **more: object) -> None:
         """Print the result of a change."""

@@ -57,6 +57,8 @@ class Child:
     @classmethod
     async def start(cls, number: int = 0) -> Child:
         """Start the command line of this process again, by the same interpreter."""
+        if sys.platform == "win32":
+            raise NotImplementedError("a child cannot inherit a socket on Windows")
         words = sys.orig_argv[1:]
         end = words.index("--") if "--" in words else len(words)
         ours, theirs = socket.socketpair()
@@ -78,6 +80,8 @@ class Child:
     @classmethod
     async def reap_others(cls) -> None:
         """As process 1 of a container, reap the processes that programs leave behind. Elsewhere the system does it."""
+        if sys.platform != "linux":
+            return
         while os.getpid() == 1:
             await asyncio.sleep(REAP_SECONDS)
             with suppress(ChildProcessError):

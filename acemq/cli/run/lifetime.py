@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import atexit
 import signal
+import sys
 import threading
 from collections.abc import Callable, Collection, Coroutine
 from contextvars import Context
@@ -111,7 +112,8 @@ class Lifetime:
         if threading.current_thread() is main:
             raise KeyboardInterrupt
         self._forced_end.within(HURRIED_LIMIT)  # a module may ignore the interruption
-        signal.pthread_kill(main.ident or 0, signal.SIGTERM)
+        if sys.platform != "win32":  # Only a child process gets here, and Windows has none.
+            signal.pthread_kill(main.ident or 0, signal.SIGTERM)
 
     def _told_to_stop(self, run: Run) -> None:
         """Start the time limit here, as a blocked event loop calls `_stop` late or never."""

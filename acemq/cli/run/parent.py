@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 import socket
+import sys
 import threading
 from concurrent.futures import Future
 from contextlib import suppress
@@ -45,8 +46,9 @@ class Parent:
 
     def tell(self, what: str, text: str = "") -> None:
         """Write a line, unless the parent is gone or suspended: this must not block the event loop."""
-        with suppress(OSError):
-            self._socket.send(f"{what} {text}\n".encode(), socket.MSG_DONTWAIT)
+        if sys.platform != "win32":  # There, the commands start no child processes.
+            with suppress(OSError):
+                self._socket.send(f"{what} {text}\n".encode(), socket.MSG_DONTWAIT)
 
     async def wait_for_turn(self, why: str) -> None:
         """Ask to be replaced, and return when the parent agrees."""

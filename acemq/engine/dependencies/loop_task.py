@@ -9,7 +9,7 @@ from contextlib import suppress
 from contextvars import copy_context
 from typing import Any, NamedTuple
 
-from acemq._util.aio import is_cancelled
+from acemq._util.aio import is_cancelled, run_in_chosen_loop
 from acemq._util.aio.threads import run_in_own_thread
 from acemq.errors import ClosedError
 
@@ -34,7 +34,7 @@ class LoopTask:
         if self._next is None:
             first = self._next = Future()
             if self._loop is None:
-                self._task = run_in_own_thread(lambda: asyncio.run(_serve(first)), "acemq dependencies")
+                self._task = run_in_own_thread(lambda: run_in_chosen_loop(_serve(first)), "acemq dependencies")
             else:
                 self._task = asyncio.run_coroutine_threadsafe(_serve(first), self._loop)
         request = _LoopCall(work, Future(), Future())

@@ -53,7 +53,7 @@ class TcpFaults:
         self._upstream = urlsplit(upstream)
         self._restart, self._wipe, self._block = restart, wipe, block
         self._readdress = readdress
-        self._loop = asyncio.new_event_loop()
+        self._loop = asyncio.SelectorEventLoop()  # The default loop of Windows has no `add_reader`.
         self._thread = threading.Thread(target=self._loop.run_forever, name="acemq conformance proxy", daemon=True)
         self._listeners: list[_Listener] = []
         self._owners: WeakKeyDictionary[object, _Listener] = WeakKeyDictionary()

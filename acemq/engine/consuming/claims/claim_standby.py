@@ -10,6 +10,7 @@ import asyncio
 from datetime import timedelta
 from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
+from acemq._util.aio import run_in_driver_loop
 from acemq.core.clock import Clock
 from acemq.core.idempotency import MAX_STORE_CALL_SECONDS
 from acemq.core.lease_standby import LeaseStandby
@@ -52,7 +53,7 @@ class ClaimStandby:
         """The event loop renews a claim after a third of its lease, and this thread after a half."""
         soon = self._clock.monotonic() + self._lease.total_seconds() / 2
         if overdue := [held for held in self._claims.copy() if held.lease_until < soon]:
-            asyncio.run(self._renew_all(overdue))
+            run_in_driver_loop(self._renew_all(overdue))
 
     async def _renew_all(self, overdue: list[HeldClaim]) -> None:
         seconds = self._lease.total_seconds()

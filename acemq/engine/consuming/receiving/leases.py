@@ -17,7 +17,7 @@ from typing import Protocol, runtime_checkable
 
 import msgspec
 
-from acemq._util.aio import TaskSet
+from acemq._util.aio import TaskSet, run_in_driver_loop
 from acemq._util.inspection import implements
 from acemq.core.clock import Clock, Timer
 from acemq.core.lease_standby import LeaseStandby
@@ -191,7 +191,7 @@ class LeaseKeeper:
         """Renew the leases whose renewal is overdue. This runs in the thread of the standby."""
         if self._tracked and implements(self._transport, KeepsQueuesApart):
             keeping = self._transport.keep_queues_apart(since)
-            for queue in asyncio.run(asyncio.wait_for(keeping, _WATCHED_LEASE_SECONDS / 4)):
+            for queue in run_in_driver_loop(asyncio.wait_for(keeping, _WATCHED_LEASE_SECONDS / 4)):
                 self._warn_of_lateness(queue)
         now = self._clock.monotonic()
         overdue: defaultdict[int, dict[Delivery, _TrackedLease]] = defaultdict(dict)
@@ -200,7 +200,7 @@ class LeaseKeeper:
                 overdue[tracked.duration][tracked.delivery] = tracked
         for duration, group in overdue.items():
             renewing = transport.renew_apart(list(group), until := since + duration)
-            for delivery in asyncio.run(asyncio.wait_for(renewing, min(MAX_CALL_SECONDS, duration / 4))):
+            for delivery in run_in_driver_loop(asyncio.wait_for(renewing, min(MAX_CALL_SECONDS, duration / 4))):
                 group[delivery].until = until
                 self._warn_of_lateness(delivery.queue)
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import timedelta
@@ -19,6 +18,7 @@ from acemq._drivers.sql.database import retry_transaction
 from acemq._drivers.sql.dialects import SQLITE, ErrorKind
 from acemq._drivers.sql.joining import GIVEN, AsyncTransaction, CallerTransactions, SyncTransaction, is_same_database
 from acemq._drivers.sql.sqlite_file import Durability, SqliteFile
+from acemq._util.aio import run_in_driver_loop
 from acemq._util.checks import check_switch
 from acemq.core.clock import SYSTEM, Clock
 from acemq.errors import AcemqError, StoreUnavailableError, WrongDatabaseError
@@ -145,7 +145,7 @@ class Runner:
         """Run `work` once on a new connection, in a thread without an event loop."""
         self._check_not_closed()
         try:
-            return asyncio.run(self.database.run_apart(partial(self._work, work)))[0]
+            return run_in_driver_loop(self.database.run_apart(partial(self._work, work)))[0]
         except (DBAPIError, OSError) as error:
             raise translate(self.dialect, error) from error
 
