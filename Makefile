@@ -1,7 +1,7 @@
 # Every target works on a clean clone and sets up what it needs in .venv; `make test ARGS="-k retry -x"` passes options on.
 
 # The first that is new enough.
-PYTHON ?= $(shell for each in python3 python3.14 python3.13 python3.12 python3.11; do \
+PYTHON ?= $(shell for each in python3 python3.15 python3.14 python3.13 python3.12 python3.11; do \
 	$$each -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null && echo $$each && break; done)
 VENV := .venv
 BIN := $(VENV)/bin
@@ -59,7 +59,7 @@ else
 	@$(FULL) $(if $(PART),--part $(PART)) $(ARGS)
 endif
 
-# The oldest and the newest supported versions, which micromamba installs. `SET=oldest` or `SET=newest` runs one of them.
+# Other supported versions, which micromamba installs. `SET=oldest`, `previous` or `newest` runs one set.
 test-versions: | $(BIN)/python
 	@$(BIN)/python -m tests.versions $(if $(SET),--set $(SET)) $(PARALLEL) $(ARGS)
 
@@ -135,7 +135,7 @@ clean:
 
 # The demo ends with commands that open its data in the command line and the Deck.
 $(VENV)/demo.stamp: pyproject.toml | $(BIN)/python
-	$(PIP) --editable '.[rabbitmq,redis,sql,cli,deck]'
+	$(PIP) --editable '.[rabbitmq,redis,sql,jobs,cli,deck]'
 	@touch $@
 
 $(VENV)/deck.stamp: pyproject.toml | $(BIN)/python

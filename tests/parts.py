@@ -19,6 +19,7 @@ PARTS = {
     "transports": ("tests/transports/",),
     "programs": ("tests/app/", "tests/contrib/", "tests/docs/", "tests/examples/"),
     "released": ("tests/released/",),
+    "windows": ("tests/windows/",),
     "others": ("tests/",),
 }
 """The files and folders of each part."""

@@ -8,6 +8,8 @@
     ACEMQ_URL=sqs://eu-west-1 make demo ARGS="--departures 150"      the first 150 on SQS
     ACEMQ_URL='postgresql://localhost/demo?create_schema=true' make demo
 
+Without make, as on Windows: `pip install ".[sql,cli,deck]"`, and then `python -m examples.flights`.
+
 Begin to read at `service.py`, which is the program that you would write. The other files only put it on show:
 `story.py` has the five steps, `crash.py` the worker that is killed, and `count.py` the SQL of the final count.
 """

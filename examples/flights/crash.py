@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import logging
 import os
-import signal
 import sys
 from typing import Any
 
@@ -17,14 +16,14 @@ from sqlalchemy import event
 
 from acemq import AceMQ, Ack, ConsumeInterceptor, Message
 from examples.flights.service import BROKER_URL, Booking, Trip, app, ledger, outbox, pipeline
-from examples.flights.setting import LOG_FORMAT
+from examples.flights.setting import KILL, LOG_FORMAT
 
 LAST_MOMENT_SECONDS = 10
 """With very few flights, no second booking may come. The worker then dies this long after its first message."""
 
 
 def die() -> None:
-    os.kill(os.getpid(), signal.SIGKILL)
+    os.kill(os.getpid(), KILL)
 
 
 class WorstMoment(ConsumeInterceptor):
@@ -59,8 +58,9 @@ async def work() -> None:
     app.on_start(intercept)
     if not BROKER_URL.startswith("sqs"):  # SQS divides the work by itself.
         ledger.sharing(at_most=2, take_over_after=5)  # The next worker need not wait for the other six partitions.
-    # The demo never writes to this input, so it becomes readable only if the demo has ended.
-    asyncio.get_running_loop().add_reader(sys.stdin, die)
+    if sys.platform != "win32":  # Its event loop cannot watch a pipe.
+        # The demo never writes to this input, so it becomes readable only if the demo has ended.
+        asyncio.get_running_loop().add_reader(sys.stdin, die)
     async with app.lifespan():
         # Outbox records and pipeline messages would survive the kill too, but only return after their lease of 30 s.
         # To spare the reader that wait, this worker has none of them when it dies.

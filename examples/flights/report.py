@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import os
-import shlex
 import sys
+import sysconfig
 import textwrap
 import time
 from collections.abc import Awaitable, Callable
@@ -14,6 +14,7 @@ from pathlib import Path
 from rich.console import Console
 from rich.progress import BarColumn, MofNCompleteColumn, Progress, SpinnerColumn, TextColumn, TimeElapsedColumn
 
+from examples.flights import shell
 from examples.flights.count import Count
 from examples.flights.setting import DEFAULT_FILE, Setting
 
@@ -84,10 +85,10 @@ def show_next_steps(setting: Setting, seconds: float) -> None:
     lines: list[str] = []
     if setting.file != DEFAULT_FILE:
         if setting.given_url is None:
-            lines.append(f"export ACEMQ_URL={shlex.quote(setting.broker_url)}")
-        lines.append(f"export FLIGHTS_DATABASE_URL={shlex.quote(setting.database_url)}")
-    acemq = shlex.quote(_short(Path(sys.executable).with_name("acemq")))
-    for command in ("queues", f"explain {shlex.quote(setting.grounded)}", "deck"):
+            lines.append(shell.export("ACEMQ_URL", setting.broker_url))
+        lines.append(shell.export("FLIGHTS_DATABASE_URL", setting.database_url))
+    acemq = shell.program(_short(Path(sysconfig.get_path("scripts"), "acemq")))
+    for command in ("queues", f"explain {shell.quote(setting.grounded)}", "deck"):
         lines.append(f"{acemq} {command} --app examples.flights.service:app")
     for line in lines:
         console.print(f"   {line}")

@@ -12,6 +12,8 @@ from examples.flights.tables import Airport
 LOG_FORMAT = "%(asctime)s %(levelname)s %(message)s"
 DEFAULT_FILE = Path("flights-demo.db")
 GROUNDED = "N730MQ"
+KILL = 9
+"""The number of SIGKILL. Windows lacks that signal, but `os.kill` ends the process at once, with this exit code."""
 
 
 @dataclass(frozen=True)

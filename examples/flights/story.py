@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import signal
 import sqlite3
 import sys
 from collections.abc import Awaitable, Callable, Iterable
@@ -18,7 +17,7 @@ from examples.flights import fresh_start, report, service, tables
 from examples.flights.flights import Row
 from examples.flights.report import heading, say
 from examples.flights.service import Airport, Flight, Grounding, add_flights, app, ledger, outbox, sessions
-from examples.flights.setting import Setting
+from examples.flights.setting import KILL, Setting
 
 FLIGHTS_PER_TRANSACTION = 25
 ROLLBACK_EVERY = 10
@@ -103,10 +102,10 @@ class Story:
             if worker.returncode is None:
                 worker.kill()
             last_words, _ = await worker.communicate()
-        if worker.returncode != -signal.SIGKILL:
+        if worker.returncode not in (-KILL, KILL):
             raise ChildProcessError(f"the worker has failed before it was killed; {self.setting.log} says why")
         moment = dict(line.split(" ", 1) for line in last_words.decode().splitlines())
-        say(f"Process {worker.pid} got SIGKILL, and a new worker takes over.")
+        say(f"Process {worker.pid} was killed, and a new worker takes over.")
         if "written" in moment:
             say(f"Written but not committed, so it must be repeated: {moment['written']}.")
         if "committed" in moment:

@@ -21,7 +21,7 @@ from sqlalchemy import func, select
 import acemq
 from acemq import AceMQ
 from examples.shop.tables import LEASE, Invoice, Order, Shop
-from examples.shop.work import INVOICES, ORDERS, InvoiceMade, OrderPlaced, topology, work
+from examples.shop.work import INVOICES, KILL, ORDERS, InvoiceMade, OrderPlaced, topology, work
 
 DATA = Path(__file__).parent / "data" / "orders.csv"
 ROLES = ("relay", "billing")
@@ -59,7 +59,7 @@ async def keep_alive(role: str, arguments: list[str], deaths: Deaths, most: int)
             *(sys.executable, "-m", "examples.shop", *arguments, "--role", role, "--odds", odds)
         )
         try:
-            if await process.wait() != -9:
+            if await process.wait() not in (-KILL, KILL):
                 raise RuntimeError(f"{role} ended by itself with {process.returncode}")
             deaths[role] += 1
         finally:

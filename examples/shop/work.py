@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import random
-import signal
 from datetime import timedelta
 from typing import Any
 
@@ -16,6 +15,8 @@ from examples.shop.tables import Invoice, Shop
 
 ORDERS = "shop.orders"
 INVOICES = "shop.invoices"
+KILL = 9
+"""The number of SIGKILL. Windows lacks that signal, but `os.kill` ends the process at once, with this exit code."""
 
 
 class OrderPlaced(msgspec.Struct):
@@ -36,7 +37,7 @@ def topology() -> Topology:
 def perhaps_die(odds: float) -> None:
     """Kill this process at random, without any cleanup, as a power failure does."""
     if random.random() < odds:
-        os.kill(os.getpid(), signal.SIGKILL)
+        os.kill(os.getpid(), KILL)
 
 
 async def work(role: str, broker: str, database: str, odds: float) -> None:

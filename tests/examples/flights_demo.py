@@ -14,7 +14,7 @@ FLIGHTS = "flights-2013-01.csv"
 
 RIGHT = "lost 0, twice 0, out of order 0"
 KILL = (
-    "got SIGKILL",
+    "was killed",
     "Written but not committed, so it must be repeated:",
     "Committed but unacknowledged, so `once` must skip it:",
 )
