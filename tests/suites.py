@@ -60,9 +60,18 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    # xdist's controller gets all reports.
-    if not hasattr(config, "workerinput") and (os.environ.get("CI") or config.option.durations is not None):
-        config.pluginmanager.register(_Seconds())
+    if not hasattr(config, "workerinput"):  # xdist's controller gets all reports
+        config.pluginmanager.register(_Seconds(), "acemq-seconds")
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_sessionfinish(session: pytest.Session) -> None:
+    """Let a green `make test` end with its result. The tallies of these plugins are for CI, and for `-v`."""
+    config = session.config
+    is_green = session.exitstatus == pytest.ExitCode.OK
+    if config.option.short and is_green and config.option.verbose <= 0 and not os.environ.get("CI"):
+        for name in ("acemq-seconds", "acemq-conformance-results", "acemq-wire-counting"):
+            config.pluginmanager.unregister(name=name)
 
 
 # Each process of a run collects for itself, so it skips files and tests as early as it can.

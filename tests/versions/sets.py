@@ -74,11 +74,11 @@ INSTALLED_SERVERS = (
 
 NEWEST = VersionSet(
     "newest",
-    python=Program("Python", "3.14", ("python",)),
+    python=Program("Python", "3.15", ("python",)),
     servers=(
         Program("RabbitMQ", "4.2", ("rabbitmq-server",), "ACEMQ_RABBITMQ_BIN"),
         Program("PostgreSQL", "18", ("postgresql",), "ACEMQ_POSTGRES_BIN"),
-        Program("MySQL", "8.4", ("mysql-server", "mysql-client"), "ACEMQ_MYSQL_BIN"),
+        Program("MySQL", "9", ("mysql-server", "mysql-client"), "ACEMQ_MYSQL_BIN"),
         Program("Valkey", "9", ("valkey-server",), "ACEMQ_REDIS_BIN"),
         Program("Kafka", "4.4", variable="ACEMQ_KAFKA_VERSION"),
     ),
@@ -155,7 +155,22 @@ OLDEST = VersionSet(
     ),
 )
 
-SETS = {each.name: each for each in (NEWEST, OLDEST)}
+PREVIOUS = VersionSet(
+    "previous",
+    python=Program("Python", "3.14", ("python",)),
+    servers=(Program("MySQL", "8.4", ("mysql-server", "mysql-client"), "ACEMQ_MYSQL_BIN"),),
+    further=Tests(
+        named=(
+            "tests/transports/sql/test_conformance.py::TestMariaDB",
+            "tests/jobs/stores/sql/test_conformance.py::TestMariadb",
+            "tests/transports/sql/test_logins.py",
+        ),
+        quick=("tests/core/", "tests/codec/", "tests/engine/", "tests/util/"),
+    ),
+)
+"""The versions before the newest, which most teams run. CI leaves them out."""
+
+SETS = {each.name: each for each in (NEWEST, PREVIOUS, OLDEST)}
 
 
 def lower_bounds() -> dict[str, str]:

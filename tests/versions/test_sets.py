@@ -7,7 +7,7 @@ import tempfile
 
 import pytest
 
-from tests.versions.sets import NEWEST, OLDEST, ROOT, SETS, lower_bounds
+from tests.versions.sets import NEWEST, OLDEST, PREVIOUS, ROOT, SETS, lower_bounds
 
 LISTS = [tests for each in SETS.values() for tests in (each.in_ci, each.further)]
 
@@ -23,7 +23,7 @@ def test_a_set_names_only_tests_that_exist(beginning):
 @pytest.mark.parametrize(
     ("test", "is_quick", "in_ci", "in_all"),
     [
-        ("tests/engine/consuming/test_retry.py::test[memory]", True, [NEWEST], [NEWEST]),
+        ("tests/engine/consuming/test_retry.py::test[memory]", True, [NEWEST], [NEWEST, PREVIOUS]),
         ("tests/engine/consuming/test_retry.py::test[rabbitmq]", False, [], []),
         ("tests/transports/rabbitmq/test_conformance.py::TestQuorum::test", False, [NEWEST], [NEWEST, OLDEST]),
         ("tests/transports/redis/test_conformance.py::TestRedisCluster::test", False, [], [NEWEST, OLDEST]),
