@@ -105,3 +105,13 @@ async def test_the_commands_declare_all_its_partitions_on_another_broker(run, en
     bank = Bank(None, engine)
     monkeypatch.setattr(sys.modules[__name__], "app", bank.app, raising=False)
     await expect(run, (f"topology apply --yes --app {__name__}:app", 0, "settle.3"))
+
+
+async def test_a_harness_is_idle_although_a_service_only_sends_to_its_topic():
+    app = App()
+    app.declare(EXTERNAL)
+    queue = app.ordered("settle", str).reading("transfers").keyed_by(str)
+    async with MessageHarness(app) as harness:
+        await queue.send_many("abcdefgh")
+        await harness.run_until_idle()
+        assert len(harness.published(str, queue="settle")) == 8

@@ -140,7 +140,10 @@ class Service:
     async def _open_ordered(self, flow):
         described = self.mq.ordered(flow.name, str).partitions(flow.partitions)
         retry = None
-        if flow.on_failure:
+        if flow.on_failure == "SKIP":
+            described = described.on_failure(PartitionFailure.SKIP)
+            retry = RetryPolicy.fixed(flow.attempts, flow.retry_seconds)
+        elif flow.on_failure:
             mode = PartitionFailure[flow.on_failure]
             described = described.on_failure(mode, attempts=flow.attempts, delay=flow.retry_seconds)
         elif (flow.attempts, flow.retry_seconds) != (3, 1):
