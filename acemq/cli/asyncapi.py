@@ -9,10 +9,13 @@ from typing import Annotated
 import msgspec
 import typer
 
+from acemq._util.urls import read_variable
 from acemq.app.app import App, program_of
 from acemq.app.asyncapi import describe
+from acemq.app.program import URL_VARIABLE
 from acemq.cli.exit_codes import StandardError, exit_on_error
 from acemq.cli.programs import ImportFailed, load_object
+from acemq.core.transport_registry import is_url_of
 from acemq.errors import AcemqError
 
 EPILOG = "Example: acemq asyncapi shop.app:app > asyncapi.json.  Exit codes: 0, 1, 2."
@@ -40,6 +43,13 @@ def print_asyncapi(
             declared = program_of(load_object(program, App))
         except ImportFailed as failure:
             raise AcemqError(str(failure)) from failure.error
-        document = describe(declared, title=title or declared.name, version=api_version, url=url or declared.url)
+        url = url or declared.url
+        if url is None and is_url_of("kafka", read_variable(URL_VARIABLE) or ""):
+            _warn("The channels are those that RabbitMQ would have; for the topics of Kafka, pass --url.")
+        document = describe(declared, title=title or declared.name, version=api_version, url=url, warn=_warn)
     # Write bytes, because JSON is UTF-8 whatever the encoding of the output is.
     typer.echo(msgspec.json.format(msgspec.json.encode(document)))
+
+
+def _warn(text: str) -> None:
+    StandardError().error("warning", text)

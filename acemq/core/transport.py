@@ -18,6 +18,7 @@ from acemq.core.headers import Headers
 from acemq.core.topology import Finding as Finding  # `apply` returns findings
 from acemq.core.topology import Queue, Topology
 from acemq.core.topology.needs import Needs
+from acemq.core.topology.topic_names import TopicNames
 from acemq.errors import AcemqError, CapabilityError
 
 FOREVER = timedelta.max
@@ -632,6 +633,24 @@ class ListsNeeds(Protocol):
 
     async def list_needs(self, topology: Topology) -> Needs:
         """Return what an administrator must create and grant. It changes nothing, and needs no rights."""
+        ...
+
+
+@runtime_checkable
+class NamesTopics(Protocol):
+    """Optional part of a transport whose broker has topics, for `acemq asyncapi`."""
+
+    def name_topics(self, topology: Topology) -> TopicNames:
+        """Return the topics and groups that a first declaration would have. No I/O."""
+        ...
+
+
+@runtime_checkable
+class FindsUnread(Protocol):
+    """Optional part of a transport on which two services can mean different queues by one name."""
+
+    async def why_unread(self, queue: str) -> str | None:
+        """Return a warning if messages wait in the queue, and its consumers may look for them elsewhere."""
         ...
 
 

@@ -249,3 +249,74 @@ def test_unions_and_tuples_are_written_as_asyncapi_reads_them():
     assert (list(cause), discriminator) == (["anyOf"], {"type": "integer"})
     assert size["items"] == schemas["Box"]["properties"]["size"]["items"] == [{"type": "integer"}, {"type": "string"}]
     assert size["additionalItems"] is False
+
+
+def fraud_app():
+    async def pack(order: Order) -> Line: ...
+
+    app = App(name="fraud")
+    app.declare(Topology().queue("alerts", external=True).queue("payments", external=True))
+    app.declare(Topology().exchange("billing.news", "topic", external=True).queue("mails", priorities="lanes"))
+    app.declare(Topology().exchange("shop", "topic").queue("audit").bind("audit", "shop", "order.*"))
+    app.ordered("checks", Order).reading("payments", group="old").consume()(partial(note))
+    app.ordered("ledger", Refund)
+    app.consume("audit", Line)(book)
+    app.consume("declared-by-a-hook", Line)(quote)
+    app.subscribe("billing.news", "#", Line, group="g")(note)
+    app.subscribe("prices", "price.#", Line, group=None)(note)
+    app.bus(Routes().command(Refund).event(Order))
+    app.pipeline("ship", Order).step("pack", pack).elsewhere("label", int)
+    return app
+
+
+def test_for_kafka_it_names_the_topics_and_groups(caplog):
+    document = document_of(fraud_app(), url="kafkas://me:s3cret@127.0.0.1:9093?prefix=f.")
+    found = []
+    for operation in document["operations"].values():
+        channel = document["channels"][operation["channel"]["$ref"].rpartition("/")[2]]
+        assert channel["bindings"] == {"kafka": {"topic": channel["address"]}}
+        assert {each["$ref"].rpartition("/")[2] for each in operation.get("messages", ())} <= channel["messages"].keys()
+        group = operation.get("bindings", {}).get("kafka", {}).get("groupId", {}).get("enum", [])
+        keys = re.findall("`(.+?)`", operation.get("description", ""))[1:]
+        found.append(" ".join((operation["action"], channel["address"], *group, *keys)))
+    assert sorted(found) == [
+        "receive billing.news f.billing.news.g",
+        "receive f.audit f.audit",
+        "receive f.declared-by-a-hook f.declared-by-a-hook",
+        "receive f.prices price.#",
+        "receive f.ship f.ship.pack pack",
+        "receive f.ship.pack f.ship.pack",
+        "receive f.shop f.audit order.*",
+        "receive payments old",
+        "send alerts",
+        "send f.events order",
+        "send f.ledger",
+        "send f.mails",
+        "send f.mails.high",
+        "send f.mails.low",
+        "send f.refund",
+        "send f.ship.label",
+        "send payments",
+    ]
+    assert len(document["channels"]) == len(found) - 1
+    assert document["servers"] == {"broker": {"host": "127.0.0.1:9093", "protocol": "kafka-secure"}}
+    assert not caplog.records
+
+
+@pytest.mark.parametrize(
+    ("url", "reason"),
+    [("redis://127.0.0.1", "other addresses"), ("kafka://127.0.0.1", "Kafka can have no topic|which kafka does not")],
+)
+def test_it_says_so_if_the_channels_are_not_those_of_the_broker(url, reason, caplog):
+    assert document_of(APP, url=url)["channels"] == document_of(APP, url="amqp://127.0.0.1")["channels"]
+    (warning,) = caplog.messages
+    assert re.search(f"RabbitMQ would have.*({reason})", warning)
+
+
+@pytest.mark.full
+def test_the_command_asks_for_the_url_of_kafka():
+    command = [sys.executable, "-m", "acemq.cli", "asyncapi", f"{__name__}:fraud_app"]
+    variables = os.environ | {"ACEMQ_URL": "kafka://127.0.0.1"}
+    done = subprocess.run(command, env=variables, capture_output=True, text=True, timeout=60, check=True)
+    assert "for the topics of Kafka, pass --url" in done.stderr
+    assert "servers" not in json.loads(done.stdout)

@@ -104,6 +104,8 @@ class RelayTargets:
             async with asyncio.timeout_at(deadline):
                 await self._require(record, target)
             self._found.add(place)
+            if target == BUS and not record.exchange:
+                self._runtime.unread_commands.watch(record.routing_key)
         return record
 
     async def _to_step_or_queue(self, record: OutboxRecord, queue: str) -> OutboxRecord:

@@ -9,6 +9,7 @@ from datetime import timedelta
 from msgspec.structs import replace
 
 from acemq.core.topology import Binding, Exchange, Queue, Topology
+from acemq.core.topology.topic_names import TopicNames
 from acemq.core.topology.topology import LIBRARY_TOPOLOGY
 from acemq.errors import CapabilityError, TopologyError
 
@@ -16,6 +17,7 @@ from .admin import WantedTopic
 from .capabilities import capabilities_for
 from .entries import PRIVATE_TOPIC, TOPOLOGY_TOPIC, BindingEntry, ExchangeEntry, ExternalEntry, QueueEntry
 from .options import DEFAULT_MAX_MESSAGE, KafkaOptions
+from .records import ROUTING_KEY
 from .registry import Registry, split_name
 
 DIRECT_EXCHANGES = frozenset(each.name for each in LIBRARY_TOPOLOGY.exchanges)
@@ -35,14 +37,14 @@ _COMPACTED = {"cleanup.policy": "compact"}
 class TopicLayout:
     """The entries and topics of one declaration. Making it refuses all that Kafka cannot have."""
 
-    def __init__(self, topology: Topology, options: KafkaOptions, stored: Registry) -> None:
+    def __init__(self, topology: Topology, options: KafkaOptions, stored: Registry | None = None) -> None:
         self.queues: list[tuple[Queue, QueueEntry]] = []
         self.exchanges: list[tuple[Exchange, ExchangeEntry]] = []
         self.external: list[ExternalEntry] = []
         self.bindings: list[tuple[Binding, BindingEntry]] = []
         self.topics: dict[str, WantedTopic] = {}
         self._options = options
-        self._known = dict(stored.queues)
+        self._known = dict(stored.queues) if stored else {}
         self._roomy = {"max.message.bytes": str(max(options.max_message, DEFAULT_MAX_MESSAGE) + _ROOM_FOR_HEADERS)}
         self._sized = self._roomy if options.max_message > DEFAULT_MAX_MESSAGE else {}
         whole = topology.spelled_out()
@@ -57,7 +59,7 @@ class TopicLayout:
                 self.queues.append((queue, entry))
         for exchange in whole.exchanges:
             if exchange.name not in DIRECT_EXCHANGES:
-                self._add_exchange(exchange, stored.exchanges.get(exchange.name))
+                self._add_exchange(exchange, stored.exchanges.get(exchange.name) if stored else None)
         for binding in whole.bindings:
             if binding.exchange not in DIRECT_EXCHANGES:
                 self.bindings.append((binding, BindingEntry(binding.queue, binding.exchange, binding.key)))
@@ -66,6 +68,16 @@ class TopicLayout:
     def topic_names(self) -> set[str]:
         """The topics to create, and those of other programs that must exist."""
         return {*self.topics, *(entry.topic for entry in self.owners), *(entry.name for entry in self.external)}
+
+    @property
+    def names(self) -> TopicNames:
+        of_queues = {entry.name: entry.topic for _, entry in self.queues}
+        return TopicNames(
+            of_queues=of_queues | {entry.name: entry.name for entry in self.external},
+            of_exchanges={entry.name: entry.topic for _, entry in self.exchanges},
+            groups={entry.name: entry.group for _, entry in self.queues if entry.kind != "private"},
+            routing_key_header=ROUTING_KEY,
+        )
 
     @property
     def compacted_topics(self) -> set[str]:

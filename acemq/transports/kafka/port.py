@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from acemq.core.topology import SCHEDULE_QUEUE, Topology
 from acemq.core.topology.needs import Needs
+from acemq.core.topology.topic_names import TopicNames
 from acemq.core.transport import (
     ApplyMode,
     Capabilities,
@@ -34,6 +35,7 @@ from .capabilities import capabilities_for
 from .clients import log
 from .declarations import no_topic
 from .keys import murmur2
+from .layout import TopicLayout
 from .needs import list_needs
 from .options import KafkaAddress, KafkaOptions
 from .parts import KafkaParts
@@ -161,6 +163,23 @@ class KafkaTransport(LifeCycle[KafkaParts]):
     async def list_needs(self, topology: Topology) -> Needs:
         parts = self._require_open()
         return await list_needs(topology, self.options, parts.admin, parts.registry)
+
+    def name_topics(self, topology: Topology) -> TopicNames:
+        return TopicLayout(topology, self.options).names
+
+    async def why_unread(self, queue: str) -> str | None:
+        parts = self._require_open()
+        if not (prefix := self.options.prefix):
+            return None
+        await parts.registry.refresh()
+        place = parts.registry.place_of(queue)
+        if place is None or not await parts.positions.is_unread(place):
+            return None
+        return (
+            f"messages wait in topic {place.entry.topic!r}, and its group has neither members nor offsets. If another "
+            f"service handles {queue!r}, start it with the same prefix {prefix!r}, or name its topic in full and "
+            "declare that with external=True"
+        )
 
     # Partitions
 

@@ -150,6 +150,15 @@ class Positions:
             held += unsettled
         return Backlog(ready, held)
 
+    async def is_unread(self, place: QueuePlace) -> bool:
+        """Whether messages wait for a group that has no member, and has never told of any progress."""
+        entry = place.entry
+        if await self._admin.count_members(entry.group):
+            return False
+        if await self._commits_of(entry, await self.inputs_of(entry)):
+            return False
+        return (await self.backlog(place, {})).ready > 0
+
     async def _first_not_due(self, entry: QueueEntry, inputs: list[QueueInput]) -> dict[Partition, int]:
         """A record counts for its retry queue or delay queue while it waits, and then for the queue that reads it."""
         waits = {each.partition: each.source.wait_ms or entry.wait_ms for each in inputs}

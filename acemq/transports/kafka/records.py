@@ -28,7 +28,7 @@ from acemq.errors import ConfigurationError
 
 from .keys import murmur2
 
-_ROUTING_KEY = "x-acemq-routing-key"
+ROUTING_KEY = "x-acemq-routing-key"
 _ORIGINAL_KEY = "x-acemq-record-key"
 """The key of a dead letter's message. The letter itself has a key that no other has."""
 _IS_NULL = "x-acemq-record-null"
@@ -43,7 +43,7 @@ _ODDITIES = RECORD_HEADER
 """Only a delivery has this header. With it, a copy keeps a null value, a binary key and repeated headers."""
 _CHECKSUM = _ODDITIES
 """In a record, that name holds the checksum. Earlier releases drop it, and would carry any other on to a new body."""
-_INHERITED = (_IN_JSON, _OWN_CONTENT_TYPE, _ROUTING_KEY, h.TYPE, h.VERSION, h.CORRELATION)
+_INHERITED = (_IN_JSON, _OWN_CONTENT_TYPE, ROUTING_KEY, h.TYPE, h.VERSION, h.CORRELATION)
 """Reserved headers that still apply to a derived record."""
 
 _NUMBERS = (h.VERSION, h.ATTEMPT, h.FIRST_SEEN)
@@ -106,7 +106,7 @@ def to_record(out: Outgoing, *, with_routing_key: bool) -> NewRecord:
         if out.reply_to is not None:
             _add(record, _REPLY_TO, out.reply_to.encode())
         if with_routing_key:
-            _add(record, _ROUTING_KEY, out.routing_key.encode())
+            _add(record, ROUTING_KEY, out.routing_key.encode())
         record.headers.append((_CHECKSUM, _checksum(record.key, record.value)))
     except UnicodeEncodeError as error:
         raise MessageRefused(f"{error.object[:40]!r} holds half of a surrogate pair, which UTF-8 lacks") from None
@@ -196,7 +196,7 @@ Python stops looking for such an error once it has optimized a plain call. In a 
 
 def routing_key_of(message: Message, default: str) -> str:
     for name, value in reversed(_pairs_of(message) or ()):
-        if name == _ROUTING_KEY and value is not None:
+        if name == ROUTING_KEY and value is not None:
             return value.decode(errors="replace")
     return default
 
@@ -228,7 +228,7 @@ def to_delivery(message: Message, origin: Origin, receipt: object, count: int, *
             headers.setdefault(_ODDITIES, {})["key"] = key
         if origin.ordered_queue is not None:
             _name_key(headers, origin.ordered_queue, key, key_text)
-    routing_key = headers.pop(_ROUTING_KEY, None)
+    routing_key = headers.pop(ROUTING_KEY, None)
     return Delivery(
         queue=origin.queue,
         body=body or b"",
