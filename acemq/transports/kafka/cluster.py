@@ -209,8 +209,7 @@ class Cluster(BaseReconnector):
         if not self.generation and (node := _ADVERTISED_NODE.match(text)):
             self._failed_nodes.add((node[1], int(node[2])))
         if error.name() == "_AUTHENTICATION" and "Local: " not in text:  # A lost connection is reported so, too.
-            advice = f"Check the user, the password and sasl={self._clients.options.sasl}"
-            self._refusal = AccessDenied(f"{self.name} refuses the login. {advice}. It says: {text}")
+            self._refusal = AccessDenied(self._why_no_login(text))
             self._has_news.set()
         elif "certificate verify failed" in text:
             reason = f"the certificate of {self.name} is refused, for its authority, its name or its age"
@@ -220,6 +219,15 @@ class Cluster(BaseReconnector):
             reason = f"{self.name} demands a client certificate that it trusts; check tls_cert_file. It says: {text}"
             self._refusal = SecurityError(reason, setting="cert_file")
             self._has_news.set()
+
+    def _why_no_login(self, said: str) -> str:
+        if not self._clients.address.uses_oidc:
+            advice = f"Check the user, the password and sasl={self._clients.options.sasl}"
+            return f"{self.name} refuses the login. {advice}. It says: {said}"
+        return (
+            f"there is no token that {self.name} accepts. Check that the identity provider at "
+            f"sasl.oauthbearer.token.endpoint.url answers, and the client's id and secret. The client says: {said}"
+        )
 
 
 def _ask_nodes(admin: AdminClient, topic: str) -> _Answer | None:

@@ -12,6 +12,7 @@ from acemq.transports.kafka import transport
 from acemq.transports.kafka.admin import Commit
 from acemq.transports.kafka.progress import MAX_NOTE_BYTES, FeedProgress, is_for_deleted_topic
 from tests.secret import PASSWORD
+from tests.services import free_ports
 from tests.waiting import until
 
 
@@ -128,3 +129,12 @@ async def test_the_pauses_do_not_grow_while_the_cluster_is_silent():
         async with acemq.connect(url, wait=False, reconnect=Watched()):
             await until(lambda: len(asked) >= 2)
     assert set(asked) == {0}
+
+
+async def test_an_identity_provider_that_is_away_is_not_taken_for_a_wrong_password():
+    provider, broker = free_ports(2)
+    oidc = f"sasl.oauthbearer.method=oidc&sasl.oauthbearer.token.endpoint.url=http://127.0.0.1:{provider}/token"
+    with pytest.raises(acemq.AuthenticationError, match="Check that the identity provider") as raised:
+        await acemq.connect(f"kafka://shop:{PASSWORD}@127.0.0.1:{broker}?sasl=oauthbearer&{oidc}")
+    assert "password" not in str(raised.value)
+    assert PASSWORD not in str(raised.value)
