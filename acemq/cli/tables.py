@@ -136,9 +136,9 @@ def print_tables(access: TablesAccess) -> None:
 
 @command(tables, "check", example="acemq tables check --database postgresql://shop@db/shop")
 def check_tables(access: TablesAccess) -> None:
-    """Check that the tables exist, and fit this version. Changes nothing."""
+    """Check that the tables exist, fit this version, and are not ahead of their sequences. Changes nothing."""
     reports = access.examine(create=False)
     access.output.json_items("tables.check", reports)
-    if problems := [f"{each.part}: {each.detail}" for each in reports if each.state == "missing"]:
+    if problems := [f"{each.part}: {each.detail}" for each in reports if each.state != "ready"]:
         access.output.hint("\n".join(("", *problems)))
         raise typer.Exit(ExitCode.ATTENTION)

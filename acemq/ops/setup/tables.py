@@ -8,12 +8,13 @@ from collections.abc import Iterable
 from typing import Any, Literal, Protocol, TypeAlias, cast
 
 import msgspec
+from sqlalchemy import MetaData
 
 from acemq._drivers.sql.address import endpoint_of
 from acemq._drivers.sql.database import drop_idle
 from acemq._drivers.sql.ddl import TableLocation, creating_schema, script
 from acemq.app import App, program_of
-from acemq.app.tables import message_tables
+from acemq.app.tables import add_tables, message_tables
 from acemq.core.clock import Duration, check_duration
 from acemq.core.transport import SchemaMissing
 from acemq.core.transport_registry import transport_for
@@ -21,6 +22,7 @@ from acemq.errors import SchemaMissingError, TopologyError
 from acemq.jobs import Jobs
 from acemq.jobs.stores.sql import DbJobStore
 from acemq.ops.setup.databases import reaching
+from acemq.ops.setup.sequences import sequences_behind
 from acemq.stores.sql import DbIdempotencyStore, DbOffsetStore, DbOutboxStore, DbSchemaRegistry
 from acemq.stores.sql.held import DbHeldStore
 
@@ -58,8 +60,8 @@ class TablesReport(msgspec.Struct, frozen=True):
     part: str
     database: str
     table: str
-    state: Literal["ready", "created", "missing"]
-    """`created` and `missing` also stand for tables of another version."""
+    state: Literal["ready", "created", "missing", "behind"]
+    """`created` and `missing` also stand for tables of another version. `behind`: a sequence would repeat numbers."""
     detail: str
 
 
@@ -114,6 +116,8 @@ async def examine(part: Part, *, within: Duration, create: bool) -> TablesReport
         with reaching(database, seconds):
             async with asyncio.timeout(seconds):
                 problem = await _problem_of(owner)
+                if not (create or problem) and (behind := await _behind_in(owner)):
+                    return TablesReport(name, database, table, "behind", behind)
             if not create:
                 return TablesReport(name, database, table, "missing" if problem else "ready", problem)
             # `create` runs even without a problem, because tables from a migration lack some rows.
@@ -134,6 +138,12 @@ async def _problem_of(owner: TableOwner) -> str:
     except (SchemaMissing, SchemaMissingError, TopologyError) as error:
         return str(error)
     return ""
+
+
+async def _behind_in(owner: TableOwner) -> str:
+    if owner.location.url.get_backend_name() != "postgresql":
+        return ""
+    return await sequences_behind(owner.location, add_tables([owner], MetaData()))
 
 
 def _database_of(owner: TableOwner) -> str:
