@@ -449,18 +449,6 @@ async def test_an_overdrawn_account_holds_only_itself(load, db):
 
 
 @pytest.mark.full
-async def test_a_rejected_order_is_told_to_its_customer_once(load, db):
-    module, order = load("failed_payments"), load("shop_types").Order
-    await module.app.create_tables()
-    async with MessageHarness(module.app) as h:
-        for each in (order("o-1", 10_000), order("o-2", 10_001), order("o-2", 10_001)):
-            await h.mq.send("orders", each, message_id=each.id)
-            await h.run_until_idle()
-        mails = [each.payload for each in await h.mq.pull_many("mails", str)]
-    assert (await rows(db, db.Invoice.order), mails) == (["o-1"], ["We have cancelled o-2: over the credit limit"])
-
-
-@pytest.mark.full
 async def test_each_call_of_a_factory_gives_an_app_of_its_own(load):
     module, order = load("app_factory"), load("shop_types").Order
     for id in ("o-1", "o-2"):

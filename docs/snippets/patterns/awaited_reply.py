@@ -1,10 +1,9 @@
-from contextlib import suppress
 from dataclasses import dataclass
 from datetime import timedelta
 
 from shop_db import Session, engine
 
-from acemq import App, NotWaitingError, Topology
+from acemq import Ack, App, NotWaitingError, Topology
 from acemq.jobs import JobContext
 
 app = App(name="orders", database=engine)
@@ -40,6 +39,10 @@ async def approve(job: JobContext, customer: str) -> bool:
 
 
 @app.consume("credit.answers", CreditAnswer)
-async def answered(answer: CreditAnswer) -> None:
-    with suppress(NotWaitingError):  # The job has ended, or has given up.
+async def answered(answer: CreditAnswer) -> Ack | None:
+    try:
         await jobs.signal(answer.job, "credit", answer.is_granted)
+    except NotWaitingError as error:
+        if answer.is_granted and not error.is_repeat:
+            return Ack.park("the credit came too late, and must be released")
+    return None

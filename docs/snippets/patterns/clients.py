@@ -22,6 +22,11 @@ class Bank:
         calls.append(("refund", receipt))
 
 
+class Credit:
+    async def check(self, order: str) -> str:
+        return "granted"
+
+
 class Courier:
     async def book(self, order: str) -> None:
         calls.append(("book", order))
@@ -40,6 +45,7 @@ class Search:
 books = Books()
 mailer = Mailer()
 bank = Bank()
+credit = Credit()
 courier = Courier()
 catalog = Catalog()
 search = Search()

@@ -1,30 +1,47 @@
-from shop_db import Invoice, Session, engine
+from clients import credit
+from shop_db import Base, Invoice, Session, engine
 from shop_types import Order
+from sqlalchemy.orm import Mapped, mapped_column
 
 from acemq import Ack, App, Message, Topology
 
 app = App(name="billing", database=engine)
-# [handlers]
-app.declare(Topology().queue("orders").queue("orders.failed"))
+app.declare(Topology().queue("orders").queue("outcomes"))
 outbox = app.outbox()
+# [handlers]
+app.declare(Topology().queue("orders.failed"))
+
+
+class Outcome(Base):
+    __tablename__ = "outcomes"
+
+    order: Mapped[str] = mapped_column(primary_key=True)
+    state: Mapped[str]
+
+
+async def decide(order: Order, state: str, session: Session) -> bool:
+    if await session.get(Outcome, order.id):
+        return False
+    session.add(Outcome(order=order.id, state=state))
+    await outbox.bind(session).send("outcomes", (order.id, state))
+    return True
 
 
 @app.consume("orders", Order)
 @app.once(failures_to="orders.failed")
 async def bill(order: Order, session: Session) -> Ack | None:
-    if order.cents > 10_000:
-        return Ack.reject("over the credit limit")
-    session.add(Invoice(order=order.id, cents=order.cents))
+    match await credit.check(order.id):
+        case "refused":
+            return Ack.reject("over the credit limit")
+        case "doubtful":
+            return Ack.park("a person must approve it")
+    if await decide(order, "paid", session):
+        session.add(Invoice(order=order.id, cents=order.cents))
     return None
 
 
 @app.consume("orders.failed", Order)
 @app.once()
-async def apologise(notice: Message[Order], session: Session) -> None:
-    assert notice.failure is not None
-    text = f"We have cancelled {notice.payload.id}: {notice.failure.reason}"
-    await outbox.bind(session).send("mails", text)
-
-
-# [mails]
-app.declare(Topology().queue("mails"))
+async def decline(notice: Message[Order], session: Session) -> None:
+    if notice.failure and notice.failure.is_final:
+        await decide(notice.payload, "declined", session)

@@ -3,10 +3,11 @@ from dataclasses import dataclass
 from shop_db import Base, Session, engine
 from sqlalchemy.orm import Mapped, mapped_column
 
-from acemq import App, Topology
+from acemq import App, Message, Topology
 
 app = App(name="invoices", database=engine)
 app.declare(Topology().queue("baskets").queue("lines").queue("totals"))
+app.declare(Topology().queue("lines.failed"))
 outbox = app.outbox()
 
 
@@ -19,6 +20,7 @@ class Basket:
 @dataclass
 class Line:
     basket: str
+    number: int
     sku: str
 
 
@@ -26,33 +28,62 @@ async def price_of(sku: str) -> int:
     return {"lamp": 4_900, "rug": 12_000}[sku]
 
 
-# [join]
 class Join(Base):
     __tablename__ = "joins"
 
     id: Mapped[str] = mapped_column(primary_key=True)
     missing: Mapped[int]
+    failed: Mapped[int] = mapped_column(default=0)
     cents: Mapped[int] = mapped_column(default=0)
 
 
+class Part(Base):
+    """A part that is not counted yet."""
+
+    __tablename__ = "parts"
+
+    basket: Mapped[str] = mapped_column(primary_key=True)
+    number: Mapped[int] = mapped_column(primary_key=True)
+
+
+# [join]
 @app.consume("baskets", Basket)
 @app.once()
 async def split(basket: Basket, session: Session) -> None:
     if not basket.skus:
-        await outbox.bind(session).send("totals", (basket.id, 0))
+        await outbox.bind(session).send("totals", (basket.id, 0, 0))
         return
-    session.add(Join(id=basket.id, missing=len(basket.skus)))
-    lines = [Line(basket.id, sku) for sku in basket.skus]
+    lines = [Line(basket.id, *each) for each in enumerate(basket.skus)]
+    session.add(Join(id=basket.id, missing=len(lines)))
+    for line in lines:
+        session.add(Part(basket=basket.id, number=line.number))
     await outbox.bind(session).send_many("lines", lines)
 
 
-@app.consume("lines", Line, concurrency=8)
-@app.once()
-async def price(line: Line, session: Session) -> None:
-    cents = await price_of(line.sku)
-    join = await session.get_one(Join, line.basket, with_for_update=True)
-    join.cents += cents
+async def count(line: Line, cents: int | None, session: Session) -> None:
+    join = await session.get(Join, line.basket, with_for_update=True)
+    key = (line.basket, line.number)
+    part = await session.get(Part, key, with_for_update=True)
+    if join is None or part is None:
+        return
+    await session.delete(part)
+    join.cents += cents or 0
+    join.failed += cents is None
     join.missing -= 1
     if not join.missing:
-        await outbox.bind(session).send("totals", (join.id, join.cents))
+        total = (join.id, join.cents, join.failed)
+        await outbox.bind(session).send("totals", total)
         await session.delete(join)
+
+
+@app.consume("lines", Line, concurrency=8)
+@app.once(failures_to="lines.failed")
+async def price(line: Line, session: Session) -> None:
+    await count(line, await price_of(line.sku), session)
+
+
+@app.consume("lines.failed", Line)
+@app.once()
+async def give_up(notice: Message[Line], session: Session) -> None:
+    if notice.failure and notice.failure.is_final:
+        await count(notice.payload, None, session)

@@ -1,3 +1,5 @@
+from acemq import Message
+
 from shop.app import app
 from shop.database import Session
 from shop.models import Order, Payment
@@ -5,7 +7,10 @@ from shop.models import Order, Payment
 
 @app.consume("payments.failed", Payment)
 @app.once()
-async def cancel(payment: Payment, session: Session) -> None:
-    order = await session.get_one(Order, payment.order, with_for_update=True)
+async def cancel(notice: Message[Payment], session: Session) -> None:
+    if not (notice.failure and notice.failure.is_final):
+        return
+    id = notice.payload.order
+    order = await session.get_one(Order, id, with_for_update=True)
     if order.state == "placed":
         order.state = "cancelled"
