@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import atexit
 import os
 import re
 import resource
+import shutil
 import signal
+import tempfile
 import time
+from pathlib import Path
 
 KEPT = re.compile(
     r"""
@@ -27,6 +31,13 @@ exports `ACEMQ_URL`, for example, and a test must not connect to that broker."""
 
 ZONE = "IST-5:30"
 """Not UTC, so that a test notices if local time is taken for UTC. In this form, it needs no database of zones."""
+IN_HOME = {
+    "XDG_CONFIG_HOME": ".config",
+    "XDG_CACHE_HOME": ".cache",
+    "XDG_DATA_HOME": ".local/share",
+    "DOCKER_CONFIG": ".docker",
+}
+"""Where installers and Docker find their settings."""
 OPEN_FILES = 4_096
 """macOS begins with 256."""
 
@@ -39,6 +50,7 @@ def isolate() -> None:
     os.environ["no_proxy"] = os.environ["NO_PROXY"] = ",".join(filter(None, without_proxy))
     os.environ.update(LANG="C.UTF-8", TZ=ZONE)
     time.tzset()
+    _leave_home()
 
     os.umask(0o022)  # Under root, the databases run as other users.
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -48,3 +60,12 @@ def isolate() -> None:
     # A shell starts a background job with SIGINT ignored. The programs that tests interrupt would inherit that.
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)
+
+
+def _leave_home() -> None:
+    """Drivers read files such as `~/.pgpass` and `~/.postgresql/root.crt`, so the tests get an empty home folder."""
+    if home := os.environ.get("HOME"):
+        for name, folder in IN_HOME.items():
+            os.environ.setdefault(name, str(Path(home, folder)))
+    os.environ["HOME"] = tempfile.mkdtemp(prefix="acemq-home-")
+    atexit.register(shutil.rmtree, os.environ["HOME"], ignore_errors=True)

@@ -49,6 +49,7 @@ def test_the_settings_of_the_shell_reach_no_test():
     variables, seconds_west = json.loads(python("-c", SHOW, TZ="Europe/Berlin", ACEMQ_REDIS_BIN="/bin", **of_shell))
 
     assert variables.keys().isdisjoint(of_shell)
+    assert variables["HOME"] != os.environ["HOME"]
     assert (variables["ACEMQ_REDIS_BIN"], seconds_west) == ("/bin", -19_800)
 
 

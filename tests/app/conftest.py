@@ -21,6 +21,7 @@ import pytest
 import acemq
 from acemq import AceMQ, Topology
 from tests import processes
+from tests.app.as_pid_1 import AS_PID_1, require_pid_1
 from tests.crash.recording import Recorder
 from tests.leftovers import nothing_left_behind as nothing_left_behind
 from tests.services import CannotBeHad, RabbitMQ
@@ -132,6 +133,8 @@ class Start:
     ) -> Command:
         """`before`: words in front of the command, which start it. `name`: another command than `run`."""
         self._number += 1
+        if before == AS_PID_1:
+            require_pid_1()
         command = [*before, sys.executable, "-m", "acemq.cli", *name.split(), program, *words]
         given = {"RECORD": self.record, **({"ACEMQ_URL": url} if url else {}), **environment}
         output = self.folder / f"output-{self._number}"

@@ -8,6 +8,7 @@ import sys
 from pathlib import Path
 
 from tests.cli.terminal import wait_for
+from tests.services import require_programs
 from tests.waiting import LIMIT_SECONDS
 
 BLOCK = re.compile(r"(?:<!-- from: \S+/([\w.]+)\S* -->\n\n)?```(\w+)\n(.*?)```", re.DOTALL)
@@ -64,7 +65,10 @@ class Reader:
             self.programs[program] = self.start(words)
             wait_for(lambda shown: shown.count(READY[program]) > starts, READY[program], self.screen.read_text)
         elif words[0] not in ("pip", "docker"):
-            strict = ["--fail", "--silent", "--noproxy", "*"] if words[0] == "curl" else []
+            strict = []
+            if words[0] == "curl":
+                require_programs(curl="curl")
+                strict = ["--fail", "--silent", "--noproxy", "*"]
             with self.start([*words, *strict]) as command:
                 assert command.wait(LIMIT_SECONDS) == 0, f"{line}\n{self.screen.read_text()}"
 

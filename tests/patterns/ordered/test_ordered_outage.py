@@ -155,7 +155,7 @@ async def test_a_wait_that_the_broker_cannot_keep_is_refused(service):
 def test_retry_beside_on_failure_is_refused_in_either_order(direction):
     ledger = App("memory://").ordered("ledger", int)
     first, second = [
-        lambda: ledger.on_failure(PartitionFailure.STOP),
+        lambda: ledger.on_failure(PartitionFailure.STOP, attempts=3),
         lambda: ledger.consume(retry=RetryPolicy.none())(Service(None).apply),
     ][::direction]
     first()

@@ -42,7 +42,8 @@ async def _until_quiet(store: JobStore) -> None:
     for _ in range(10):
         began = time.perf_counter()
         if not await store.wait(("q",), SECOND / 5):
-            assert time.perf_counter() - began > 0.19, "the wait has ended early"
+            tick = time.get_clock_info("monotonic").resolution  # On Windows, a timer can end one tick of 16 ms early.
+            assert time.perf_counter() - began > 0.19 - tick, "the wait has ended early"
             return
     raise AssertionError("every wait ends as if there were work")
 
