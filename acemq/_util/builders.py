@@ -14,11 +14,12 @@ import warnings
 from collections.abc import Callable, Collection
 from itertools import takewhile
 from types import FrameType, FunctionType
-from typing import Any, TypeVar
+from typing import Any, TypeVar, cast
 
 from acemq.errors import ConfigurationError
 
 C = TypeVar("C", bound=type)
+F = TypeVar("F", bound=Callable[..., object])
 
 _CACHE = dis.opmap["CACHE"]
 _POP_TOP = dis.opmap["POP_TOP"]
@@ -45,17 +46,29 @@ def builder(*, results: Collection[str] = (), refuses: Collection[str] = ()) -> 
     return decorate
 
 
+def needs_call(advice: str) -> Callable[[F], F]:
+    """Decorate a method whose result only describes work, so that it warns if a statement drops that result."""
+
+    def decorate(method: F) -> F:
+        @functools.wraps(method)
+        def call(*arguments: Any, **options: Any) -> object:
+            described = method(*arguments, **options)
+            if _dropping_statement(method.__name__) is not None:
+                warnings.warn(f"{method.__name__}() {advice}", RuntimeWarning, stacklevel=2)
+            return described
+
+        return cast("F", call)
+
+    return decorate
+
+
 def _checked(method: FunctionType, refuses: Collection[str]) -> Callable[..., object]:
     name = method.__name__
 
     @functools.wraps(method)
     def call(*arguments: Any, **options: Any) -> object:
         copy = method(*arguments, **options)
-        caller = sys._getframe().f_back  # pyright: ignore[reportPrivateUsage]
-        if caller is None or not _drops_result(caller):
-            return copy
-        done = [each for each in dis.get_instructions(caller.f_code) if each.offset <= caller.f_lasti][::-1]
-        if _called_name(done) == name:
+        if (done := _dropping_statement(name)) is not None:
             text = (
                 f"{method.__qualname__}() returns a changed copy, which this statement drops, so it has no effect; "
                 f"keep the result: x = x.{name}(…)"
@@ -67,6 +80,15 @@ def _checked(method: FunctionType, refuses: Collection[str]) -> Callable[..., ob
         return copy
 
     return call
+
+
+def _dropping_statement(name: str) -> list[dis.Instruction] | None:
+    """If the caller of a wrapper drops the result of this method, return its instructions so far, the last first."""
+    wrapper = sys._getframe(1)  # pyright: ignore[reportPrivateUsage]
+    if (caller := wrapper.f_back) is None or not _drops_result(caller):
+        return None
+    done = [each for each in dis.get_instructions(caller.f_code) if each.offset <= caller.f_lasti][::-1]
+    return done if _called_name(done) == name else None
 
 
 def _drops_result(caller: FrameType) -> bool:

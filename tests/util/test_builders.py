@@ -55,6 +55,14 @@ async def test_a_replay_does_not_run_without_its_filter_or_target():
                 replay.into("repair")
 
 
+async def test_a_replay_that_is_never_run_warns_at_its_line():
+    async with acemq.connect("memory://") as mq:
+        for each in (mq, mq.blocking):
+            with pytest.warns(RuntimeWarning, match=r"has replayed nothing; write .*\.run\(\)") as warned:
+                each.replay("orders.dlq")
+            assert [warning.filename for warning in warned] == [__file__]
+
+
 def test_a_lost_filter_is_refused_also_within_a_dropped_chain(mq):
     with pytest.raises(ConfigurationError, match="changed copy"):
         mq.replay("orders.dlq").where(bool).in_batches(10)
