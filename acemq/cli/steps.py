@@ -24,6 +24,8 @@ if TYPE_CHECKING:
     from acemq.ops.base.sources import SourceName
 
 _HINT = re.compile(r"(?<=`)acemq [^`]+(?=`)|(?:^|(?<=: ))acemq .+$")
+_ANY_SOURCE = re.compile(r" --app module:app(`)(?: \(or --database URL\))?")
+"""A store does not know how the command has found it, so its advice has these words in place of the options."""
 _URL_OPTIONS = ("url", "database", "jobs")
 
 AS_TYPED: ContextVar[Callable[[str], str]] = ContextVar("acemq_as_typed", default=str)
@@ -67,7 +69,7 @@ class StepWriter:
             return AS_TYPED.get()(f"{found[0]} {shlex.join(self._sources_for(command, source))}".rstrip())
 
         with suppress(ConfigurationError):  # the text may be the error of an App that cannot be imported
-            return _HINT.sub(completed, text)
+            return _HINT.sub(completed, _ANY_SOURCE.sub(r"\1", text))
         return text
 
     def _sources_for(self, command: str, source: SourceName | None = None, without: Collection[str] = ()) -> list[str]:

@@ -1,5 +1,6 @@
 """With `--app`, a command acts on no other source than the one that is meant, and its hints have no password."""
 
+import asyncio
 import re
 import shlex
 import sys
@@ -159,3 +160,14 @@ def test_a_hint_has_a_placeholder_for_a_url_that_may_have_a_password(url):
     writer = StepWriter(SourceFinder(url=url, jobs=url, database=url))
     assert writer.complete("see `acemq dlq ls`") == "see `acemq dlq ls --url URL`"
     assert writer.complete("acemq outbox release") == "acemq outbox release --database URL --jobs URL"
+
+
+@pytest.mark.full
+async def test_the_advice_of_a_start_without_tables_names_the_app(tmp_path):
+    program = "from sqlalchemy import create_engine\nfrom acemq import App\n"
+    program += "service = App('memory://', database=create_engine('sqlite:///empty.db'))\nservice.outbox()"
+    (tmp_path / "bare.py").write_text(program)
+    started = await asyncio.create_subprocess_exec(
+        sys.executable, "-m", "acemq", "run", "bare:service", cwd=tmp_path, stderr=asyncio.subprocess.PIPE
+    )
+    assert "`acemq tables create --app bare:service`" in (await started.communicate())[1].decode()

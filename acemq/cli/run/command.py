@@ -46,6 +46,7 @@ def run_app(
                 f"the App {program} has no handlers and no background tasks. Import the modules that define them in "
                 f"{program.partition(':')[0]}"
             )
+        declared.imported_as = program
         given = url or declared.url
         found = broker_url(given, creates_tables=True) if declared.needs_broker else given or named_broker_url()
         return partial(declared.start, url=found, close_timeout=close_timeout)

@@ -52,8 +52,8 @@ class StoreEngine:
     def __init__(self, engine: AsyncEngine | Engine, part: str) -> None:
         """`part`: the store's name in `acemq tables create --only`."""
         self._create_advice = (
-            f"Create it: `acemq tables create --only {part}`, create_table_sql(), table(metadata) for Alembic, "
-            f"or await create(). {OTHER_SCHEMA_ADVICE}"
+            f"Create it: `acemq tables create --only {part} --app module:app` (or --database URL), create_table_sql(), "
+            f"table(metadata) for Alembic, or await create(). {OTHER_SCHEMA_ADVICE}"
         )
         self.sync_engine = engine.sync_engine if isinstance(engine, AsyncEngine) else engine
         self.dialect = self.sync_engine.dialect

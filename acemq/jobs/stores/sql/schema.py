@@ -61,7 +61,8 @@ class Found(msgspec.Struct, frozen=True):
 
 def create_advice(dialect: str) -> str:
     return (
-        "Create the tables: run `acemq tables create --only jobs`, or call `await store.create()` once. "
+        "Create the tables: run `acemq tables create --only jobs --app module:app` (or --database URL), "
+        "or call `await store.create()` once. "
         f"`acemq jobs schema {dialect}` prints their SQL. {OTHER_SCHEMA_ADVICE}"
     )
 
