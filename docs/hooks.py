@@ -28,8 +28,8 @@ INTERNAL = {
     "halted orphaned_handlers running_tasks is_prefetch_exhausted start report_failed_start deliver lost changed "
     "within workers_ended exclude_current_task excuse_caller wait_for_others waits hold_handlers_until "
     "held_reading registry_problem",
-    "DbIdempotencyStore": "check_same",
-    "DbOutboxStore": "check_same add_through add_on",
+    "DbIdempotencyStore": "read_claims check_same",
+    "DbOutboxStore": "check_same add_through add_on position_of position_after position_before find_linked",
     "Draft": "given delay written_headers differs_from complete options options_without_envelope",
     "Jobs": "of add_health_to",
     "Task": "kept result_codec",

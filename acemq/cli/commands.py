@@ -14,7 +14,7 @@ from msgspec.structs import asdict, replace
 from acemq import __version__
 from acemq._util.aio import run_in_chosen_loop
 from acemq._util.urls import without_secrets
-from acemq.cli import asyncapi, correction, dead_letters, deck, erasure, overview, purging, sending
+from acemq.cli import asyncapi, correction, dead_letters, deck, erasure, explain, overview, purging, sending
 from acemq.cli.access import BrokerAccess
 from acemq.cli.command import NO_AUDIT, command
 from acemq.cli.control import consumers, ordered
@@ -89,6 +89,7 @@ def _main(
 
 
 app.add_typer(overview.commands)
+app.add_typer(explain.commands)
 app.add_typer(deck.commands)
 app.add_typer(sending.commands)
 app.add_typer(erasure.commands)

@@ -34,8 +34,8 @@ from acemq.stores.outbox_names import full_outbox_name, outbox_names
 if TYPE_CHECKING:
     from acemq.app.parts import Part
     from acemq.app.program import Program
-    from acemq.stores.sql.held import DbHeldStore
     from acemq.stores.sql.outbox import DbOutboxStore
+    from acemq.stores.sql.table_store import TableStore
 
 T = TypeVar("T")
 
@@ -222,7 +222,7 @@ class SourceFinder:
         return stores[0] if stores else None
 
 
-async def close_engine_of(store: DbOutboxStore | DbHeldStore) -> None:
+async def close_engine_of(store: DbOutboxStore | TableStore) -> None:
     """Close the idle connections of the store's engine, even if it is the application's.
 
     The next step of a command has another event loop.

@@ -22,6 +22,7 @@ from acemq.ops.attention.entries import NextStep
 from acemq.ops.attention.overview import Overview
 from acemq.ops.base.sources import SOURCE_LIMIT, SourceName, Sources
 from acemq.ops.explain import Explanation
+from acemq.ops.explain.claims import inboxes_of
 from acemq.ops.processes.held_keys import held_store_of
 
 T = TypeVar("T")
@@ -107,6 +108,8 @@ class SourcesAccess(Access):
             closing.push_async_callback(close_engine_of, store)
         if (held := held_store_of(finder.program)) is not None:
             closing.push_async_callback(close_engine_of, held)
+        for inbox in inboxes_of(finder.program):
+            closing.push_async_callback(close_engine_of, inbox)
         if broker is None and jobs is None and outbox is None:
             raise ConfigurationError(
                 "no broker, job store or database is named; give --app, --url, --jobs or --database, "

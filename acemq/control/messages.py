@@ -140,6 +140,7 @@ class HaltStatus(msgspec.Struct, frozen=True, kw_only=True):
     is_retried: bool = False
     waiting: int | None = None
     """Messages behind this one. `None`: the process does not know."""
+    raised_in: str | None = None
 
 
 class HeldKeyStatus(HaltStatus, frozen=True, kw_only=True):

@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
+from typing import Generic, NamedTuple, TypeVar
 
 import msgspec
 
 from acemq.ops.base.trend import Trend
 from acemq.ops.jobs.runs import MINUTE, TREND_MINUTES, first_step
 
+T = TypeVar("T")
+
 HEIGHT = 100
+MIN_BAR_PERCENT = 0.8
+"""A step of a second stays visible beside a wait of a week."""
 
 
 class ChartBar(msgspec.Struct, frozen=True):
@@ -46,3 +51,29 @@ def trend_chart(trend: Trend, now: datetime, step: timedelta = MINUTE, steps: in
     failed = dict(enumerate(trend.failed))
     bars = [ChartBar(last - ago * step, runs.get(ago, 0), failed.get(ago, 0)) for ago in range(steps)]
     return BarChart(bars[::-1], steps)
+
+
+class DurationBar(NamedTuple):
+    took: timedelta
+    left: float
+    width: float
+    """In percent of the axis, as is `left`."""
+
+
+class TimeAxis(Generic[T]):
+    """Spans the entries of a timeline or the parts of a tree, from the first beginning to the last end."""
+
+    def __init__(self, entries: Sequence[T], period_of: Callable[[T], tuple[datetime, datetime] | None]) -> None:
+        self._period_of = period_of
+        times = [time for each in entries for time in period_of(each) or ()]
+        self._start = min(times, default=datetime.min)
+        self.length = max(times, default=datetime.min) - self._start
+
+    def bar(self, entry: T) -> DurationBar | None:
+        if (period := self._period_of(entry)) is None:
+            return None
+        began, ended = period
+        whole = self.length or timedelta.resolution
+        width = max(100 * (ended - began) / whole, MIN_BAR_PERCENT)
+        left = min(100 * (began - self._start) / whole, 100 - width)
+        return DurationBar(ended - began, round(left, 2), round(width, 2))

@@ -82,7 +82,9 @@ def link_of(step: NextStep) -> StepLink | None:
         case "outbox retired":
             return StepLink("See the record", address("outbox", *step.arguments))
         case "ordered ls":
-            return StepLink("See the ordered queues", address("queues"))
+            return StepLink("See the ordered queues", "#queues")
+        case "ordered resume" if "--message" in step.options:
+            return StepLink("See the held key", address("queues", "ordered", step.arguments[0]))
         case "ordered resume":
             return StepLink("See the halt", address("queues", "ordered", step.arguments[0]))
         case _:

@@ -40,6 +40,11 @@ class ListedQueue(msgspec.Struct, frozen=True, kw_only=True):
     step: int = 0
     """Its position in `pipeline`, from 1."""
 
+    @property
+    def has_activity(self) -> bool:
+        """Whether a process or the job store has told its runs or its lag."""
+        return (self.trend, self.lag, self.running) != (None, None, None)
+
 
 def queue_rows(found: Snapshot) -> list[ListedQueue]:
     """Return all queues by name. The partitions of an ordered queue are one row, and so are priority lanes.
@@ -122,7 +127,7 @@ def _job_row(report: QueueReport, entries: Sequence[Entry]) -> ListedQueue:
 
 def _broker_queues(found: Snapshot, names: set[str]) -> dict[str, tuple[str, ...]]:
     """Return the name of each row, with its parts."""
-    wholes = found.ordered
+    wholes = dict(found.ordered)
     consumed = set(found.processes.queues)
     for name in names:
         low, _, high = lanes = lane_queues_of(name)

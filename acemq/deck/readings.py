@@ -20,7 +20,7 @@ from acemq.ops.attention.overview import Overview, read_overview
 from acemq.ops.attention.schedules import schedule_findings
 from acemq.ops.base.sources import SOURCE_LIMIT, SourceName, Sources, read_each
 from acemq.ops.jobs.jobs import QueueReport, list_queues
-from acemq.ops.processes.broker_survey import BrokerQueue
+from acemq.ops.processes.broker_survey import BrokerQueue, ordered_queues
 from acemq.ops.processes.control import Processes
 
 SHARED_SECONDS = 5.0
@@ -40,6 +40,8 @@ class Snapshot(msgspec.Struct, frozen=True):
     """The time at which the sources were asked. Their trends end with this minute."""
     pipelines: Mapping[str, tuple[str, ...]] = {}
     """The queues of the steps of each pipeline that the `App` has, or that a process reports."""
+    ordered: Mapping[str, tuple[str, ...]] = {}
+    """The partitions' queues of each ordered queue that the `App` has, or that a process reports."""
 
     @property
     def age(self) -> float:
@@ -52,11 +54,6 @@ class Snapshot(msgspec.Struct, frozen=True):
     @property
     def broker_queues(self) -> dict[str, BrokerQueue]:
         return {} if self.overview.broker is None else {each.queue: each for each in self.overview.broker.queues}
-
-    @property
-    def ordered(self) -> dict[str, tuple[str, ...]]:
-        """The partitions' queues of each ordered queue that a process reports."""
-        return {each.name: each.queues for answer in self.processes.answers for each in answer.ordered}
 
     def silence_of(self, source: SourceName) -> list[Entry]:
         return [each for each in self.overview.entries if each.what == "no answer" and each.source == source]
@@ -125,7 +122,11 @@ class SharedReadings:
             read_overview(sources, check_schedules=self._check_schedules, waits_in_full=True), job_queues()
         )
         found = Snapshot(overview, queues, time.monotonic(), asked_at)
-        found = replace(found, pipelines=_pipelines_of(sources, found.processes))
+        found = replace(
+            found,
+            pipelines=_pipelines_of(sources, found.processes),
+            ordered={} if overview.broker is None else ordered_queues(overview.broker, sources),
+        )
         if any(each.name == "job store" and each.state == "no answer" for each in overview.sources):
             return found
         return replace(found, overview=replace(overview, notes=(*overview.notes, *notes)))

@@ -15,8 +15,9 @@ from acemq.deck import formats
 from acemq.deck.addresses import address, packed, root_of
 from acemq.jobs.formats.step_failures import is_step_retrying
 from acemq.jobs.tasks.deaths import error_line
-from acemq.ops.base.wording import counted
+from acemq.ops.base.wording import counted, offset
 from acemq.ops.processes.partition_load import busiest_key, handler_time
+from acemq.ops.processes.stopped_messages import NO_COPY_TEXT
 
 HEADERS = {
     "Cache-Control": "no-store",
@@ -52,6 +53,7 @@ cast("dict[str, object]", _templates.filters).update(
     handler_time=handler_time,
     is_step_retrying=is_step_retrying,
     number=formats.number,
+    offset=offset,
     packed=packed,
     prose=formats.prose,
     rate=formats.rate,
@@ -75,6 +77,7 @@ def render(request: Request, template: str, status: int = 200, /, **values: obje
 
     text = _templates.get_template(template).render(
         {"root": root, "link": link, "time": time, "countdown": formats.countdown, "now": now},
+        no_copy_text=NO_COPY_TEXT,
         theme=theme if theme in THEMES else "system",
         **values,
     )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Sequence
 from typing import Generic, NamedTuple, TypeVar
-from urllib.parse import quote, urlencode
+from urllib.parse import quote, unquote, urlencode
 
 import msgspec
 from starlette.exceptions import HTTPException
@@ -13,7 +13,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from acemq.deck.access import Operator, is_from_own_page
-from acemq.deck.addresses import path_of, with_query
+from acemq.deck.addresses import address, path_of, with_query
 from acemq.deck.fields import FormFields
 from acemq.deck.formats import cut
 from acemq.deck.next_steps import section_of, step_of
@@ -132,9 +132,15 @@ class Visit(msgspec.Struct, frozen=True):
         common = {"title": self.title, "visit": self, "may": self.operator.may, "step_of": step_of}
         return render(self.request, template, status, **common, nav=nav, said=said, **values)
 
+    @property
+    def tree(self) -> str | None:
+        """The address of the tree from which the operator has come to an act."""
+        id = self.fields.text("explain")
+        return None if id is None else address("explain", unquote(id))
+
     def done(self, to: str, said: str) -> Response:
         """Answer an act. Its result travels in the address, as the next request may reach another process."""
-        return redirect(self.request, with_query(to, {"said": cut(said, MAX_RESULT_CHARACTERS)}))
+        return redirect(self.request, with_query(self.tree or to, {"said": cut(said, MAX_RESULT_CHARACTERS)}))
 
 
 def _given(source: T | None, name: SourceName) -> T:

@@ -27,6 +27,7 @@ class HeldRow(msgspec.Struct, frozen=True, kw_only=True):
     held_at: datetime
     error: str = ""
     """Empty: the message has not failed, and only waits behind another."""
+    raised_in: str | None = None
     attempts: int = 0
     crashes: int = 0
     """How many processes in a row have begun with this message, and have stored no outcome."""

@@ -13,20 +13,22 @@ from types import SimpleNamespace
 
 import pytest
 
+import acemq
 from acemq import App, DbJobStore, DbOutboxStore, Envelope, FatalError, Jobs, MovableClock, OutboxRecord, Topology
 from acemq.cli.output import Output
 from tests.cli.pasting import paste, release_after
 from tests.control.ledger import Ledger
 from tests.jobs.databases import execute, sync_engine
-from tests.waiting import LIMIT, until
+from tests.waiting import LIMIT, until, until_async
 
 GOLDEN = Path(__file__).parent / "golden"
 TOPOLOGY = Topology().queue("orders", dead_letter=True)
 _VARYING = (
     (r"\d{4}-\d\d-\d\d[ T][\d:]{8}(Z|[+-]\d\d:?\d\d)", "TIME"),
+    (r"(\d{4}-\d\d-\d\d )?\d\d:\d\d:\d\d", "TIME"),
     (r"\b[0-9a-f]{8}-[0-9a-f-]{27}\b", "ID"),
     (r'(--fault |"subject": ")[0-9a-f]{8,16}\b', r"\1FAULT"),
-    (r", \d+ [smh]\b", ", AGE"),
+    (r"\b\d+ [smh] ago", "AGE ago"),
     (r'"age": [\d.]+', '"age": 0'),
     (r'[^\s"]+[@:][^\s"]*\b' + str(os.getpid()) + r'\b[^\s"]*', "PROCESS"),
     (r'\bacemq@[^\s"]+', "PROCESS"),
@@ -298,3 +300,22 @@ async def test_a_narrow_terminal_does_not_break_a_next_step(run, database, monke
 async def test_a_text_that_is_no_id_is_wrong_usage(run, acemq_url, id):
     ended = await run("explain", id, "--url", acemq_url)
     assert (ended.code, "give a whole id" in ended.err) == (2, True)
+
+
+async def test_the_partitions_of_one_queue_have_one_entry_with_its_error_in_one_line_and_its_age(run, mq, acemq_url):
+    async def decline(account: str):
+        return acemq.Ack.reject("declined\nby the bank")
+
+    async with acemq.connect(acemq_url, control="resume") as service:
+        ledger = await service.ordered("ledger", str).partitions(4).keyed_by(str).declare()
+        await ledger.send_many(list("abcd"))
+        async with ledger.consume(decline):
+
+            async def have_failed():
+                return await mq.replay("ledger.dlq").pending() == 4
+
+            await until_async(have_failed)
+            shown = (await run("overview", "--url", acemq_url, "--timeout", "30s")).out
+        (entry,) = (line for line in shown.splitlines() if "dead letters" in line)
+        assert re.search(r"ledger.dlq has 4 messages in 4 partitions; the last: declined by the bank, \d+ s ago", entry)
+        assert (await paste(run, entry[entry.index("acemq dlq show") :])).out.count("declined by the bank") == 4

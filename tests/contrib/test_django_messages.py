@@ -208,3 +208,19 @@ async def test_a_held_key_outlasts_its_worker(bank):
     with bank.worker():
         await until(lambda: bank.count("acemq_held") == 0)
     assert execute(bank.url, "SELECT cents FROM bank_booking ORDER BY id") == [2, 4, 6, 1, 3, 7]
+
+
+@pytest.mark.parametrize("database", SERVERS)
+async def test_explain_shows_what_a_handler_in_django_has_handled_and_what_is_held(bank):
+    bank.environment |= {"BANK_APP": "branch.held.app", "BANK_LOCKED": "1"}
+    bank.manage("migrate", "--run-syncdb")
+    send = "with transaction.atomic():\n"
+    send += " outbox.bind_sync(connection).send_many(transfers, [1, 2, 3], correlation_id='day')"
+    bank.manage("shell", "-c", f"from branch.messages import *\nfrom branch.held import transfers\n{send}")
+    with bank.worker():
+        await until(lambda: bank.count("acemq_held") == 2 and bank.count("bank_booking") == 1)
+    shown = bank.manage("acemq", "explain", "day", "--timeout", "30s")
+    assert "day has 3 parts: 1 held, 1 held up, 1 handled." in shown
+    assert "Next step: python manage.py acemq ordered resume" in shown
+    page = bank.manage("shell", "-c", CLIENT + "print(client.get('/deck/explain/day').content.decode())")
+    assert "3 parts: 1 held, 1 held up, 1 handled" in page

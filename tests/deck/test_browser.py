@@ -1,11 +1,8 @@
 """The Deck in Chromium: accessibility, the keyboard, and what the script adds."""
 
-import asyncio
-import socket
 from datetime import timedelta
 
 import pytest
-import uvicorn
 from axe_playwright_python.async_playwright import Axe
 from playwright.async_api import expect
 
@@ -18,13 +15,9 @@ from acemq.ops.messages import bulk_messages
 from tests.deck.browsing import browser as browser
 from tests.deck.browsing import chromium as chromium
 from tests.deck.browsing import new_page
+from tests.deck.serving import FIND_PROBLEMS, serving
 from tests.waiting import until
 
-FIND_PROBLEMS = """async () => [
-    ...(await axe.run({resultTypes: ["violations"], rules: {"target-size": {enabled: true}}})).violations
-        .map((each) => `${each.id}: ${each.nodes[0].html}`),
-    ...(document.documentElement.scrollWidth > innerWidth ? ["it scrolls sideways"] : []),
-]"""
 SHOW_IN_PLACE = """async ([address, script]) => {
     const page = new DOMParser().parseFromString(await (await fetch(address)).text(), "text/html");
     history.replaceState(null, "", address);
@@ -44,14 +37,8 @@ pytestmark = pytest.mark.timeout(600)
 
 @pytest.fixture
 async def site(shop):
-    deck = shop.deck(authorize=lambda _: Operator("amy", "purge"))
-    server = uvicorn.Server(uvicorn.Config(deck, log_config=None, ws="none", lifespan="on"))
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        serving = asyncio.create_task(server.serve([listener]))
-        await until(lambda: server.started)
-        yield f"http://127.0.0.1:{listener.getsockname()[1]}/"
-        server.should_exit = True
-        await serving
+    async with serving(shop.deck(authorize=lambda _: Operator("amy", "purge"))) as address:
+        yield address
 
 
 async def problems_of(browser, site, shop, looks_of, *, in_place=False):

@@ -70,6 +70,7 @@ async def test_a_step_is_repeated_after_a_look_at_the_later_ones_and_names_stay_
     calm_shop.text = calm_shop.cause = MARKUP
     (id,) = await calm_shop.fail_workflows(1)
     job = await amy.open(f"jobs/{id}")
+    assert ("dead: every attempt failed" in job.text, "repeat_step=" in job.text) == (True, False)
     form = await amy.press(job, "Repeat a failed step")
     assert (f"refund{MARKUP} done" in form.text, "charge" in form.text) == (True, False)
     assert (await amy.press(form, "Requeue")).status == 400

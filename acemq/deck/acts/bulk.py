@@ -97,12 +97,13 @@ async def show_preview(name: str, act: BulkAct, visit: Visit, trouble: Trouble |
     most = preview.scope.most
     if preview.ids:
         selection["id"] = [packed(each) for each in preview.ids]
+    scope = {"most": most, "before": preview.scope.before, "more": 1 if preview.more else None}
     form = ActForm(
         heading=f"{act.verb.capitalize()} {counted(most, act.thing)}" if most else f"No {act.thing} matches",
         lead=act.lead,
         button=f"{act.verb.capitalize()} {most}",
-        to=address("acts", name, **selection, most=most, before=preview.scope.before, more=1 if preview.more else None),
-        back=act.back(visit.fields),
+        to=address("acts", name, **selection, **visit.fields.only("explain"), **scope),
+        back=visit.tree or act.back(visit.fields),
         inputs=act.inputs,
         words=preview.words,
         warning=act.warning(visit),
@@ -176,5 +177,5 @@ async def show_result(name: str, act: BulkAct, visit: Visit) -> Response:
 
 
 def _address(act: BulkAct, fields: FormFields, so_far: SoFar, *path: str, **further: object) -> str:
-    inputs = fields.only("more", *(each.name for each in act.inputs))
+    inputs = fields.only("more", "explain", *(each.name for each in act.inputs))
     return address("acts", *path, **act.selection(fields), **inputs, **so_far.as_fields(), **further)

@@ -13,8 +13,10 @@ from acemq.deck.acts.single import ActForm, SingleAct, check_words
 from acemq.deck.addresses import address, packed
 from acemq.deck.formats import cut
 from acemq.deck.visit import Visit
+from acemq.ops.base.sources import SOURCE_LIMIT
 from acemq.ops.processes import control
 from acemq.ops.processes.control import NO_ANSWER_TEXT, ControlResult
+from acemq.ops.processes.stopped_messages import read_bodies
 
 SKIP_WORDS = "skip 1"
 _NOT_CONSUMED = "No process that has answered consumes this queue. Nothing was changed."
@@ -62,6 +64,8 @@ async def _skip_form(visit: Visit) -> ActForm:
         to=address("acts", "skip-message", queue=name, partition=partition, message=packed(id), since=halt.since),
         back=address("queues", "ordered", name),
         words=SKIP_WORDS,
+        stop=halt,
+        body=(await read_bodies(visit.sources, [halt], SOURCE_LIMIT)).get((name, id)),
     )
 
 

@@ -8,6 +8,7 @@ from typing import Literal
 import msgspec
 from starlette.responses import Response
 
+from acemq.control.messages import HaltStatus
 from acemq.deck.access import Role
 from acemq.deck.fields import WrongField
 from acemq.deck.problems import Trouble, trouble_of
@@ -38,6 +39,10 @@ class ActForm(msgspec.Struct, frozen=True, kw_only=True):
     """The words that the operator types to confirm."""
     timeline: Sequence[TimelineEntry] = ()
     """Entries of a workflow that the operator is to see first."""
+    stop: HaltStatus | None = None
+    """The held or halted message that the operator is to see first."""
+    body: str | None = None
+    """Its body, if acemq has a copy."""
     warning: str | None = None
     """A risk of this act that its lead does not name."""
 

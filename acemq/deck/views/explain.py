@@ -1,17 +1,23 @@
-"""The view of the history of one job or message."""
+"""The view of all that an id has caused."""
 
 from __future__ import annotations
+
+from datetime import UTC, datetime
+from functools import partial
 
 from msgspec.structs import replace
 from starlette.exceptions import HTTPException
 from starlette.responses import Response
 
 from acemq.deck.addresses import address
-from acemq.deck.next_steps import link_of
+from acemq.deck.charts import TimeAxis
 from acemq.deck.readings import QUICK_ANSWER_WAIT
+from acemq.deck.repairs import Repairs, page_of
 from acemq.deck.responses import redirect
 from acemq.deck.visit import Visit
-from acemq.ops.explain import explain
+from acemq.ops.explain import Part, explain
+from acemq.ops.explain.history import ROUTINE_GAPS
+from acemq.ops.explain.parts import all_parts
 
 EVENTS_SHOWN = 100
 
@@ -24,8 +30,24 @@ async def find(visit: Visit) -> Response:
 async def show_explanation(visit: Visit, id: str) -> Response:
     if visit.is_refresh:
         raise HTTPException(400, "Messages are fetched only when an operator opens the view.")
+    sources = replace(visit.sources, answer_wait=QUICK_ANSWER_WAIT)
     async with visit.readings.turn("fetch"):
-        found = await explain(replace(visit.sources, answer_wait=QUICK_ANSWER_WAIT), id)
-    steps = [link for trace in found.traces for step in trace.next_steps if (link := link_of(step))]
-    events = found.shown_events()[-EVENTS_SHOWN:]
-    return visit.page("explain.html", found=found, events=events, steps=steps)
+        found = await explain(sources, id, bodies=visit.operator.may("operate"))
+    parts = list(all_parts(found.parts))
+    levels = {each.outcome.level for each in parts if each.outcome is not None}
+    return visit.page(
+        "explain.html",
+        found=found,
+        is_done=found.heading.level == "ended" and levels <= {"done", "not reached"},
+        axis=TimeAxis(parts, partial(_period_of, now=datetime.now(UTC))),
+        repairs=Repairs(found, visit.operator),
+        page_of=partial(page_of, explained=id),
+        events=found.shown_events()[-EVENTS_SHOWN:],
+        routine_gaps=ROUTINE_GAPS,
+    )
+
+
+def _period_of(part: Part, now: datetime) -> tuple[datetime, datetime] | None:
+    """A part lasts from its send to its latest state, or until now while it is under way."""
+    end = now if part.outcome is not None and part.outcome.level == "under way" else part.at
+    return None if end is None else (min(part.began_at or end, end), end)

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import datetime
+from functools import partial
 
 from starlette.responses import Response
 
+from acemq.deck.charts import TimeAxis
 from acemq.deck.fields import FILTER_FIELDS, WrongField
-from acemq.deck.job_story import ShownErrors, TimeAxis
+from acemq.deck.job_story import ShownErrors
 from acemq.deck.problems import trouble_of
 from acemq.deck.visit import PAGE_ROWS, Visit
 from acemq.jobs import TimelineEntry
@@ -69,7 +71,7 @@ def _timeline(visit: Visit, entries: Sequence[TimelineEntry], now: datetime) -> 
     window = visit.window(entries, "entries_from") if visit.fields.text("entries_from") else None
     return {
         "entries": window.rows if window else workflows.folded(entries),
-        "axis": TimeAxis(entries, now),
+        "axis": TimeAxis(entries, partial(workflows.period_of, now=now)),
         "entry_window": window,
         "entry_summary": workflows.summary_of(entries),
     }

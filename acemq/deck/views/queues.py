@@ -9,6 +9,8 @@ from acemq.deck.charts import trend_chart
 from acemq.deck.queue_rows import queue_rows
 from acemq.deck.readings import Snapshot
 from acemq.deck.visit import Visit
+from acemq.ops.base.sources import SOURCE_LIMIT
+from acemq.ops.processes.stopped_messages import read_bodies
 
 
 async def show_broker_queue(visit: Visit, name: str) -> Response:
@@ -21,6 +23,10 @@ async def show_broker_queue(visit: Visit, name: str) -> Response:
     held = () if found.overview.broker is None else found.overview.broker.held.keys
     consumers = [(each.process, one) for each in processes.answers for one in each.consumers if one.queue in names]
     stops = [(each.process, one) for each in processes.answers for one in each.stopped_readers if one.stream == name]
+    halts = visit.window([each for each in processes.halts if each.name == row.name], "halts_from", 10)
+    held_keys = visit.window([each for each in held if each.name == row.name], "held_from", 10)
+    room_waits = visit.window([each for each in processes.room_waits if each.name == row.name], "waits_from", 10)
+    shown = [*halts.rows, *room_waits.rows, *held_keys.rows] if visit.operator.may("operate") else []
     return visit.page(
         "broker_queue.html",
         row=row,
@@ -28,9 +34,10 @@ async def show_broker_queue(visit: Visit, name: str) -> Response:
         consumers=visit.window(consumers),
         states={one.state for process, one in consumers if process.control == "all"},
         refusing=list(dict.fromkeys(process for process, _ in consumers if process.control != "all")),
-        halts=visit.window([each for each in processes.halts if each.name == row.name], "halts_from", 10),
-        room_waits=visit.window([each for each in processes.room_waits if each.name == row.name], "waits_from", 10),
-        held_keys=visit.window([each for each in held if each.name == row.name], "held_from", 10),
+        halts=halts,
+        room_waits=room_waits,
+        held_keys=held_keys,
+        bodies=await read_bodies(visit.sources, shown, SOURCE_LIMIT),
         owners={each.partition: each.process for each in processes.partitions if each.name == row.name},
         stops=visit.window(stops, "stops_from", 10),
         partitions=visit.window([each for each in processes.partitions if each.name == row.name], "partitions_from"),

@@ -1,6 +1,7 @@
 """Parts of the sentences that operators read."""
 
 import re
+from datetime import timedelta
 
 from acemq._util.urls import without_secrets
 
@@ -26,6 +27,11 @@ def without_code(error: str) -> str:
     return _ADVICE_FOR_CODE.sub("", error)
 
 
+def without_step_advice(error: str) -> str:
+    """Return the error of a dead workflow without its advice for the command line and for Python."""
+    return error.partition(" If that work is still needed, requeue with --repeat-step ")[0]
+
+
 def counted(count: int, thing: str) -> str:
     """`1 message`, `2,000 messages`."""
     return f"{count:,} {thing}{'' if count == 1 else 's'}"
@@ -35,3 +41,14 @@ def class_and_text(error_type: str | None, text: str) -> str:
     """Return the error of a dead letter as `KeyError: 'postcode'`, without the module of its class."""
     name = (error_type or "").rpartition(".")[2]
     return text if text.startswith(name) else f"{name}: {text}"
+
+
+def offset(since: timedelta) -> str:
+    """`+40 ms`, `+1.5 s`, `+3 h`: the time of a part of a tree since that of its root."""
+    seconds = since.total_seconds()
+    for unit, size in (("d", 86_400), ("h", 3_600), ("m", 60)):
+        if seconds >= 2 * size:
+            return f"+{seconds // size:.0f} {unit}"
+    if seconds < 1:
+        return f"+{seconds * 1000:.0f} ms"
+    return f"+{seconds:.1f} s" if seconds < 10 else f"+{seconds:.0f} s"

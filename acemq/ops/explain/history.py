@@ -3,16 +3,30 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Literal
+from typing import TYPE_CHECKING, Literal
 
 import msgspec
 from msgspec.structs import replace
 
+from acemq.core.topology.names import DEAD_LETTER_SUFFIXES
 from acemq.ops.attention.entries import NextStep
 from acemq.ops.base.sources import SourceName, SourceStatus
+from acemq.ops.explain.copies import Copy
+from acemq.ops.explain.parts import Part
+
+if TYPE_CHECKING:
+    from acemq.ops.explain.tree import Branch
 
 MAX_MATCHES = 20
-"""Most records, messages or jobs that are shown from one place."""
+"""Most messages of a key, dead letters or jobs that are shown from one place."""
+OPTIONAL_SHARE = 0.1
+"""Share of the time limit for rows that are older than the id, and can only have the same text as their key."""
+MAX_NAMED_QUEUES = 8
+DELETED_RECORDS_TEXT = "An outbox deletes a published record after a time."
+DELETED_JOBS_TEXT = "Ended jobs are deleted after a time. A tracked message needs its task in the app or a worker."
+LAST_FAILURE_TEXT = "Headers keep only the last failure and the last replay of a message."
+ROUTINE_GAPS = (DELETED_RECORDS_TEXT, DELETED_JOBS_TEXT, LAST_FAILURE_TEXT)
+"""These hold for nearly every id. They matter beside the single events, or if nothing was found."""
 
 
 class Event(msgspec.Struct, frozen=True):
@@ -31,7 +45,7 @@ class Event(msgspec.Struct, frozen=True):
 
 
 class Standing(msgspec.Struct, frozen=True):
-    """The latest known state of a record, message or job."""
+    """The answer in one sentence."""
 
     level: Literal["stopped", "unknown", "under way", "ended"]
     text: str
@@ -48,6 +62,8 @@ class Leads(msgspec.Struct, frozen=True):
     """These ids, and the correlation ids of those messages."""
     queues: frozenset[str] = frozenset()
     """The queues to which an outbox has published them."""
+    began_at: datetime | None = None
+    """When the first of them was sent, if the text is the id of a message or job."""
 
 
 class Trace(msgspec.Struct, frozen=True, kw_only=True):
@@ -60,24 +76,41 @@ class Trace(msgspec.Struct, frozen=True, kw_only=True):
     gaps: tuple[str, ...] = ()
     """Notes on the parts of the history that cannot be known."""
     next_steps: tuple[NextStep, ...] = ()
-    standings: tuple[Standing, ...] = ()
+    copies: tuple[Copy, ...] = ()
+    branches: tuple[Branch, ...] = ()
+    """The jobs. A message becomes a branch only when all sources have given their copies."""
     unsearched: tuple[str, ...] = ()
     """Notes on the places that could have a match, and were not searched."""
-    correlations: tuple[str, ...] = ()
-    """The correlation ids of the messages that were found."""
-    queues: tuple[str, ...] = ()
-    """The queues to which they were published."""
 
 
 class Explanation(msgspec.Struct, frozen=True):
     id: str
     heading: Standing
+    tally: str
+    """The number of parts in each state. It is empty unless there are several."""
+    parts: tuple[Part, ...]
+    """The roots of the tree, oldest first."""
+    correlation_id: str | None
+    """The id of the larger tree to which this one belongs."""
     events: tuple[Event, ...]
     """Events of all sources, oldest first; those without a time come last. An id that was not found has none."""
     unsearched: tuple[str, ...]
     gaps: tuple[str, ...]
     traces: tuple[Trace, ...]
     sources: tuple[SourceStatus, ...]
+
+    @property
+    def is_job(self) -> bool:
+        """Whether the id is that of a job. Its runs are then part of the answer."""
+        return any(each.kind == "job" and each.id == self.id for each in self.parts)
+
+    def places(self, *, in_full: bool = False) -> list[str]:
+        """Return where it has looked. Many queues are only counted, as an ordered queue has two in each partition."""
+        looked = [place for trace in self.traces for place in trace.looked]
+        queues = [each for each in looked if each.endswith(DEAD_LETTER_SUFFIXES)]
+        if in_full or len(queues) <= MAX_NAMED_QUEUES:
+            return looked
+        return [*(each for each in looked if each not in queues), f"{len(queues):,} dead-letter and parked queues"]
 
     def shown_events(self) -> list[Event]:
         """Return the events. One about another message than the event before it names that message in its detail."""

@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Iterator, Sequence
-from datetime import datetime, timedelta
+from datetime import datetime
 
 from msgspec.structs import replace
 
 from acemq._util.inspection import implements
+from acemq._util.urls import without_secrets
 from acemq.core import headers as h
 from acemq.ops.attention.entries import NextStep
-from acemq.ops.base.sources import NamedOutbox, reason_of
-from acemq.ops.base.wording import counted
-from acemq.ops.explain.history import MAX_MATCHES, Event, Standing, Trace
+from acemq.ops.base.sources import NamedOutbox
+from acemq.ops.base.wording import counted, without_code
+from acemq.ops.explain.copies import Copy
+from acemq.ops.explain.history import DELETED_RECORDS_TEXT, Event, Trace
+from acemq.ops.explain.parts import Outcome
 from acemq.stores import OutboxFinding, OutboxRecord
-from acemq.stores.outbox import OutboxSearching, describe_target, is_unconfirmed
+from acemq.stores.outbox import DISCARDED, describe_target, is_unconfirmed
 
 
 async def trace_of_record(outbox: NamedOutbox, id: str) -> Trace:
@@ -26,55 +28,66 @@ async def trace_of_record(outbox: NamedOutbox, id: str) -> Trace:
         return Trace(source="outbox", looked=(), unsearched=(f"Outbox {outbox.name} cannot look for an id.",))
     looked = (f"outbox {outbox.name}",)
     if (found := await store.find(id)) is None:
-        return Trace(source="outbox", looked=looked, gaps=("An outbox deletes a published record after a time.",))
-    return replace(_trace_of(outbox, [found]), looked=looked)
+        return Trace(source="outbox", looked=looked, gaps=(DELETED_RECORDS_TEXT,))
+    return replace(trace_of_records(outbox, [found]), looked=looked)
 
 
-async def trace_of_related_records(outbox: NamedOutbox, text: str, within: timedelta) -> Trace:
-    """Return the history of the other records with this key or correlation id. That reads the whole table."""
-    store = outbox.store
-    missed = f"Outbox {outbox.name} was not searched for keys and correlation ids"
-    if not implements(store, OutboxSearching):
-        return Trace(source="outbox", looked=(), unsearched=(f"{missed}.",))
-    try:
-        async with asyncio.timeout(within.total_seconds()):
-            found = await store.find_related(text, MAX_MATCHES + 1)
-    except Exception as error:  # This includes the errors of drivers, which an outbox does not translate.
-        return Trace(source="outbox", looked=(), unsearched=(f"{missed}: {reason_of(error, within.total_seconds())}",))
-    trace = _trace_of(outbox, [each for each in found[:MAX_MATCHES] if each[0].id != text])
-    if len(found) > MAX_MATCHES:
-        return replace(trace, unsearched=(f"Only {MAX_MATCHES} of the records in outbox {outbox.name} were followed.",))
-    return trace
-
-
-def _trace_of(outbox: NamedOutbox, found: Sequence[tuple[OutboxRecord, datetime | None]]) -> Trace:
+def trace_of_records(outbox: NamedOutbox, found: Sequence[tuple[OutboxRecord, datetime | None]]) -> Trace:
+    """`found`: records, each with the time at which it was published or discarded."""
     where = f"outbox {outbox.name}"
     events = list[Event]()
-    steps = list[NextStep]()
-    standings = list[Standing]()
-    queues = list[str]()
+    copies = list[Copy]()
     for record, ended_at in found:
         is_retired = ended_at is None and record.attempts >= outbox.store.max_attempts
         for event in _events_of_record(record, ended_at, where, is_retired=is_retired):
             events.append(replace(event, message=record.id))
-        if is_retired:
-            steps.append(NextStep("outbox retired", (record.id,), outbox.options))
-            standings.append(Standing("stopped", f"Retired in {where}", record.created_at))
-        elif ended_at is None:
-            standings.append(Standing("under way", f"Waiting in {where}", record.created_at))
-        else:
-            standings.append(Standing("ended", f"{events[-1].kind.capitalize()} from {where}", ended_at))
-            if events[-1].kind == "published" and not record.exchange:
-                queues.append(record.routing_key)
-    return Trace(
+        copies.append(_copy_of(record, _outcome_of(record, ended_at, outbox, is_retired=is_retired)))
+    steps = tuple(each.outcome.next_step for each in copies if each.outcome.next_step is not None)
+    return Trace(source="outbox", looked=(), events=tuple(events), next_steps=steps, copies=tuple(copies))
+
+
+def message_id_of(record: OutboxRecord) -> str:
+    return h.text(record.headers.get(h.ID)) or record.id
+
+
+def _copy_of(record: OutboxRecord, outcome: Outcome) -> Copy:
+    id = message_id_of(record)
+    return Copy(
         source="outbox",
-        looked=(),
-        events=tuple(events),
-        next_steps=tuple(steps),
-        standings=tuple(standings),
-        correlations=tuple(h.text(record.headers.get(h.CORRELATION)) or record.id for record, _ in found),
-        queues=tuple(queues),
+        id=id,
+        exchange=record.exchange,
+        queue=record.routing_key,
+        headers=record.headers,
+        body=record.body,
+        content_type=record.content_type,
+        key=record.key if id == record.id else None,  # The key of a hop is acemq's own.
+        written_at=record.created_at if record.due_at is None else None,
+        outcome=outcome,
     )
+
+
+def _outcome_of(record: OutboxRecord, ended_at: datetime | None, outbox: NamedOutbox, *, is_retired: bool) -> Outcome:
+    where = f"outbox {outbox.name}"
+    error = without_code(without_secrets(record.last_error or ""))
+    if ended_at is not None and error.startswith(DISCARDED):
+        return Outcome("discarded", "dropped", f"Discarded from {where}", ended_at, error.removeprefix(DISCARDED))
+    if ended_at is not None:
+        return Outcome("published", "unknown", f"Published from {where}", ended_at)
+    if is_retired:
+        step = NextStep("outbox retired", (record.id,), outbox.options)
+        return Outcome("retired", "stopped", f"Retired in {where}", record.created_at, error=error, next_step=step)
+    if record.due_at is not None:
+        return Outcome(
+            "delayed", "under way", f"Waiting in {where}", record.due_at, "it stays in the outbox until then"
+        )
+    note = "the broker has not confirmed it" if is_unconfirmed(record) else f"it {_wait_of(record)}"
+    return Outcome("in outbox", "under way", f"Waiting in {where}", record.created_at, note, error)
+
+
+def _wait_of(record: OutboxRecord) -> str:
+    if record.attempts:
+        return f"waits for a relay, after {counted(record.attempts, 'failed attempt')}"
+    return "waits for a relay" + (f" or for an earlier record with key {record.key!r}" if record.key else "")
 
 
 def _events_of_record(
@@ -82,16 +95,14 @@ def _events_of_record(
 ) -> Iterator[Event]:
     yield Event(record.created_at, "written", where, f"for {describe_target(record.exchange, record.routing_key)}")
     error = record.last_error or ""
-    failures = counted(record.attempts, "failed attempt")
     if ended_at is None and is_unconfirmed(record):
         yield Event(None, "now", where, error)
     elif is_retired:
         yield Event(None, "now", where, f"retired: {error}")
     elif ended_at is None:
-        behind = f" or for an earlier record with key {record.key!r}" if record.key and not record.attempts else ""
-        state = f"waits for a relay{behind}"
-        yield Event(None, "now", where, f"{state}, after {failures}: {error}" if record.attempts else state)
-    elif error.startswith("discarded: "):
-        yield Event(ended_at, "discarded", where, error.removeprefix("discarded: "))
+        yield Event(None, "now", where, f"{_wait_of(record)}: {error}" if record.attempts else _wait_of(record))
+    elif error.startswith(DISCARDED):
+        yield Event(ended_at, "discarded", where, error.removeprefix(DISCARDED))
     else:
+        failures = counted(record.attempts, "failed attempt")
         yield Event(ended_at, "published", where, f"after {failures}" if record.attempts else "")

@@ -15,6 +15,7 @@ from acemq.core.transport import Settlement, Verb
 from acemq.engine.connection import Connection, runtime_of
 from acemq.errors import ConfigurationError, TopologyError
 from acemq.ops.base.bulk import MAX_ITEMS
+from acemq.ops.messages.excerpts import excerpt, given_key
 from acemq.ops.messages.filters import MessageFilter
 from acemq.ops.messages.looks import HIDDEN, Extent, look, queues_to_read
 from acemq.patterns.replay import MAX_SEARCHED_MESSAGES, replay_count
@@ -51,6 +52,10 @@ class DeadLetter(msgspec.Struct, frozen=True):
     headers: Mapping[str, HeaderValue]
     """All headers of the message, as the broker has them."""
     body: bytes
+    key: str | None = None
+    """The key that its sender has given. One that `keyed_by` reads is only in the body."""
+    excerpt: str = ""
+    """The beginning of the body, which is never decrypted."""
 
     @property
     def listed_headers(self) -> dict[str, HeaderValue]:
@@ -187,4 +192,6 @@ def dead_letter_of(place: int, message: Message[bytes]) -> DeadLetter:
         size=len(message.body),
         headers=wire,
         body=message.body,
+        key=given_key(wire) or message.delivery.ordering_key,
+        excerpt=excerpt(message.body, message.content_type),
     )

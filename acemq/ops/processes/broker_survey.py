@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections import defaultdict
 from collections.abc import Callable, Coroutine, Iterable
 from contextlib import suppress
 from datetime import datetime, timedelta
@@ -14,7 +15,7 @@ from msgspec.structs import replace
 
 from acemq._util.inspection import implements
 from acemq.core.topology import SCHEDULE_QUEUE
-from acemq.core.topology.names import DEAD_LETTER_SUFFIXES, dead_letter_queue_of, parked_queue_of
+from acemq.core.topology.names import DEAD_LETTER_SUFFIXES, dead_letter_queue_of, ordered_queue_of, parked_queue_of
 from acemq.core.transport import KnowsBindings, QueueUnavailable, TimedOut, TransportError
 from acemq.engine.connection import runtime_of
 from acemq.engine.connection.delay_health import count_unserved
@@ -30,6 +31,7 @@ from acemq.ops.processes.queue_activity import consumers_by_queue
 from acemq.patterns.scheduler import has_control_queue
 
 TIME_OVER_NOTE = "The time was over before all processes could answer, so a halt may be missing."
+SILENCE_NOTE = "No process has answered, so lag and halts are unknown: none runs, or none has control=."
 _BLOCKED_NOTE = "Processes cannot be asked while the broker takes no publishes, so halts and pauses are unknown."
 RECOUNT_SECONDS = 0.3
 """Shortest time between the two counts of a queue."""
@@ -55,6 +57,11 @@ class BrokerQueue(msgspec.Struct, frozen=True):
     """Unacknowledged messages."""
     drains_in: timedelta | None = None
     """When the ready messages will be gone, at the pace between two counts. `None`: not counted twice, or never."""
+
+    @property
+    def failed(self) -> int:
+        """The dead-lettered and parked messages, as far as they are counted."""
+        return (self.dead or 0) + (self.parked or 0)
 
 
 class BrokerSurvey(msgspec.Struct, frozen=True):
@@ -132,6 +139,16 @@ def _longest_wait(mq: AceMQ, least_wait: timedelta | None) -> timedelta:
     if least_wait is None or not implements(runtime_of(mq).transport, KnowsBindings):
         return ANSWER_WAIT
     return min(max(least_wait, ANSWER_WAIT), ANSWER_WAIT * _MAX_ANSWER_WAITS)
+
+
+def ordered_queues(survey: BrokerSurvey, sources: Sources) -> dict[str, tuple[str, ...]]:
+    """Return the partitions of each ordered queue. Those of the `App` are known while no process runs."""
+    declared = defaultdict[str, list[str]](list)
+    for queue in dict.fromkeys((*(each.queue for each in survey.queues), *survey.unread)):
+        if sources.program is not None and (name := ordered_queue_of(queue)) and name in sources.program.ordered_names:
+            declared[name].append(queue)
+    reported = {each.name: each.queues for answer in survey.processes.answers for each in answer.ordered}
+    return {name: tuple(queues) for name, queues in declared.items()} | reported
 
 
 def dead_letter_depths(survey: BrokerSurvey, sources: Sources) -> dict[str, int | None]:
@@ -232,8 +249,7 @@ class _Survey:
             self._is_refused = True
             self._note = f"Processes cannot be asked, so halts and pauses are unknown: {reason_of(error)}"
         else:
-            silence = "No process has answered, so lag and halts are unknown: none runs, or none has control=."
-            self._note = None if self._processes.answers else silence
+            self._note = None if self._processes.answers else SILENCE_NOTE
 
     def _take(self, processes: Processes) -> None:
         self._processes = processes

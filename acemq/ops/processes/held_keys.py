@@ -8,6 +8,7 @@ from datetime import timedelta
 from typing import TYPE_CHECKING
 
 import msgspec
+from msgspec.structs import replace
 
 from acemq.control.messages import HeldKeyStatus
 from acemq.control.status import held_key_status
@@ -78,7 +79,7 @@ def _status(stored: StoredKey) -> HeldKeyStatus:
     held = HeldKey(
         row.partition, row.message_id, row.key, row.error, row.attempts, row.held_at, messages=stored.messages
     )
-    return held_key_status(row.name, held)
+    return held_key_status(row.name, replace(held, raised_in=row.raised_in))
 
 
 def summary(held: HeldKeyStatus) -> str:

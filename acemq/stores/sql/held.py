@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Collection
 from datetime import UTC, datetime, timedelta
 from itertools import accumulate
@@ -34,6 +35,7 @@ PAGE_MESSAGES = 50
 PAGE_BYTES = 1_000_000
 """A page ends with the message that fills it."""
 _EPOCH = datetime.fromtimestamp(0, UTC)
+_WITH_PLACE = re.compile(r"(.+) \(raised in (\S+:\S+)\)", re.DOTALL)
 _HAS_KEY = "SELECT min(seq) FROM {} WHERE key_hash = :key_hash AND name = :name"
 _HAS_PARTITION = "SELECT min(key_hash) FROM {} WHERE partition_number = :number AND name = :name"
 # SQLite can give the number of a deleted row to a new one, so the id has to match, too.
@@ -107,7 +109,7 @@ class DbHeldStore(TableStore):
             "order_key": None if row.key is None else _escaped(row.key),
             "message_id": _escaped(row.message_id),
             "held_at": to_millis(row.held_at),
-            "last_error": _escaped(row.error),
+            "last_error": _stored_error(row),
             "attempts": row.attempts,
             "crashes": row.crashes,
             "body_size": len(delivery.body),
@@ -120,7 +122,7 @@ class DbHeldStore(TableStore):
     async def update(self, row: HeldRow) -> None:
         """Store the error and the counts, unless the row is locked. Its holder may be a frozen process."""
         is_row = (self._c.seq == row.seq) & (self._c.message_id == _escaped(row.message_id))
-        values = {"last_error": _escaped(row.error), "attempts": row.attempts, "crashes": row.crashes}
+        values = {"last_error": _stored_error(row), "attempts": row.attempts, "crashes": row.crashes}
 
         unlocked = select(self._c.seq).where(is_row).with_for_update(skip_locked=True)
 
@@ -178,10 +180,12 @@ class DbHeldStore(TableStore):
         """Return the next page of all messages in the table."""
         return await self._page(self._c.seq > seq, PAGE_MESSAGES)
 
-    async def with_ids(self, ids: Collection[str]) -> list[HeldRow]:
-        query = select(*self._facts).where(self._c.message_id.in_([_escaped(each) for each in ids]))
-        found = await self._run(lambda connection: connection.execute(query.limit(PAGE_MESSAGES)).all())
-        return [row for row in map(_row, found) if row.message_id in ids]  # MySQL ignores case.
+    async def with_ids(self, ids: Collection[str]) -> list[Delivery]:
+        """Return the first messages that have one of these ids."""
+        query = select(self._table).where(self._c.message_id.in_([_escaped(each) for each in ids]))
+        query = query.order_by(self._c.seq).limit(PAGE_MESSAGES)
+        found = await self._run(lambda connection: connection.execute(query).all())
+        return [each for each in map(_delivery, found) if each.message_id in ids]  # MySQL ignores case.
 
     async def _page(self, condition: ColumnElement[bool], most: int) -> list[Delivery]:
         c = self._c
@@ -213,7 +217,14 @@ def _name(stored: str | bytes) -> str:
     return stored if isinstance(stored, str) else bytes(stored).decode()
 
 
+def _stored_error(row: HeldRow) -> str:
+    """The place stands in the text of the error, so the table needs no new column, and earlier versions show it."""
+    return _escaped(row.error if row.raised_in is None else f"{row.error} (raised in {row.raised_in})")
+
+
 def _row(found: Any) -> HeldRow:
+    error = _unescaped(found.last_error)
+    placed = _WITH_PLACE.fullmatch(error)
     return HeldRow(
         seq=found.seq,
         name=_name(found.name),
@@ -223,7 +234,8 @@ def _row(found: Any) -> HeldRow:
         key=None if found.order_key is None else _unescaped(found.order_key),
         message_id=_unescaped(found.message_id),
         held_at=_EPOCH + timedelta(milliseconds=found.held_at),
-        error=_unescaped(found.last_error),
+        error=placed[1] if placed else error,
+        raised_in=placed[2] if placed else None,
         attempts=found.attempts,
         crashes=found.crashes,
     )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import suppress
 from datetime import timedelta
 from hashlib import sha256
@@ -28,6 +28,7 @@ from acemq.core.identity import Action, Claimant, Ending, OnceRefusal, action_af
 from acemq.core.security import CredentialsSource, Tls
 from acemq.errors import IdempotencyConflictError
 from acemq.stores import RETENTION, ClaimKey, Fingerprint, IdempotencyClaim, check_claim_key
+from acemq.stores.sql.claim_rows import StoredClaim, read_claims
 from acemq.stores.sql.idempotency_statements import (
     CLAIMED,
     CONFIRMED,
@@ -90,6 +91,16 @@ class DbIdempotencyStore(TableStore):
     async def check(self) -> None:
         """Raise `TopologyError` if the table is missing or lacks columns."""
         await self._engine.check_table(self._table, self._home)
+
+    async def read_claims(self, keys: Collection[str], /) -> dict[str, StoredClaim]:
+        """Called by `acemq explain`. It returns the rows of these keys, without the copies in tenants' schemas."""
+
+        def read(connection: Connection) -> dict[str, StoredClaim]:
+            self._use_home_schema(connection)
+            return read_claims(connection, self._statements, keys)
+
+        with self._engine.translate_errors(self._table):
+            return await self._engine.run_urgently(read)
 
     # Claims with a lease
 

@@ -114,6 +114,10 @@ class IdempotencyStatements:
             # Reads the current row, not the one that the caller's transaction saw first.
             + (" LOCK IN SHARE MODE" if kind == "mysql" else "")
         )
+        self.read_many = text(
+            f"SELECT message_id, state, fingerprint, recorded_at, ABS(expires_at) > {now} AS is_live "
+            f"FROM {t} WHERE message_id IN :wanted"
+        ).bindparams(bindparam("wanted", type_=types["key"], expanding=True))
         self.try_lock = sql("SELECT pg_try_advisory_xact_lock(:lock)") if kind == "postgresql" else None
         held = f"WHERE message_id = :key AND token = :token AND state = '{CLAIMED}'"
         self.renew = sql(f"UPDATE {t} SET expires_at = {now} + :length {held}")

@@ -24,13 +24,21 @@ def trace_header(error: BaseException, failed_at: int) -> str | None:
 
     The first error of a group stands for it. The header of the reason names them all.
     """
-    for raised in (*flatten_errors(error), error):
-        if own_traceback(raised) is not None:
-            place = one_line(place_of(raised))[:_MAX_LINE_CHARACTERS]
-            reason = _short_reason(error) if raised is error else ""
-            traceback = _traceback_with_causes(raised, MAX_TRACEBACK_BYTES - len(reason.encode()))
-            return f"{failed_at}\n{place}\n{traceback}{reason}"
-    return None
+    if (raised := _first_of_program(error)) is None:
+        return None
+    reason = _short_reason(error) if raised is error else ""
+    traceback = _traceback_with_causes(raised, MAX_TRACEBACK_BYTES - len(reason.encode()))
+    return f"{failed_at}\n{raised_in(error)}\n{traceback}{reason}"
+
+
+def raised_in(error: BaseException | None) -> str | None:
+    """Return the place of an error as `module:function`, or `None` if it has not passed the program's code."""
+    raised = None if error is None else _first_of_program(error)
+    return None if raised is None else one_line(place_of(raised))[:_MAX_LINE_CHARACTERS]
+
+
+def _first_of_program(error: BaseException) -> BaseException | None:
+    return next((each for each in (*flatten_errors(error), error) if own_traceback(each) is not None), None)
 
 
 def _short_reason(error: BaseException) -> str:

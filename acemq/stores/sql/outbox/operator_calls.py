@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+import json
+from collections.abc import Collection, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -19,7 +20,7 @@ from acemq.stores import (
     OutboxRecord,
     OutboxStatus,
 )
-from acemq.stores.outbox import DISCARDED
+from acemq.stores.outbox import DISCARDED, PlacedRecord
 from acemq.stores.sql.outbox.headers import encode_headers
 from acemq.stores.sql.outbox.leases import RowLeases
 from acemq.stores.sql.outbox.rows import read_record
@@ -33,6 +34,7 @@ from acemq.stores.sql.store_engine import (
 )
 
 _MILLISECOND = timedelta(milliseconds=1)
+_END_OF_TABLE = 2**63 - 1
 
 
 class OutboxOperatorCalls:
@@ -93,6 +95,34 @@ class OutboxOperatorCalls:
         given = {"key": self._text_parameter(text), "headers": header, "most": most}
         rows = await self._engine.run(lambda connection: connection.execute(self._statements.find_related, given).all())
         return [_record_and_end(row) for row in rows]
+
+    async def position_of(self, id: str, /) -> int | None:
+        """Called by `acemq explain`, as are the next three. See `OutboxTracing`."""
+        return await self._read_number(self._statements.position_of, id=self._text_parameter(id))
+
+    async def position_after(self, position: int, /) -> int | None:
+        return await self._read_number(self._statements.position_after, seq=position)
+
+    async def position_before(self, position: int | None, /) -> int | None:
+        before = _END_OF_TABLE if position is None else position
+        return await self._read_number(self._statements.position_before, seq=before)
+
+    async def find_linked(
+        self, ids: Collection[str], key: str | None, among: range, most: int, /
+    ) -> list[PlacedRecord]:
+        in_json = [json.dumps(each) for each in ids]
+        given: dict[str, object] = {
+            "ids": [self._text_parameter(each.split('"')[1]) for each in in_json],
+            "key": None if key is None else self._text_parameter(key),
+            "first": among[0],
+            "last": among[-1],
+            "most": most,
+        }
+        statement = self._statements.find_linked
+        if len(in_json) == 1:
+            statement, given["headers"] = self._statements.find_linked_to_one, in_json[0]
+        rows = await self._engine.run(lambda connection: connection.execute(statement, given).all())
+        return [PlacedRecord(row.seq, *_record_and_end(row)) for row in rows]
 
     async def records_after(self, position: int, most: int, /) -> list[tuple[int, OutboxRecord, bool]]:
         """Return the next records in their order, each with its position and whether it is published or discarded."""
@@ -172,6 +202,10 @@ class OutboxOperatorCalls:
         return await self._engine.run(lambda connection: connection.execute(self._statements.purge, given).rowcount)
 
     # Running statements
+
+    async def _read_number(self, statement: TextClause, **given: object) -> int | None:
+        found = await self._engine.run(lambda connection: connection.execute(statement, given).scalar())
+        return None if found is None else int(found)
 
     async def _execute(self, statement: Any, **given: object) -> int:
         with self._engine.translate_errors(self._table):

@@ -50,7 +50,7 @@ from sqlalchemy.types import TypeEngine
 from acemq._drivers.sql.dialects import DatabaseKind
 from acemq._drivers.sql.plans import TableSize
 from acemq.core.envelope import MAX_EPOCH_MS
-from acemq.stores.outbox import DISCARDED, UNCONFIRMED
+from acemq.stores.outbox import DISCARDED, LINKING_HEADERS, UNCONFIRMED
 from acemq.stores.sql.outbox.due import DELAYED as DELAYED
 from acemq.stores.sql.outbox.due import IS_PENDING_WITHOUT_INDEX, SERVER_START, DueRecords, hidden
 from acemq.stores.sql.store_engine import NOW_MILLISECONDS, quoted_name
@@ -112,6 +112,25 @@ def typed_statement(table: Table, kind: DatabaseKind, statement: str) -> TextCla
         for name in dict.fromkeys(_PARAMETER.findall(statement))
     ]
     return text(statement).bindparams(*given)
+
+
+def has_linking_header(kind: DatabaseKind) -> str:
+    """Return the condition that one of `LINKING_HEADERS` is among `:ids`, up to the first quotation mark of its JSON.
+
+    The functions for JSON would be slower, and would raise for a row that another program has written otherwise.
+    """
+
+    def value_of(name: str) -> str:
+        before = f"""'"{name}":"'"""
+        if kind == "postgresql":
+            return f"split_part(split_part(headers, {before}, 2), '\"', 1)"
+        if kind == "mysql":
+            return f"SUBSTRING_INDEX(SUBSTRING_INDEX(headers, {before}, -1), '\"', 1)"
+        rest = f"substr(headers, instr(headers, {before}) + length({before}))"
+        return f"substr({rest}, 1, instr({rest}, '\"') - 1)"
+
+    among = "= ANY (:ids)" if kind == "postgresql" else "IN :ids"
+    return " OR ".join(f"{value_of(name)} {among}" for name in LINKING_HEADERS)
 
 
 class OutboxStatements:
@@ -362,11 +381,20 @@ class OutboxStatements:
         in_index = "published_at IS NULL" if kind == "mysql" else "COALESCE(published_at, 0) = 0"
         self.pending_with_key = sql(f"SELECT count(*) FROM {t} WHERE order_key = :key AND {in_index}")
         # Unlike `LIKE`, `REPLACE` has no wildcards, and tells capitals from small letters in every database.
+        by_urgency = "ORDER BY CASE WHEN published_at IS NULL THEN attempts ELSE -1 END DESC, seq DESC LIMIT :most"
         self.find_related = sql(
             f"SELECT {columns}, published_at FROM {t} WHERE order_key = :key "
-            "OR REPLACE(headers, :headers, '') <> headers "
-            "ORDER BY CASE WHEN published_at IS NULL THEN attempts ELSE -1 END DESC, seq DESC LIMIT :most"
+            f"OR REPLACE(headers, :headers, '') <> headers {by_urgency}"
         )
+        self.position_of = sql(f"SELECT seq FROM {t} WHERE id = :id")
+        self.position_after = sql(f"SELECT min(seq) FROM {t} WHERE seq > :seq")
+        self.position_before = sql(f"SELECT max(seq) FROM {t} WHERE seq < :seq")
+        among = f"SELECT {columns}, published_at FROM {t} WHERE seq >= :first AND seq <= :last"
+        is_linked = has_linking_header(kind)
+        # One search for a text is several times as fast as reading three headers, and rules out nearly every record.
+        has_text = f"{'strpos' if kind == 'postgresql' else 'instr'}(headers, :headers) > 0"
+        self.find_linked = sql(f"{among} AND (order_key = :key OR {is_linked}) {by_urgency}")
+        self.find_linked_to_one = sql(f"{among} AND (order_key = :key OR ({has_text} AND ({is_linked}))) {by_urgency}")
         self.is_unattended = sql(
             f"SELECT NOT EXISTS (SELECT 1 FROM {t} WHERE published_at > {now} - :since) "
             f"AND NOT EXISTS (SELECT 1 FROM {t} WHERE published_at IS NULL AND leased_until > {now}) "

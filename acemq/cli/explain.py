@@ -1,0 +1,126 @@
+"""The command `acemq explain`."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+import typer
+from rich.text import Text
+
+from acemq.cli.command import command
+from acemq.cli.exit_codes import ExitCode
+from acemq.cli.output import Output, search_progress, to_json
+from acemq.cli.overview import check_any_source
+from acemq.cli.sources import SourcesAccess
+from acemq.cli.tree import tree_lines
+from acemq.engine.telemetry import one_line
+from acemq.ops.attention.entries import NextStep
+from acemq.ops.explain import Explanation, Part, explain
+from acemq.ops.explain.history import ROUTINE_GAPS
+from acemq.ops.explain.parts import all_parts
+from acemq.ops.processes.stopped_messages import NO_COPY_TEXT
+
+commands = typer.Typer()
+
+
+@command(
+    commands,
+    "explain",
+    example="acemq explain o-1001 --app shop:app",
+    note="It fetches dead-lettered and parked messages and requeues them, as `dlq show` does. "
+    "--wide adds the ids, and each event with its time and attempt.",
+)
+def explain_id(
+    access: SourcesAccess,
+    id: Annotated[
+        str, typer.Argument(metavar="ID", help="The whole id of a job or a message, a correlation id, or a key.")
+    ],
+) -> None:
+    """Show each message, step and job that an id has caused, with its state."""
+    output = access.output
+    with search_progress(output):
+        found = access.run(lambda sources: explain(sources, id, within=access.timeout))
+    check_any_source(any(each.state != "absent" for each in found.sources))
+    steps = [access.command_line(step) for trace in found.traces for step in trace.next_steps]
+    shown_steps = [access.command_line(step) for step in _steps_to_show(found)]
+    gaps = [*found.unsearched, *found.gaps]
+    for source in found.sources:
+        if source.state == "no answer" and source.detail:
+            gaps = [gap.replace(source.detail, access.steps.complete(source.detail, source.name)) for gap in gaps]
+    gaps = list(dict.fromkeys((*gaps, *access.notes, *access.unread)))
+    output.json_items(
+        "explain",
+        found.events,
+        id=id,
+        looked=found.places(in_full=True),
+        gaps=gaps,
+        next_steps=steps,
+        sources=found.sources,
+        heading=found.heading,
+        correlation_id=found.correlation_id,
+        tree=[_as_json(each, access) for each in found.parts],
+    )
+    _show_answer(found, output)
+    output.line()
+    output.soft(f"Looked in: {', '.join(found.places(in_full=output.wide)) or 'nothing'}.")
+    for gap in gaps:
+        if gap not in found.gaps:
+            output.line(gap)
+        elif output.wide or not found.parts or gap not in ROUTINE_GAPS:
+            output.soft(gap)
+    if shown_steps or found.correlation_id:
+        output.line()
+    if found.correlation_id is not None:
+        output.unbroken(f"It is part of: {access.command_line(NextStep('explain', (found.correlation_id,)))}")
+    for step in shown_steps:
+        output.unbroken(f"Next step: {step}")
+    if any(each.state == "no answer" for each in found.sources):
+        raise typer.Exit(ExitCode.ATTENTION if found.events else ExitCode.UNREACHABLE)
+    if not found.events:
+        raise typer.Exit(ExitCode.USAGE)
+
+
+def _show_answer(found: Explanation, output: Output) -> None:
+    output.heading(one_line(f"{found.heading.text}."))
+    if not found.parts:
+        output.line(f"{found.id!r} must be a whole id, correlation id or key. --wide shows whole ids in lists.")
+        return
+    if found.tally:
+        output.line(one_line(f"{found.id} has {found.tally}."))
+    output.line()
+    output.styled(tree_lines(found.parts, width=output.room, has_ids=output.wide, writable=output.writable))
+    for part in all_parts(found.parts):
+        if part.outcome is not None and part.outcome.stop is not None:
+            output.line()
+            _show_body(part, part.outcome.state, output)
+    if output.wide or found.is_job:
+        output.line()
+        rows = [(each.at, each.kind, each.where, each.attempt, each.by, each.detail) for each in found.shown_events()]
+        output.table(("TIME", "EVENT", "WHERE", "ATTEMPT", "BY", "DETAIL"), rows, right=("ATTEMPT",))
+
+
+def _show_body(part: Part, state: str, output: Output) -> None:
+    """The body is indented, so that none of its lines looks like one of the command."""
+    if part.body is None:
+        output.line(NO_COPY_TEXT)
+        return
+    output.line(one_line(f"The body of {state} message {part.id}:"))
+    output.styled([Text(f"  {output.writable(one_line(line))}") for line in part.body.split("\n")])
+
+
+def _steps_to_show(found: Explanation) -> list[NextStep]:
+    """Return the steps of the parts that have not ended well, each once. A single part always has its own."""
+    steps = list[NextStep]()
+    for outcome in (each.outcome for each in all_parts(found.parts)):
+        if outcome and outcome.next_step not in (None, *steps) and (outcome.level != "done" or not found.tally):
+            steps += filter(None, [outcome.next_step])
+    return steps
+
+
+def _as_json(part: Part, access: SourcesAccess) -> dict[str, object]:
+    """The next step is a line for a shell, as in the other fields."""
+    fields: dict[str, object] = {name: getattr(part, name) for name in part.__struct_fields__}
+    if (outcome := part.outcome) is not None:
+        step = None if outcome.next_step is None else access.command_line(outcome.next_step)
+        fields["outcome"] = {**to_json(outcome), "next_step": step}
+    return fields | {"parts": [_as_json(each, access) for each in part.parts]}

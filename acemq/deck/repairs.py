@@ -1,0 +1,76 @@
+"""The pages and the repairs to which the parts of a tree lead. Each act leads back to the tree."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Literal, NamedTuple
+
+from acemq.deck.access import Operator
+from acemq.deck.addresses import address, packed
+from acemq.deck.next_steps import link_of
+from acemq.ops.attention.entries import NextStep
+from acemq.ops.explain import Explanation, Part
+from acemq.ops.explain.parts import Outcome, all_parts
+
+
+class Repair(NamedTuple):
+    text: str
+    to: str
+    kind: Literal["link", "preview", "post"]
+    is_main: bool = False
+    """A view has one filled button."""
+
+
+class Repairs:
+    """Parts that wait for one cause, such as the messages behind a held key, have its repair once."""
+
+    def __init__(self, found: Explanation, operator: Operator) -> None:
+        self._id = found.id
+        self._operator = operator
+        self._by_part: dict[int, list[Repair]] = {}
+        offered = list[NextStep]()
+        has_main = False
+        for part in sorted(all_parts(found.parts), key=lambda each: not (each.outcome and each.outcome.stop)):
+            outcome = part.outcome
+            if outcome is None or outcome.level == "done" or outcome.next_step is None or outcome.next_step in offered:
+                continue
+            offered.append(outcome.next_step)
+            repairs = self._by_part[id(part)] = list(self._repairs(part, outcome, outcome.next_step))
+            if repairs and repairs[0].kind != "link" and not has_main:
+                repairs[0] = repairs[0]._replace(is_main=True)
+                has_main = True
+
+    def of(self, part: Part) -> list[Repair]:
+        return self._by_part.get(id(part), [])
+
+    def _repairs(self, part: Part, outcome: Outcome, step: NextStep) -> Iterator[Repair]:
+        page = link_of(step)
+        if self._operator.may("operate") and page is not None:
+            yield from self._acts(part, outcome, step)
+        if page is not None and page.to is not None:
+            yield Repair(page.text, page.to, "link")
+
+    def _acts(self, part: Part, outcome: Outcome, step: NextStep) -> Iterator[Repair]:
+        """A parked message would be parked again, and only the page of a dead job knows which repair fits."""
+
+        def act(name: str, **target: object) -> str:
+            return address("acts", name, **target, explain=packed(self._id))
+
+        if outcome.state == "dead letter":
+            yield Repair("Replay…", act("replay-messages", source=step.arguments[0], id=packed(part.id)), "preview")
+        elif outcome.state == "retired":
+            yield Repair("Release…", act("release-records", id=packed(step.arguments[0])), "preview")
+        elif (stop := outcome.stop) is not None:
+            target = {"queue": stop.queue, "partition": stop.partition, "message": packed(stop.message_id)}
+            if outcome.state == "held":
+                yield Repair("Resume the key", act("resume-key", **target), "post")
+            else:
+                yield Repair(f"Resume partition {stop.partition}", act("resume-partition", **target), "post")
+
+
+def page_of(part: Part, explained: str) -> str | None:
+    """Return the page of a job or a failed message. Any other message has its own tree."""
+    step = part.outcome and part.outcome.next_step
+    if step and step.command in ("jobs show", "dlq show", "outbox retired") and (page := link_of(step)):
+        return page.to
+    return None if part.id == explained or part.kind in ("step", "subscriber") else address("explain", part.id)

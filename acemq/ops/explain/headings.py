@@ -1,0 +1,56 @@
+"""The answer of an explanation in two sentences."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Sequence
+from datetime import UTC, datetime
+
+from acemq.ops.base.wording import counted
+from acemq.ops.explain.history import Standing
+from acemq.ops.explain.parts import Outcome, Part, all_parts
+from acemq.ops.processes.broker_survey import SILENCE_NOTE
+
+_ORDER = ("stopped", "under way", "dropped", "unknown", "done", "not reached")
+_NOUNS = ("dead letter", "duplicate")
+
+
+def heading_of(parts: Sequence[Part], unsearched: Collection[str]) -> Standing:
+    """Work that has stopped comes before work that is under way or has ended."""
+    reached = [each for each in _outcomes(parts) if each.level != "not reached"]
+    if not reached:
+        return Standing("unknown", "Not found, but a part was not searched" if unsearched else "No record of this id")
+    level = min((each.level for each in reached), key=_ORDER.index)
+    latest = max((each for each in reached if each.level == level), key=_recency)
+    if level == "stopped":
+        return Standing("stopped", latest.summary, latest.at)
+    text = latest.summary
+    done = sum(each.level == "done" for each in reached)
+    if level == "done" and len(reached) > 1:
+        root = parts[0]
+        text = root.outcome.summary if len(parts) == 1 and root.kind == "job" and root.outcome else "Handled"
+    elif level == "unknown" and done:
+        text = f"Done in {done:,} of {len(reached):,} parts; the end of {len(reached) - done:,} is not recorded"
+    # Processes could only tell of a halt, and work that is done has none.
+    if any(level != "done" or each != SILENCE_NOTE for each in unsearched):
+        return Standing("unknown", f"{text}, but a part was not searched")
+    return Standing("under way" if level == "under way" else "ended", text, latest.at)
+
+
+def tally_of(parts: Sequence[Part]) -> str:
+    """Count the parts by their states, as in "6 parts: 1 dead letter, 5 handled". A single one needs no count."""
+    outcomes = sorted(_outcomes(parts), key=lambda each: _ORDER.index(each.level))
+    if len(outcomes) < 2:
+        return ""
+    states = Counter(each.state for each in outcomes)
+    counts = (counted(count, state) if state in _NOUNS else f"{count:,} {state}" for state, count in states.items())
+    return f"{counted(len(outcomes), 'part')}: {', '.join(counts)}"
+
+
+def _outcomes(parts: Sequence[Part]) -> list[Outcome]:
+    return [each.outcome for each in all_parts(parts) if each.outcome is not None]
+
+
+def _recency(outcome: Outcome) -> tuple[bool, datetime]:
+    """A held key or a halt lasts until now, so it counts as later than any dead letter."""
+    return outcome.stop is not None, outcome.at or datetime.min.replace(tzinfo=UTC)

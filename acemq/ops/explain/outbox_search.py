@@ -1,0 +1,186 @@
+"""Follows an id from record to record of one outbox.
+
+No index has the ids in the headers, because a healthy message must not pay for one. So the search reads the table in
+windows, and keeps what it has found when its time is over. The effects of a message were written after it, and mostly
+soon. So the search goes forward from the record of an id. For any other text, it goes back from the newest record.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Awaitable, Iterable
+from datetime import timedelta
+
+from msgspec.structs import replace
+
+from acemq._util.inspection import implements
+from acemq.core import headers as h
+from acemq.core.envelope import correlation_id_in, to_millis
+from acemq.ops.base.sources import NamedOutbox, reason_of
+from acemq.ops.explain.history import MAX_MATCHES, OPTIONAL_SHARE, Trace
+from acemq.ops.explain.outbox import message_id_of, trace_of_records
+from acemq.stores.outbox import LINKING_HEADERS, OutboxFinding, OutboxSearching, OutboxTracing, PlacedRecord
+
+WINDOW_RECORDS = 50_000
+MAX_RECORDS = 200
+"""Most records of one tree. Of a key, only `MAX_MATCHES` are followed."""
+
+
+class OutboxSearch:
+    """The records that have the text as their key, or name it or one of their ids as id, cause or correlation."""
+
+    def __init__(self, outbox: NamedOutbox, text: str, within: timedelta) -> None:
+        self._outbox, self._text, self._seconds = outbox, text, within.total_seconds()
+        self._found: dict[str, PlacedRecord] = {}
+        self._of_key = 0
+        self._unsearched: list[str] = []
+        self._gaps: list[str] = []
+
+    @property
+    def trace(self) -> Trace:
+        """The record whose id is the text is left out, because `trace_of_record` has it."""
+        found = sorted(self._found.values(), key=lambda each: each.position)
+        others = [(each.record, each.ended_at) for each in found if each.record.id != self._text]
+        trace = trace_of_records(self._outbox, others)
+        return replace(trace, unsearched=tuple(self._unsearched), gaps=tuple(self._gaps))
+
+    async def run(self) -> None:
+        """The search for the text has the time limit, and that for the effects of its records has it once more."""
+        store = self._outbox.store
+        missed = f"Outbox {self._outbox.name} was not searched for keys and correlation ids"
+        try:
+            if implements(store, OutboxTracing):
+                await self._find_text(store)
+                await self._find_effects(store)
+            elif implements(store, OutboxSearching):
+                async with asyncio.timeout(self._seconds):
+                    await self._find_related(store)
+            else:
+                self._unsearched.append(f"{missed}.")
+        except Exception as error:  # This includes the errors of drivers, which an outbox does not translate.
+            self._unsearched.append(f"{missed}: {reason_of(error, self._seconds)}")
+
+    async def catch_up(self) -> None:
+        """Add the records that were committed since the search. A claim that was read meanwhile may have such ones."""
+        store = self._outbox.store
+        if self._unsearched or not implements(store, OutboxTracing):
+            return
+        try:
+            async with asyncio.timeout(self._seconds):
+                if (newest := await store.position_before(None)) is not None:
+                    first = min((each.position for each in self._found.values()), default=0)
+                    await self._follow_in(store, range(max(first, newest - WINDOW_RECORDS + 1), newest + 1))
+        except Exception as error:
+            reason = reason_of(error, self._seconds)
+            self._unsearched.append(f"The newest records of outbox {self._outbox.name} may be missing: {reason}")
+
+    async def _find_text(self, store: OutboxTracing) -> None:
+        """Records from before the id's own can only have the same text as their key or correlation id."""
+        found = list[PlacedRecord]()
+
+        async def read(windows: AsyncIterator[range]) -> None:
+            async for window in windows:
+                found.extend(await store.find_linked({self._text}, self._text, window, MAX_RECORDS + 1))
+                found[:] = sorted(found, key=self._urgency)[: MAX_RECORDS + 1]
+
+        name = self._outbox.name
+        async with asyncio.timeout(self._seconds):
+            own = await store.position_of(self._text)
+        if own is None:
+            if not await _ends_in(self._seconds, read(_backward(store, None))):
+                self._unsearched.append(f"The time was over before the older records of outbox {name} were searched.")
+        elif not await _ends_in(self._seconds, read(_forward(store, own))):
+            self._unsearched.append(f"The time was over before the newer records of outbox {name} were searched.")
+        elif not await _ends_in(self._seconds * OPTIONAL_SHARE, read(_backward(store, own))):
+            self._gaps.append(f"Older records of outbox {name} may have this id as their key or correlation id.")
+        self._keep(found)
+
+    async def _find_effects(self, store: OutboxTracing) -> None:
+        """If the text is their correlation id, only an effect that was given another one can still be missing."""
+        records = self._found.values()
+        if self._ids() == {self._text}:
+            return
+        is_optional = all(correlation_id_in(each.record.headers) == self._text for each in records)
+
+        async def read() -> None:
+            async for window in _forward(store, min(each.position for each in records)):
+                await self._follow_in(store, window)
+
+        name = self._outbox.name
+        if is_optional and not await _ends_in(self._seconds * OPTIONAL_SHARE, read()):
+            self._gaps.append(f"Later effects with another correlation id may be missing from outbox {name}.")
+        elif not is_optional and not await _ends_in(self._seconds, read()):
+            self._unsearched.append(f"The time was over before all effects were found in outbox {name}.")
+
+    async def _follow_in(self, store: OutboxTracing, window: range) -> None:
+        """Each round finds the effects of the records of the round before."""
+        asked = set[str]()
+        while (ids := self._ids() - asked) and len(self._found) < MAX_RECORDS:
+            asked |= ids
+            self._keep(await store.find_linked(ids, None, window, MAX_RECORDS + 1))
+
+    async def _find_related(self, store: OutboxSearching) -> None:
+        """Such a store knows neither causes nor positions. But an effect has the correlation id of its cause."""
+
+        async def related(text: str) -> list[PlacedRecord]:
+            found = await store.find_related(text, MAX_RECORDS + 1)
+            return [PlacedRecord(to_millis(record.created_at), record, end) for record, end in reversed(found)]
+
+        own = await store.find(self._text) if implements(store, OutboxFinding) else None
+        self._keep([] if own is None else [PlacedRecord(to_millis(own[0].created_at), *own)])
+        self._keep(await related(self._text))
+        correlations = {correlation_id_in(each.record.headers) for each in self._found.values()}
+        candidates = [each for text in correlations - {self._text} if text for each in await related(text)]
+        count = 0
+        while count < len(self._found) < MAX_RECORDS:
+            count = len(self._found)
+            self._keep(candidates)
+
+    def _ids(self) -> set[str]:
+        return {self._text, *(message_id_of(each.record) for each in self._found.values())}
+
+    def _keep(self, matches: Iterable[PlacedRecord]) -> None:
+        """Keep the most urgent records within the limits. A store compares only roughly, so each is checked here."""
+        ids = self._ids()
+        is_cut = False
+        for each in sorted(matches, key=self._urgency):
+            record = each.record
+            is_linked = record.id in ids or any(h.text(record.headers.get(name)) in ids for name in LINKING_HEADERS)
+            if record.id in self._found or not (is_linked or record.key == self._text):
+                continue
+            self._of_key += not is_linked
+            if len(self._found) >= MAX_RECORDS or (not is_linked and self._of_key > MAX_MATCHES):
+                is_cut = True
+            else:
+                self._found[record.id] = each
+        if is_cut or len(self._found) >= MAX_RECORDS:
+            most = MAX_RECORDS if len(self._found) >= MAX_RECORDS else MAX_MATCHES
+            self._unsearched.append(f"Only {most} of the records in outbox {self._outbox.name} were followed.")
+
+    def _urgency(self, each: PlacedRecord) -> tuple[bool, int, int]:
+        """The id's own record comes first, then failed ones, pending ones, and the newest."""
+        attempts = each.record.attempts if each.ended_at is None else -1
+        return each.record.id != self._text, -attempts, -each.position
+
+
+async def _ends_in(seconds: float, work: Awaitable[None]) -> bool:
+    try:
+        async with asyncio.timeout(seconds):
+            await work
+    except TimeoutError:
+        return False
+    return True
+
+
+async def _forward(store: OutboxTracing, first: int) -> AsyncIterator[range]:
+    """Yield the windows from this position on. Each begins at a record, as a purge leaves long gaps."""
+    start: int | None = first
+    while start is not None:
+        yield range(start, start + WINDOW_RECORDS)
+        start = await store.position_after(start + WINDOW_RECORDS - 1)
+
+
+async def _backward(store: OutboxTracing, before: int | None) -> AsyncIterator[range]:
+    while (last := await store.position_before(before)) is not None:
+        before = last - WINDOW_RECORDS + 1
+        yield range(before, last + 1)

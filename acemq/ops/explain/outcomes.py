@@ -1,0 +1,200 @@
+"""Decides how a message has ended in each queue. An outcome says only what a row proves. No I/O.
+
+A copy that needs an operator counts first. Then the claim counts, if it is that of this very message. A missing claim
+means "not yet" only where the handler would have left one that is still kept.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import datetime
+from typing import TYPE_CHECKING
+
+import msgspec
+from msgspec.structs import replace
+
+from acemq.codec.opaque import is_opaque
+from acemq.control.messages import plain
+from acemq.core.identity import Claimant, note_of
+from acemq.ops.attention.broker import step_for
+from acemq.ops.explain.claims import Claims
+from acemq.ops.explain.copies import Copy
+from acemq.ops.explain.parts import Outcome
+from acemq.ops.explain.receivers import Receivers
+from acemq.ops.explain.ways import Stop, Way
+from acemq.ops.processes.control import Processes
+from acemq.patterns.base.partition_keys import queue_of
+
+if TYPE_CHECKING:
+    from acemq.stores.sql.claim_rows import StoredClaim
+
+_NOT_REACHED = Outcome("not reached", "not reached", "Not reached")
+
+
+class Evidence(msgspec.Struct, frozen=True):
+    """What is known beside the copies of the messages."""
+
+    receivers: Receivers
+    claims: Claims
+    processes: Processes
+    now: datetime
+    is_complete: bool
+    """Whether every outbox was searched to its end, so that a missing record means something."""
+
+    def outcomes_of(self, way: Way) -> list[Outcome]:
+        """Return the outcome of each stop."""
+        proven = [self._proven(stop) for stop in way.stops]
+        if way.kind == "run":
+            return self._of_steps(way, proven)
+        return [found or self._unproven(stop) for stop, found in zip(way.stops, proven, strict=True)]
+
+    def has_claim(self, queue: str, id: str) -> bool:
+        """Whether a claim alone shows that the queue has got a message with this id."""
+        claim = self._claim_of(Stop(name=queue, queue=queue, id=id))
+        return claim is not None and claim.state != "expired"
+
+    def _of_steps(self, way: Way, proven: Sequence[Outcome | None]) -> list[Outcome]:
+        last = max(at for at, stop in enumerate(way.stops) if stop.copies or proven[at])
+        outcomes = list[Outcome]()
+        for position, (stop, found) in enumerate(zip(way.stops, proven, strict=True)):
+            if found is not None:
+                outcomes.append(found)
+            elif position < last:
+                outcomes.append(Outcome("passed", "done", f"Passed {stop.queue}"))
+            elif position == last:
+                outcomes.append(self._unproven(stop))
+            else:
+                outcomes.append(self._after(way, way.stops[position - 1], outcomes[-1], stop))
+        return outcomes
+
+    def _after(self, way: Way, previous: Stop, before: Outcome, stop: Stop) -> Outcome:
+        """Return the outcome of a step that no row shows the run to have reached."""
+        if before.level not in ("done", "unknown"):
+            return _NOT_REACHED
+        unknown = Outcome("no record", "unknown", f"No record of {stop.queue}")
+        # Under `once`, a result commits with the claim. The outbox keeps it for longer than any earlier record.
+        has_records = self.is_complete and any(each.source == "outbox" for each in way.copies)
+        has_once = self.receivers.claiming_of(previous.queue, previous.type) is not None
+        if before.level == "done" and way.is_pipeline and has_once and has_records:
+            return replace(_NOT_REACHED, note=f"{previous.name} has ended the run")
+        reason = self._why_unknown(stop, way.copies[0].first_seen)
+        return replace(unknown, note=reason or f"it has not run: {previous.name} may have ended the run, or it waits")
+
+    def _proven(self, stop: Stop) -> Outcome | None:
+        """Return the outcome that a row of this stop shows. `None`: it has none, or is only published."""
+        claim = self._claim_of(stop)
+        if kept := [each for each in stop.copies if each.source != "outbox"]:
+            # A held key is what stops the work now, even if the same id has a dead letter from an earlier skip.
+            outcome = max(kept, key=lambda each: each.source == "ordered queue").outcome
+            if claim is not None and claim.state == "handled" and outcome.level == "stopped":
+                return replace(outcome, note="a run with this id has committed, so a repeat is skipped")
+            return outcome
+        record = _latest_record(stop)
+        claimed = None if claim is None else self._by_claim(stop, claim, record)
+        if record is None or record.is_published:
+            return claimed
+        # A relay marks a record only after its publish, so a handler can be faster.
+        is_sent = claim is not None and claimed is not None and claimed.level == "done" and _is_later(claim, record)
+        return claimed if is_sent else record.outcome
+
+    def _claim_of(self, stop: Stop) -> StoredClaim | None:
+        claiming = self.receivers.claiming_of(stop.queue, stop.type)
+        if claiming is not None and not claiming.has_default_key:
+            return None  # The program's own key for another message may look like the default key of this one.
+        return self.claims.by_key.get(stop.claim_key)
+
+    def _by_claim(self, stop: Stop, claim: StoredClaim, record: Copy | None) -> Outcome | None:
+        match claim.state:
+            case "expired":
+                return None
+            case "running":
+                return Outcome("running", "under way", f"Running in {stop.queue}", claim.at)
+            case "refused":
+                return _refused(stop, claim, record)
+            case "handled":
+                return self._handled(stop, claim, record)
+
+    def _handled(self, stop: Stop, claim: StoredClaim, record: Copy | None) -> Outcome:
+        """The claim of an id may be that of another message with this id."""
+        handled = Outcome("handled", "done", f"Handled in {stop.queue}", claim.at)
+        if record is None or record.body is None:
+            return replace(handled, note=self._note_of_skip(stop))
+        is_later = _is_later(claim, record)
+        if claim.note is not None and not is_opaque(record.body):
+            if claim.note == note_of(record.body):
+                return replace(handled, note=self._note_of_skip(stop) if is_later else "by an earlier send of it")
+            if not is_later:
+                note = "an earlier message with another body has taken this id; to run it, send it with a new id"
+                return Outcome("skipped", "dropped", f"Skipped as a duplicate in {stop.queue}", note=note)
+            note = "its claim is for this id with another body: a correction, or a message that came first"
+            return Outcome("other body", "unknown", f"Claimed with another body in {stop.queue}", claim.at, note)
+        if is_later:
+            return handled
+        note = "its id was claimed before it was written, and the two bodies cannot be compared"
+        return replace(record.outcome, note=note)
+
+    def _note_of_skip(self, stop: Stop) -> str:
+        """A process remembers the last message that it has skipped for its other body."""
+        consumers = (each for answer in self.processes.answers for each in answer.consumers)
+        skips = (each for each in consumers if each.mismatches and each.mismatches.last_id == plain(stop.id))
+        is_skipped = any(self.receivers.declared_name(each.queue) == stop.queue for each in skips)
+        return "a second message with this id and another body was skipped" if is_skipped else ""
+
+    def _unproven(self, stop: Stop) -> Outcome:
+        """Return the outcome of a published message that has left no other row."""
+        record = _latest_record(stop)
+        assert record is not None
+        reason = self._why_unknown(stop, record.written_at)
+        for halt in self.processes.halts:
+            if queue_of(halt.name, halt.partition) == record.queue:
+                summary = f"Published, but may wait behind the halt in {halt.name}, partition {halt.partition}"
+                note = f"partition {halt.partition} is halted by message {halt.message_id}: {halt.error}"
+                state = "may wait" if reason else "held up"
+                return Outcome(state, "under way", summary, record.outcome.at, note, next_step=step_for(halt))
+        if reason is not None:
+            return replace(record.outcome, note=reason)
+        note = "it is in its queue, runs now, or waits for a retry"
+        return Outcome("waiting", "under way", f"Not yet handled in {stop.queue}", record.outcome.at, note)
+
+    def _why_unknown(self, stop: Stop, sent_at: datetime | None) -> str | None:
+        """Return why a missing claim proves nothing. `None`: it proves that the handler has not committed."""
+        receivers = self.receivers
+        if not receivers.has_app:
+            return "without the App, its handler is not known"
+        if (handler := receivers.handler_of(stop.queue, stop.type)) is None:
+            return "this App has no handler for it; ask the service that has, with the same id"
+        if handler.is_stream:
+            return "the readers of a stream are not followed"
+        if (claiming := receivers.claiming_of(stop.queue, stop.type)) is None:
+            return "its handler has no `once`, so its end is not recorded"
+        if not claiming.has_default_key:
+            return "its handler claims a key of its own, which the id does not tell"
+        if claiming.may_choose_tenant:
+            return "its handler may claim it in the database or schema of a tenant"
+        if claiming.inbox not in self.claims.read:
+            return "the claims of its handler were not read"
+        if stop.claim_key in self.claims.by_key and self.claims.by_key[stop.claim_key].state == "expired":
+            return "its claim has expired, and proves nothing any more"
+        if sent_at is None or self.now - sent_at >= claiming.retention:
+            return "it is older than the retention of its claim"
+        return None
+
+
+def _latest_record(stop: Stop) -> Copy | None:
+    return next((each for each in reversed(stop.copies) if each.source == "outbox"), None)
+
+
+def _is_later(claim: StoredClaim, record: Copy) -> bool:
+    """Two clocks have given these times. If they differ, the answer errs towards "not known to be this message"."""
+    return record.written_at is None or claim.at >= record.written_at
+
+
+def _refused(stop: Stop, claim: StoredClaim, record: Copy | None) -> Outcome | None:
+    """`None`: the refusal is that of another message with this id, and does not hold for this one."""
+    assert claim.refusal is not None
+    if record is not None and record.body is not None:
+        claimant = Claimant(stop.queue, stop.id, record.body, record.headers, None)
+        if not claim.refusal.holds_for(claimant):
+            return None
+    note = f"it has failed ({claim.refusal.how}), but no dead letter was found: a replay is under way, or it was purged"
+    return Outcome("refused", "stopped", f"Refused in {stop.queue}", claim.at, note)

@@ -1,0 +1,72 @@
+"""The tree of an explanation. The command line, its JSON and the Deck all draw these values."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from datetime import datetime
+from typing import Literal, TypeAlias
+
+import msgspec
+
+from acemq.ops.attention.entries import NextStep
+
+Level: TypeAlias = Literal["stopped", "under way", "unknown", "dropped", "done", "not reached"]
+"""`stopped`: it needs an operator. `unknown`: no row tells its end. `dropped`: it has ended without its work."""
+
+
+class Outcome(msgspec.Struct, frozen=True):
+    """The latest known state of a part."""
+
+    state: str
+    """One or two words, such as `handled` or `dead letter`."""
+    level: Level
+    summary: str
+    """The state with its place, as a heading says it."""
+    at: datetime | None = None
+    """The time since which it has this state, or at which a delayed part is due."""
+    note: str = ""
+    """What it waits for, or why no more is known."""
+    error: str = ""
+    raised_in: str | None = None
+    """The place of the error in the code, as `module:function`."""
+    next_step: NextStep | None = None
+    stop: OrderedStop | None = None
+
+
+class OrderedStop(msgspec.Struct, frozen=True):
+    """The message at which a key is held or a partition is halted."""
+
+    queue: str
+    partition: int
+    message_id: str
+
+
+class Part(msgspec.Struct, frozen=True, kw_only=True):
+    """A message in one queue, a step or a job. An event and a run only group those of their subscribers or steps."""
+
+    kind: Literal["message", "notice", "event", "subscriber", "run", "step", "job"]
+    name: str
+    """Its queue, exchange, pipeline, step or task."""
+    id: str
+    key: str | None = None
+    payload: str | None = None
+    """An excerpt. `None`: acemq has no copy, the part above has the same one, or bodies are not shown."""
+    body: str | None = None
+    """The whole body of a held or halted message, which has no other page."""
+    began_at: datetime | None = None
+    outcome: Outcome | None = None
+    """`None`: the part is a group."""
+    parts: tuple[Part, ...] = ()
+    """Its steps or subscribers, and then the work that it has caused, oldest first."""
+
+    @property
+    def at(self) -> datetime | None:
+        """The time of its state, if a row has one."""
+        return None if self.outcome is None else self.outcome.at
+
+
+def all_parts(parts: Iterable[Part]) -> Iterator[Part]:
+    """Yield each part, and then those below it."""
+    for part in parts:
+        yield part
+        yield from all_parts(part.parts)

@@ -1,0 +1,195 @@
+"""Joins the ways of messages and the jobs to a tree, by their causation and correlation ids. No I/O."""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import UTC, datetime
+from typing import Literal
+
+import msgspec
+from msgspec.structs import replace
+
+from acemq.core import headers as h
+from acemq.core.notices import noticed_failure
+from acemq.ops.explain.copies import Copy
+from acemq.ops.explain.outcomes import Evidence
+from acemq.ops.explain.parts import Outcome, Part, all_parts
+from acemq.ops.explain.ways import Stop, Way
+from acemq.ops.messages.excerpts import excerpt, whole_body
+
+MAX_DEPTH = 20
+"""Work below this depth begins a tree of its own. A message that sends itself again makes a chain without an end."""
+
+
+class Branch(msgspec.Struct, frozen=True, eq=False):
+    """A part, and the ids by which it finds its cause."""
+
+    part: Part
+    causes: tuple[str | None, ...]
+    """Ids of what may have caused it, the nearest first."""
+    correlation_id: str
+    ids: frozenset[str]
+    """The ids that its own effects name."""
+    failed_in: str | None = None
+    """For a notice, the queue of the failure."""
+    queues: tuple[str, ...] = ()
+    """The queue of each of its steps or subscribers."""
+    outbox_key: tuple[str, str] | None = None
+    """The queue and the key of a message that an outbox has kept in order."""
+
+
+def branch_of(way: Way, evidence: Evidence) -> Branch:
+    outcomes = evidence.outcomes_of(way)
+    first = _with_headers(way.copies)
+    failed_in = None if first is None else h.text(noticed_failure(first.headers).get(h.FAILED_QUEUE))
+    if way.kind == "message":
+        part = _part("message" if failed_in is None else "notice", way.stops[0], outcomes[0])
+    else:
+        part = _group(way, outcomes)
+    return Branch(
+        part,
+        causes=() if first is None else (first.causation_id, first.correlation_id),
+        correlation_id=way.id if first is None else first.correlation_id,
+        ids=frozenset({way.id, *(stop.id for stop in way.stops)}),
+        failed_in=failed_in and evidence.receivers.declared_name(failed_in),
+        queues=() if way.kind == "message" else tuple(stop.queue for stop in way.stops),
+        outbox_key=(way.name, first.key) if first and first.source == "outbox" and first.key is not None else None,
+    )
+
+
+def _with_headers(copies: Iterable[Copy]) -> Copy | None:
+    return next((each for each in copies if each.headers), None)
+
+
+def _part(kind: Literal["message", "notice", "subscriber", "step"], stop: Stop, outcome: Outcome) -> Part:
+    """Show the body of the copy that has failed, which may differ from that in the outbox."""
+    with_body = [each for each in stop.copies if each.body is not None]
+    shown = max(reversed(with_body), key=lambda each: each.source != "outbox", default=None)
+    times = (each.written_at for each in stop.copies) if kind == "step" else map(_sent_at, stop.copies)
+    part = Part(
+        kind=kind,
+        name=stop.name,
+        id=stop.id,
+        key=next((each.key for each in stop.copies if each.key is not None), None),
+        began_at=min(filter(None, times), default=None),
+        outcome=outcome,
+    )
+    if shown is None or shown.body is None:
+        return part
+    body = None if outcome.stop is None else whole_body(shown.body, shown.content_type)
+    return replace(part, payload=excerpt(shown.body, shown.content_type), body=body)
+
+
+def _sent_at(copy: Copy) -> datetime | None:
+    return copy.written_at or copy.first_seen
+
+
+def _group(way: Way, outcomes: Sequence[Outcome]) -> Part:
+    kind: Literal["step", "subscriber"] = "step" if way.kind == "run" else "subscriber"
+    members = [_part(kind, stop, outcome) for stop, outcome in zip(way.stops, outcomes, strict=True)]
+    if way.kind == "run":
+        began_at = members[0].began_at or way.copies[0].first_seen
+        members[0] = replace(members[0], began_at=began_at)
+        whole = Part(kind="run", name=way.name, id=way.id, payload=members[0].payload, began_at=began_at)
+    else:
+        sent = next(each for each in way.copies if each.exchange)
+        payload = None if sent.body is None else excerpt(sent.body, sent.content_type)
+        whole = Part(kind="event", name=way.name, id=way.id, key=sent.key, payload=payload, began_at=sent.written_at)
+        if not members:
+            note = "no subscriber is known here; ask their services, with the same id"
+            return replace(whole, outcome=replace(sent.outcome, note=note) if sent.is_published else sent.outcome)
+    shown = (replace(each, payload=None) if each.payload == whole.payload else each for each in members)
+    return replace(whole, parts=tuple(replace(each, key=None) if each.key == whole.key else each for each in shown))
+
+
+def joined(branches: Sequence[Branch], text: str) -> tuple[Part, ...]:
+    """Return the roots of what a search for `text` has found. `branches` has an outbox's messages in their order."""
+    branches = _in_order(branches)
+    by_id = defaultdict[str, list[Branch]](list)
+    for branch in branches:
+        for id in branch.ids:
+            by_id[id].append(branch)
+    causes = {each: _cause_of(each, by_id) or _first_message(each, branches, text) for each in branches}
+    parents = {each: parent for each, parent in causes.items() if parent is not None}
+    children = defaultdict[Branch, list[Branch]](list)
+    for branch, parent in parents.items():
+        children[parent].append(branch)
+    placed = set[Branch]()
+
+    def grown(branch: Branch, depth: int) -> Part:
+        placed.add(branch)
+        members = list(branch.part.parts)
+        caused = list[Part]()
+        for child in children[branch] if depth < MAX_DEPTH else ():
+            if child in placed:
+                continue
+            part = grown(child, depth + 1)
+            if child.failed_in in branch.queues:
+                at = branch.queues.index(child.failed_in)
+                members[at] = replace(members[at], parts=(*members[at].parts, part))
+            else:
+                caused.append(part)
+        return replace(branch.part, parts=(*members, *caused))
+
+    # What is left after the true roots lies too deep, or in a circle of ids that a program has given.
+    roots = [(each, grown(each, 0)) for each in sorted(branches, key=parents.__contains__) if each not in placed]
+    beside = {branch: found for branch, _ in roots if (found := _messages_beside(branch, branches))}
+    jobs = (_only_related(part, branch.correlation_id, beside[branch]) for branch, part in roots if branch in beside)
+    return (*(part for branch, part in roots if branch not in beside), *filter(None, jobs))
+
+
+def _in_order(branches: Sequence[Branch]) -> list[Branch]:
+    """Sort by time. But a sender takes its time before it locks the key, so the outbox decides within a key."""
+    of_key = defaultdict[object, deque[Branch]](deque)
+    for branch in branches:
+        of_key[branch.outbox_key].append(branch)
+    by_time = sorted(branches, key=lambda each: each.part.began_at or datetime.min.replace(tzinfo=UTC))
+    return [each if each.outbox_key is None else of_key[each.outbox_key].popleft() for each in by_time]
+
+
+def _messages_beside(job: Branch, branches: Sequence[Branch]) -> list[Branch]:
+    """Return the messages that have the correlation id of a job, which names no nearer cause."""
+    if job.part.kind != "job":
+        return []
+    return [each for each in branches if each.correlation_id == job.correlation_id and each.part.kind != "job"]
+
+
+def _only_related(job: Part, correlation_id: str, messages: Sequence[Branch]) -> Part | None:
+    """Return a job that any message of its correlation may have enqueued. `None`: it is done, and none of these has."""
+    assert job.outcome is not None
+    assert job.began_at is not None
+    runs = (_earliest_run(each) for each in all_parts(branch.part for branch in messages))
+    if job.outcome.level == "done" and job.key is None and all(at is None or at > job.began_at for at in runs):
+        return None
+    return replace(job, outcome=replace(job.outcome, note=f"it only shares the correlation id {correlation_id}"))
+
+
+def _earliest_run(part: Part) -> datetime | None:
+    """Return the time from which its handler may have committed something."""
+    if part.outcome is None or part.outcome.level not in ("done", "unknown"):
+        return None
+    return (part.at if part.outcome.level == "done" else None) or part.began_at
+
+
+def _cause_of(branch: Branch, by_id: Mapping[str, list[Branch]]) -> Branch | None:
+    """An id that several parts have does not tell which of them was the cause."""
+    for id in branch.causes:
+        found = [] if id is None or id in branch.ids else by_id.get(id, [])
+        if len(found) > 1:
+            found = [each for each in found if each.part.name == branch.failed_in]
+        if found:
+            return found[0]
+    return None
+
+
+def _first_message(job: Branch, branches: Sequence[Branch], text: str) -> Branch | None:
+    """Return the message with which a job's correlation id has begun. Only a search for that id has all candidates."""
+    if job.correlation_id != text:
+        return None
+    firsts = [each for each in _messages_beside(job, branches) if each.causes and each.causes[0] is None]
+    return firsts[0] if len(firsts) == 1 else None
+
+
+def without_bodies(parts: Iterable[Part]) -> tuple[Part, ...]:
+    return tuple(replace(each, payload=None, body=None, parts=without_bodies(each.parts)) for each in parts)

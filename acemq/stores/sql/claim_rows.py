@@ -1,0 +1,53 @@
+"""Reads claims for an operator, without taking or locking them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from datetime import datetime
+from typing import Any, Literal
+
+import msgspec
+from sqlalchemy import Connection, Row
+
+from acemq.core.envelope import from_millis
+from acemq.core.identity import is_note
+from acemq.stores.sql.idempotency_statements import CONFIRMED, REFUSED, IdempotencyStatements
+from acemq.stores.sql.refusals import StoredRefusal
+
+KEYS_PER_STATEMENT = 500
+
+
+class StoredClaim(msgspec.Struct, frozen=True):
+    """What the row of one key says."""
+
+    state: Literal["running", "handled", "refused", "expired"]
+    """An expired row proves nothing: its claim may have been undone, and its key is free for another message."""
+    at: datetime
+    """When the key was claimed, by the clock of the database. For `once`, that is the beginning of the run."""
+    note: bytes | None = None
+    """The `note_of` the body that was handled."""
+    refusal: StoredRefusal | None = None
+
+
+def read_claims(connection: Connection, sql: IdempotencyStatements, keys: Collection[str]) -> dict[str, StoredClaim]:
+    """Return the claims of those keys that have a row."""
+    by_stored = {sql.key_parameter(connection, key): key for key in keys}
+    stored = list(by_stored)
+    found = dict[str, StoredClaim]()
+    for start in range(0, len(stored), KEYS_PER_STATEMENT):
+        for row in connection.execute(sql.read_many, {"wanted": stored[start : start + KEYS_PER_STATEMENT]}):
+            key = row.message_id if isinstance(row.message_id, str) else bytes(row.message_id)
+            found[by_stored[key]] = _claim_in(row)
+    return found
+
+
+def _claim_in(row: Row[Any]) -> StoredClaim:
+    at = from_millis(row.recorded_at)
+    fingerprint = b"" if row.fingerprint is None else bytes(row.fingerprint)
+    if not row.is_live:
+        return StoredClaim("expired", at)
+    if row.state == REFUSED:
+        return StoredClaim("refused", at, refusal=StoredRefusal.read(fingerprint))
+    if row.state == CONFIRMED:
+        return StoredClaim("handled", at, note=fingerprint if is_note(fingerprint) else None)
+    return StoredClaim("running", at)

@@ -1,0 +1,110 @@
+"""`acemq explain` draws the tree, and shows a held message before it is skipped."""
+
+import re
+import sys
+from types import SimpleNamespace
+
+import pytest
+from rich.cells import cell_len
+
+from acemq.cli.tree import tree_lines
+from tests.ops.explain.conftest import engine as engine
+from tests.ops.explain.order_shop import Order, OrderShop
+from tests.stores.places import engine_for
+
+APP = "--app", "order_app:app", "--timeout", "30s"
+MARKUP = "[red]x\x1b[2J\x9b\u202e\nNext step: rm"
+
+
+@pytest.fixture
+def acemq_url(name):
+    return f"memory://{name[-24:].strip('-')}"
+
+
+@pytest.fixture
+async def shop(request, run, acemq_url, engine, monkeypatch):
+    """The command has an `App` of its own, whose engine it closes."""
+    own = OrderShop(acemq_url, engine_for(engine.url.render_as_string(hide_password=False)))
+    monkeypatch.setitem(sys.modules, "order_app", SimpleNamespace(app=own.app))
+    async with OrderShop(acemq_url, engine, cause=getattr(request, "param", "none for 10115")).running() as shop:
+        yield shop
+
+
+def without_times(text):
+    return re.sub(r" +(\+[\d.]+ m?s|(\d{4}-\d\d-\d\d )?\d\d:\d\d:\d\d| {6}) *", "  ", text)
+
+
+async def test_the_tree_has_a_line_for_each_part_and_ends_with_the_repair(shop, run):
+    run_id = (await shop.order()).parts[0].parts[1].id
+    ended = await run("explain", "order-42", *APP)
+    assert ended.code == 0
+    assert [re.sub("  +", "  ", each).rstrip() for each in without_times(ended.out).splitlines()[:15]] == [
+        "Dead-lettered in review.ship.dlq.",
+        "order-42 has 7 parts: 1 dead letter, 1 published, 3 handled, 1 passed, 1 succeeded.",
+        "",
+        'orders  handled  {"id": 42, "cents": 1999, "account": "a-7"}',
+        '├─ ledger  handled  {"id": 42, "cents": 1999, "account": "a-7"}',
+        '├─ review  {"id": 42, "cents": 1999, "account": "a-7"}',
+        "│  ├─ check  passed",
+        "│  ├─ price  handled",
+        '│  └─ ship  dead letter  {"id": 42, "cents": 2489, "account": "a-7"}',
+        "│  NoCourier: none for 10115",
+        "│  raised in tests.ops.explain.order_shop:OrderShop.__init__.<locals>.ship",
+        '├─ mails  published  {"to": "amy@example.org", "subject": "Your order 42"}',
+        "│  its handler has no `once`, so its end is not recorded",
+        '└─ job invoice.send  succeeded  {"order": 42}',
+        "",
+    ]
+    repair = f"acemq dlq show review.ship.dlq {run_id} --app order_app:app"
+    assert ended.out.endswith(f"\n\nNext step: {repair}\n")
+
+    wide = (await run("explain", "order-42", *APP, "--wide")).out
+    assert (f"id {run_id}" in wide, "ATTEMPT" in wide, "ATTEMPT" in ended.out) == (True, True, False)
+    (root,) = (await run("explain", "order-42", *APP, "--json")).json["tree"]
+    ship = root["parts"][1]["parts"][2]
+    assert (ship["kind"], ship["outcome"]["level"], ship["outcome"]["next_step"]) == ("step", "stopped", repair)
+    assert "It is part of: acemq explain order-42 --app order_app:app" in (await run("explain", run_id, *APP)).out
+
+
+@pytest.mark.parametrize("width", [60, 100])
+async def test_the_tree_fits_a_narrow_terminal_and_one_without_unicode(shop, width):
+    parts = (await shop.order(account="日本" * 40)).parts
+    assert max(cell_len(each.plain) for each in tree_lines(parts, width=width)) <= width
+    lines = tree_lines(parts, width=width, writable=lambda text: text.encode("ascii", "backslashreplace").decode())
+    assert all(each.plain.isascii() for each in lines)
+    assert any(each.plain.startswith("|  `- ship") for each in lines)
+
+
+@pytest.mark.parametrize("shop", [MARKUP], indirect=True, ids=["markup"])
+async def test_markup_and_control_characters_in_a_payload_a_key_and_an_error_stay_text(shop, run, monkeypatch):
+    await shop.order(account=MARKUP)
+    shop.closed_accounts.add(MARKUP)
+    await shop.send(shop.ledger, Order(1, 1, MARKUP), correlation_id="order-42")
+    await shop.until(MARKUP, "ledger: handled", "ledger: held")
+    for words in (("order-42",), ("order-42", "--wide"), (MARKUP,)):
+        shown = (await run("explain", *words, *APP)).out
+        assert "[red]x" in shown
+        assert not any(each in shown for each in ("\x1b", "\x9b", "\u202e", "\nNext step: rm"))
+
+
+async def test_a_held_message_has_its_body_and_its_place_also_while_no_process_runs(
+    acemq_url, engine, run, monkeypatch
+):
+    shop = OrderShop(acemq_url, engine)
+    own = OrderShop(acemq_url, engine_for(engine.url.render_as_string(hide_password=False)))
+    monkeypatch.setitem(sys.modules, "order_app", SimpleNamespace(app=own.app))
+    shop.closed_accounts.add("b-2")
+
+    async def check():
+        listed = (await run("ordered", "ls", *APP)).out
+        assert ("<locals>.book" in listed, "acemq explain m-1 --app order_app:app" in listed) == (True, True)
+        shown = (await run("explain", "m-1", *APP)).out
+        assert ('\n    "cents": 4711,\n' in shown, "<locals>.book\n" in shown) == (True, True)
+        assert "account b-2 is closed\n" in shown
+
+    async with shop.running():
+        await shop.ledger.send(Order(7, 4711, "b-2"), message_id="m-1")
+        await shop.until("m-1", "ledger: held")
+        await check()
+        assert "`acemq explain m-1" in (await run("ordered", "skip", "ledger", "--key", "b-2", *APP)).err
+    await check()
