@@ -28,6 +28,7 @@ TITLES = {
     "django": "Django tasks and child processes",
     "operating": "Reads of an operator",
     "deck": "The Deck",
+    "explain": "Explaining an id",
     "others": "Beside what others have stored",
     "ordered": "Ordered queues on RabbitMQ",
     "retries": "Retry queues on RabbitMQ",
@@ -171,6 +172,7 @@ _MAIN = {
         "the relay with one key, of awaited publishes": "The relay with one key",
         "run jobs with 30 locks, 10 at once, processor time": "Processor time of a job with a lock",
     },
+    "explain": {"a recent id with ten parts, ms": "`acemq explain` beside a million outbox records, ms"},
     "ordered": {
         "consume, 8 partitions, 1,000 keys, a handler of 20 ms, concurrency=128, of the default": (
             "RabbitMQ: 128 keys at once instead of 8, handlers of 20 ms"
