@@ -50,8 +50,8 @@ def parse_options() -> argparse.Namespace:
     return options
 
 
-def run_story(setting: Setting) -> bool:
-    """Run the five steps. Returns whether each has ended within its time limit."""
+def run_story(setting: Setting) -> list[str] | None:
+    """Run the five steps, and return the ids of the replayed flights. `None`: a step has not ended within its limit."""
     # The service reads its URLs when it is imported, here and in the worker that is killed.
     os.environ.update(ACEMQ_URL=setting.broker_url, FLIGHTS_DATABASE_URL=setting.database_url)
     from examples.flights.story import Story
@@ -59,12 +59,13 @@ def run_story(setting: Setting) -> bool:
     # acemq logs each dead letter and each failed attempt. The story causes them on purpose, and reports them itself.
     setting.log.write_text("")
     logging.basicConfig(filename=setting.log, format=LOG_FORMAT)
+    story = Story(setting)
     try:
-        asyncio.run(Story(setting).tell())
+        asyncio.run(story.tell())
     except report.StepTimeoutError as error:
         print(error, file=sys.stderr)
-        return False
-    return True
+        return None
+    return story.replayed
 
 
 def run(options: argparse.Namespace) -> bool:
@@ -78,12 +79,13 @@ def run(options: argparse.Namespace) -> bool:
         given_url=os.environ.get("ACEMQ_URL") or None,
         limit=options.limit,
     )
-    is_complete = options.count or run_story(setting)
+    replayed = [] if options.count else run_story(setting)
     counted = count(setting.database, setting.rows)
     report.show_count(counted)
-    if not (is_complete and counted.is_right):
+    if replayed is None or not counted.is_right:
         return False
     if not options.count:
+        report.show_tree(setting, next(iter(replayed), None))
         report.show_next_steps(setting, time.monotonic() - began)
     return True
 

@@ -1,9 +1,10 @@
-"""Prints the story: its headings and sentences, the progress of a wait, and the final count."""
+"""Prints the story: its headings and sentences, the progress of a wait, the final count, and the tree of one flight."""
 
 from __future__ import annotations
 
 import asyncio
 import os
+import subprocess
 import sys
 import sysconfig
 import textwrap
@@ -18,6 +19,7 @@ from examples.flights import shell
 from examples.flights.count import Count
 from examples.flights.setting import DEFAULT_FILE, Setting
 
+APP = "examples.flights.service:app"
 POLL_SECONDS = 0.25
 STANDSTILL_SECONDS = 3
 """A wait says what it is waiting for when it has made no progress for this long."""
@@ -73,6 +75,21 @@ def show_count(count: Count) -> None:
             print(f"{name}: {', '.join(flights[:3])}{' …' if len(flights) > 3 else ''}", file=sys.stderr)
 
 
+def show_tree(setting: Setting, replayed: str | None) -> None:
+    """Run `acemq explain` for the id of a replayed flight, or else for the grounded aircraft, and print its tree."""
+    id = replayed or setting.grounded
+    heading(
+        f"What has happened to {'a flight that was replayed' if replayed else id}: `acemq explain` answers by its id"
+    )
+    command = [sys.executable, "-m", "acemq", "explain", "--app", APP, "--", id]
+    environment = os.environ | {"PYTHONIOENCODING": console.encoding}
+    done = subprocess.run(command, env=environment, capture_output=True, encoding=console.encoding, check=False)
+    # Its paragraphs are the answer, the tree, and the places where it has looked.
+    paragraphs = done.stdout.split("\n\n")
+    for line in (paragraphs[1] if done.returncode == 0 else done.stderr or done.stdout).splitlines():
+        console.print(f"   {line}", soft_wrap=False, no_wrap=True, overflow="crop")
+
+
 def show_next_steps(setting: Setting, seconds: float) -> None:
     service = _short(Path(__file__).with_name("service.py"))
     console.print(f"\nThat took {seconds:.0f} s. The service, which you can copy, is {service}.")
@@ -88,10 +105,12 @@ def show_next_steps(setting: Setting, seconds: float) -> None:
             lines.append(shell.export("ACEMQ_URL", setting.broker_url))
         lines.append(shell.export("FLIGHTS_DATABASE_URL", setting.database_url))
     acemq = shell.program(_short(Path(sysconfig.get_path("scripts"), "acemq")))
-    for command in ("queues", f"explain {shell.quote(setting.grounded)}", "deck"):
-        lines.append(f"{acemq} {command} --app examples.flights.service:app")
+    lines += [f"{acemq} explain {shell.quote(setting.grounded)} --app {APP}", f"{acemq} deck --app {APP}"]
     for line in lines:
         console.print(f"   {line}")
+    console.print(
+        f"In the Deck, find the id {setting.grounded}. To repair a service that is in trouble:\n   {acemq} deck --demo"
+    )
 
 
 def _short(path: Path) -> str:

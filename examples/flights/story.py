@@ -32,6 +32,8 @@ class Story:
         if not self.trips:
             raise tables.UnreadableTable("no flight has both a dep_time and a tailnum, so there is nothing to book")
         self.grounded = setting.grounded
+        self.replayed: list[str] = []
+        """The ids of the dead letters that were replayed."""
 
     async def tell(self) -> None:
         try:
@@ -145,7 +147,7 @@ class Story:
         missing = [each for code, each in self.setting.missing_airports.items() if code not in self.setting.airports]
         with sessions.begin() as session:
             session.add_all(airports_of(missing))
-        result = await app.mq.replay(DEAD_LETTERS).run()
+        result = await app.mq.replay(DEAD_LETTERS).run(where=self.note_replayed)
         await self.follow("replayed", self.routed, len(self.flown), "the replayed flights")
         say(f"Added {counted(len(missing), 'airport')}, and replayed {counted(result.replayed, 'dead letter')}.")
 
@@ -164,6 +166,10 @@ class Story:
             return not any(depth.ready or depth.held for depth in depths)
 
         await self.follow("finishing", are_empty, 1, "the last acknowledgements")
+
+    def note_replayed(self, message: acemq.Message[bytes]) -> bool:
+        self.replayed.append(message.id)
+        return True
 
     async def routed(self) -> int:
         return self.query("SELECT count(DISTINCT flight) FROM arrivals") + (await app.mq.depth(DEAD_LETTERS)).ready

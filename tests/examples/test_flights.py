@@ -54,13 +54,14 @@ def test_without_a_server_nothing_is_lost_and_the_printed_commands_open_the_run(
     logged = set(re.findall(r"^\S+ \S+ (?:WARNING|ERROR) ([^:\n]+)", log, re.MULTILINE))
     assert logged == {"acemq.message.dead.lettered", "acemq.message.retried", "acemq.partition.key.held"}
 
-    *script, deck = done.stdout.partition("To look at this run:\n")[2].splitlines()
+    assert re.search(r"\n +flights .*\n.* check +passed\n.* route +handled +\+", done.stdout)
+    *script, deck, _, demo = done.stdout.partition("To look at this run:\n")[2].splitlines()
     shown = subprocess.run(
         ["sh", "-ec", "\n".join(script)], cwd=ROOT, env=environment(), capture_output=True, text=True, check=False
     )
     assert (shown.returncode, shown.stderr) == (0, ""), shown.stdout
-    assert "flights.route" in shown.stdout
-    assert shown.stdout.count("for queue 'aircraft.7'") == 7  # the flights of the grounded aircraft
+    assert shown.stdout.startswith("Handled.\nN730MQ has 7 parts: 7 handled.\n")
+    assert demo.endswith("acemq deck --demo")
     assert deck.endswith("acemq deck --app examples.flights.service:app")
 
     expect(run(tmp_path, "--count"))
