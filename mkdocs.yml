@@ -157,6 +157,7 @@ nav:
               - Redis: reference/behaviour/redis.md
               - SQS and SNS: reference/behaviour/aws.md
               - Databases: reference/behaviour/databases.md
+          - Explain: reference/behaviour/explain.md
       - Look up:
           - reference/options.md
           - reference/errors.md

@@ -6,6 +6,8 @@ Each is one command, typed into a real terminal against a real broker.
 from __future__ import annotations
 
 import asyncio
+import os
+import subprocess
 import sys
 import tempfile
 from collections.abc import Callable, Iterator
@@ -14,12 +16,13 @@ from pathlib import Path
 
 import acemq
 from acemq import DbOutboxStore, Envelope, OutboxRecord, Topology
-from tests.cli.terminal import Tmux
+from tests.cli.terminal import ROOT, Tmux
 from tests.services import RabbitMQ
 from tests.stores.places import place_at
 
 HOST = "screens"
 TOPOLOGY = "tests.cli.screens:topology"
+SHOP = "tests.cli.screen_shop"
 
 topology = Topology().queue("orders", type="classic", dead_letter=True).queue("invoices", type="classic")
 """Of the shop that is shown. Nobody has made `invoices` yet."""
@@ -48,6 +51,7 @@ SCREENS: dict[str, tuple[str, Callable[[Tmux], None] | None]] = {
     "outbox_retired": ("acemq outbox retired", None),
     "outbox_release": ("acemq outbox release o-1001 o-1002", _answer_yes),
     "outbox_discard": ('acemq outbox discard o-1003 --reason "a test order"', _answer_yes),
+    "explain": ("acemq explain order-42 --app shop:app --timeout 10s", None),
 }
 """In the order in which they are taken, as each sees what those before it did."""
 
@@ -62,7 +66,7 @@ def take(server: RabbitMQ) -> Iterator[tuple[str, str]]:
         with tempfile.TemporaryDirectory() as folder, Tmux(**_environment(url, folder)) as terminal:
             for name, (command, then) in SCREENS.items():
                 terminal.clear()
-                terminal.enter(command.replace("shop:topology", TOPOLOGY))
+                terminal.enter(command.replace("shop:topology", TOPOLOGY).replace("shop:app", f"{SHOP}:app"))
                 if then is not None:
                     then(terminal)
                 terminal.is_at_rest()
@@ -73,11 +77,12 @@ def take(server: RabbitMQ) -> Iterator[tuple[str, str]]:
 
 def _environment(url: str, folder: str) -> dict[str, str]:
     asyncio.run(_get_stuck(f"sqlite+aiosqlite:///{folder}/shop.db"))
-    return {"ACEMQ_URL": url, "ACEMQ_DATABASE_URL": f"sqlite:///{folder}/shop.db", "TZ": "UTC"}
+    subprocess.run([sys.executable, "-m", SHOP], cwd=ROOT, env=os.environ | {"SHOP_FOLDER": folder}, check=True)
+    return {"ACEMQ_URL": url, "ACEMQ_DATABASE_URL": f"sqlite:///{folder}/shop.db", "SHOP_FOLDER": folder, "TZ": "UTC"}
 
 
 def _as_shown(screen: str) -> str:
-    lines = screen.replace(TOPOLOGY, "shop:topology").splitlines()
+    lines = screen.replace(TOPOLOGY, "shop:topology").replace(f"{SHOP}:", "shop:").splitlines()
     return "\n".join(line.rstrip() for line in lines[:-1]) + "\n"  # without the prompt of the next
 
 

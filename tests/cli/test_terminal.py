@@ -214,6 +214,7 @@ def _same_each_time(screen: str) -> str:
     """Without times, ports and the name of the machine."""
     for pattern, instead in (
         (r"-:--:--", "0:00:00"),
+        (r"\+[\d.]+ m?s", "+0 s"),
         (r"\d+", "0"),
         (r"[━╸╺]+", "━"),
         (r"shipping@\S+", "shipping@host"),
