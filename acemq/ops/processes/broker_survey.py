@@ -16,7 +16,7 @@ from msgspec.structs import replace
 from acemq._util.inspection import implements
 from acemq.core.topology import SCHEDULE_QUEUE
 from acemq.core.topology.names import DEAD_LETTER_SUFFIXES, dead_letter_queue_of, ordered_queue_of, parked_queue_of
-from acemq.core.transport import KnowsBindings, QueueUnavailable, TimedOut, TransportError
+from acemq.core.transport import FindsUnread, KnowsBindings, QueueUnavailable, TimedOut, TransportError
 from acemq.engine.connection import runtime_of
 from acemq.engine.connection.delay_health import count_unserved
 from acemq.errors import AcemqError, AuthenticationError, ClosedError, ConnectionFailedError
@@ -80,6 +80,8 @@ class BrokerSurvey(msgspec.Struct, frozen=True):
     """Why the broker takes no publishes, and so no question to the processes."""
     is_refused: bool = False
     """The question to the processes has failed, so their silence says nothing about them."""
+    unserved_commands: tuple[tuple[str, str], ...] = ()
+    """The queues of commands that the `App` sends and that no service has ever read, each with a sentence."""
 
 
 async def read_broker(sources: Sources, within: timedelta, *, waits_in_full: bool) -> Reading[BrokerSurvey] | None:
@@ -186,6 +188,8 @@ class _Survey:
         self._unread: set[str] = set()
         self._tasks: list[asyncio.Task[None]] = []
         self._overdue = 0
+        self._commands = _commands_sent_by(sources)
+        self._unserved_commands: dict[str, str] = {}
         self._is_refused = False
         self.has_answer = False
 
@@ -195,6 +199,9 @@ class _Survey:
             self._add(self._named)
             if has_control_queue(runtime_of(self._mq).transport):
                 self._start(self._count_overdue())
+            if implements(transport := runtime_of(self._mq).transport, FindsUnread):
+                for name in self._commands:
+                    self._start(self._look_for_reader(transport, name))
             await self._finish()
             consumed = consumers_by_queue(self._processes)
             for each in self._queues.values():
@@ -219,7 +226,8 @@ class _Survey:
         now = runtime_of(self._mq).clock.now()
         transport = self._mq.capabilities.transport
         survey = BrokerSurvey(now, self._processes, queues, tuple(notes), unread, transport, self._overdue)
-        return replace(survey, blocked=blocked, is_refused=self._is_refused)
+        commands = tuple(sorted(each for each in self._unserved_commands.items() if each[0] not in self._names))
+        return replace(survey, blocked=blocked, is_refused=self._is_refused, unserved_commands=commands)
 
     def _start(self, work: Coroutine[Any, Any, None]) -> None:
         self._tasks.append(asyncio.create_task(work))
@@ -307,6 +315,12 @@ class _Survey:
         with suppress(AcemqError):  # The user may lack the right. The other counts report a broker that is away.
             self._overdue = count_unserved(await self._depths.of_optional(SCHEDULE_QUEUE))
 
+    async def _look_for_reader(self, transport: FindsUnread, command: str) -> None:
+        """The backlog of another service is not the sender's concern, so the queue of a command is not counted."""
+        with suppress(AcemqError):  # The user may lack the right to see that group.
+            if (text := await transport.why_unread(command)) is not None:
+                self._unserved_commands[command] = text
+
     async def _count_again(self, first: BrokerQueue) -> None:
         """Tells a queue that nothing serves from one whose consumers do not answer.
 
@@ -331,6 +345,12 @@ class _Survey:
                     at = now
                     peak = depth.ready
                 await asyncio.sleep(1)
+
+
+def _commands_sent_by(sources: Sources) -> set[str]:
+    """Only the outputs of a bus have types, and those of its events have a route."""
+    parts = () if sources.program is None else sources.program.parts
+    return {each.target for part in parts for each in part.outputs() if each.types and each.route is None}
 
 
 def _is_lost(error: AcemqError) -> bool:
