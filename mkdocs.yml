@@ -108,6 +108,7 @@ nav:
       - moving/celery.md
       - moving/job-queues.md
       - moving/faststream.md
+      - moving/aiokafka.md
       - moving/aio-pika.md
       - moving/boto3.md
   - Reference:

@@ -104,7 +104,7 @@ async def test_a_halted_partition_continues_in_order(load, db, monkeypatch):
 
 
 @pytest.mark.full
-async def test_options_change_the_attempts_and_the_share(load, db, monkeypatch):
+async def test_options_change_the_halt_and_the_share(load, db, monkeypatch):
     module = load("ordered_ledger")
     load("ordered_options")
     monkeypatch.setattr(module, "Payment", failing := Mock(side_effect=OSError("closed")))
@@ -115,7 +115,7 @@ async def test_options_change_the_attempts_and_the_share(load, db, monkeypatch):
         assert len(ledger.owned_partitions) == 8  # the share of the only process
         await module.deposit("acct-7", 100)
         await h.advance(120)
-        assert (list(ledger.halted_partitions), failing.call_count) == ([6], 5)
+        assert (list(ledger.halted_partitions), failing.call_count) == ([6], 3)
 
 
 @pytest.mark.full

@@ -3,7 +3,7 @@ from ordered_ledger import ledger
 from acemq import PartitionFailure
 
 # [failure]
-ledger = ledger.on_failure(PartitionFailure.STOP, attempts=5, delay=10)
+ledger = ledger.on_failure(PartitionFailure.STOP)
 
 # [sharing]
 ledger = ledger.sharing()
