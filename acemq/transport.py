@@ -1,6 +1,6 @@
 """The port to a broker, for the author of a transport. Its code is in `acemq.core.transport`."""
 
-from acemq.core.topology import Queue, Topology
+from acemq.core.topology import Binding, Queue, Topology
 from acemq.core.transport import (
     FOREVER,
     PARTITION_KEY,
@@ -27,6 +27,7 @@ from acemq.core.transport import (
     Kind,
     KnowsWork,
     LeaseTerms,
+    ListsBindings,
     LostBy,
     Measures,
     MessageRefused,
@@ -59,6 +60,8 @@ from acemq.core.transport import (
     Transport,
     TransportError,
     TransportState,
+    Unbinding,
+    Unbinds,
     Unroutable,
     Verb,
     WrongLoop,
@@ -75,6 +78,7 @@ __all__ = [
     "AmqpProperties",
     "ApplyMode",
     "BadHeader",
+    "Binding",
     "Blocked",
     "Capabilities",
     "CapabilityError",
@@ -93,6 +97,7 @@ __all__ = [
     "Kind",
     "KnowsWork",
     "LeaseTerms",
+    "ListsBindings",
     "LostBy",
     "Measures",
     "MessageRefused",
@@ -127,6 +132,8 @@ __all__ = [
     "Transport",
     "TransportError",
     "TransportState",
+    "Unbinding",
+    "Unbinds",
     "Unroutable",
     "Verb",
     "WrongLoop",

@@ -14,7 +14,7 @@ from msgspec.structs import asdict, replace
 from acemq import __version__
 from acemq._util.aio import run_in_chosen_loop
 from acemq._util.urls import without_secrets
-from acemq.cli import asyncapi, correction, dead_letters, deck, erasure, explain, overview, purging, sending
+from acemq.cli import asyncapi, correction, dead_letters, deck, erasure, explain, overview, purging, sending, unbinding
 from acemq.cli.access import BrokerAccess
 from acemq.cli.command import NO_AUDIT, command
 from acemq.cli.control import consumers, ordered
@@ -343,6 +343,9 @@ def apply_topology(broker: BrokerAccess, yes: Yes = False) -> None:
             _report_partly_applied(error, plan, lambda: broker.run(lambda mq: mq.plan(described), creates_tables=True))
         raise
     _show_plan("topology.applied", made, output)
+
+
+topology_app.registered_commands += unbinding.commands.registered_commands
 
 
 def _plan_to_apply(broker: BrokerAccess, described: Topology, yes: bool) -> Plan:

@@ -15,8 +15,8 @@ from typing import Literal, Protocol, runtime_checkable
 import msgspec
 
 from acemq.core.headers import Headers
-from acemq.core.topology import Finding as Finding  # `apply` returns findings
-from acemq.core.topology import Queue, Topology
+from acemq.core.topology import Binding, Queue, Topology  # `apply` returns findings
+from acemq.core.topology import Finding as Finding
 from acemq.core.topology.needs import Needs
 from acemq.core.topology.topic_names import TopicNames
 from acemq.errors import AcemqError, CapabilityError
@@ -737,6 +737,40 @@ class KnowsBindings(Protocol):
 
     def count_bound(self, exchange: str, key: str) -> int:
         """Return the number of queues that a message with this key goes to, as of the last publish. No I/O."""
+        ...
+
+
+@runtime_checkable
+class ListsBindings(Protocol):
+    """Optional part of a transport that stores the bindings. Without it, only a stray message shows an old one."""
+
+    def stored_bindings_of(self, queue: str, /) -> Sequence[Binding]:
+        """Return the bindings of a queue, as of the last `apply` or `subscribe`. No I/O."""
+        ...
+
+
+class Unbinding(msgspec.Struct, frozen=True, kw_only=True):
+    """A request to remove one binding."""
+
+    binding: Binding
+    kept: Sequence[Binding] = ()
+    """The caller's other bindings between these ends, for a broker that merges them all into one filter."""
+    within: timedelta = timedelta()
+    """Longest wait for the queue's readers, where a binding applies only when they read."""
+    force: bool = False
+    """Remove it even if the queue may then miss messages."""
+
+
+@runtime_checkable
+class Unbinds(Protocol):
+    """Optional part of a transport: it can remove a binding."""
+
+    async def unbind(self, request: Unbinding, /) -> bool | None:
+        """Remove a binding, and do not restore it later. Return whether it existed. `None`: the broker does not tell.
+
+        Messages that were published before the call must still arrive. Otherwise, raise `TopologyError` and change
+        nothing.
+        """
         ...
 
 

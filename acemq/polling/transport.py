@@ -13,7 +13,7 @@ from weakref import WeakSet
 from acemq._util.aio import Pauses, TaskSet, shielded
 from acemq.core.clock import SYSTEM
 from acemq.core.reasons import failure_text
-from acemq.core.topology import Finding, Topology, check_drift, without
+from acemq.core.topology import Binding, Finding, Topology, check_drift, without, without_binding
 from acemq.core.transport import (
     ROUTED,
     ApplyMode,
@@ -33,6 +33,7 @@ from acemq.core.transport import (
     Sink,
     TimedOut,
     TransportState,
+    Unbinding,
     Unroutable,
     Verb,
 )
@@ -79,6 +80,7 @@ class PollingTransport(ABC):
         self.capabilities, self.endpoint = capabilities, endpoint
         # A member and not a base class, so that none of its attributes collides with those of a subclass.
         self.__life_cycle = PollingLifeCycle(self, self._close)
+        self.__last_read = Topology()
         self._subscriptions: list[PollingSubscription] = []
         self._holders: dict[Delivery, set[Delivery]] = {}
         """Unacknowledged deliveries, each with the set of its subscription or of the pulls."""
@@ -194,6 +196,15 @@ class PollingTransport(ABC):
         if kind == "queue" and only_if_empty and any(await self._run(self.count(name))):
             return False
         await self._run(self.declared(lambda now: without(now, kind, name)))
+        return True
+
+    def stored_bindings_of(self, queue: str, /) -> Sequence[Binding]:
+        return [each for each in self.__last_read.bindings if each.queue == queue]
+
+    async def unbind(self, request: Unbinding, /) -> bool:
+        if request.binding not in (await self._declared()).bindings:
+            return False
+        self.__last_read = await self._run(self.declared(lambda now: without_binding(now, request.binding)))
         return True
 
     async def depth(self, queue: str) -> Depth:
@@ -396,7 +407,8 @@ class PollingTransport(ABC):
 
     async def _declared(self) -> Topology:
         self.__life_cycle.check_open()
-        return await self._run(self.declared(unchanged))
+        self.__last_read = await self._run(self.declared(unchanged))
+        return self.__last_read
 
     async def _find(self, queue: str) -> None:
         if not await self.exists(queue):

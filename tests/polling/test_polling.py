@@ -421,3 +421,14 @@ async def test_what_it_cannot_do_is_refused_by_name(shelf: Shelf) -> None:
         await shelf.apply(Topology().exchange("x", "fanout").bind("r", "x"), ApplyMode.CREATE)
     with pytest.raises(WrongLoop):
         await asyncio.to_thread(lambda: asyncio.run(shelf.exists("q")))
+
+
+async def test_a_binding_is_named_by_the_plan_and_removed_without_a_further_verb() -> None:
+    wanted = Topology().queue("q").exchange("x", "direct").bind("q", "x", "new")
+    async with OnShelf("shelf://").opening() as mq:
+        await mq.declare(wanted.bind("q", "x", "old"))
+        await mq.publish("x", "old", 1)
+        assert len((await mq.plan(wanted)).advice) == 1
+        assert [await mq.unbind("q", "x", "old") for _ in range(2)] == [True, False]
+        await mq.publish("x", "old", 2, mandatory=False)
+        assert ((await mq.depth("q")).ready, (await mq.plan(wanted)).advice) == (1, ())

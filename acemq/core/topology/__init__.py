@@ -43,6 +43,7 @@ from acemq.core.topology.topology import (
     waiting_queue,
     with_own_helper_queues,
     without,
+    without_binding,
 )
 
 __all__ = [
@@ -87,4 +88,5 @@ __all__ = [
     "waiting_queue",
     "with_own_helper_queues",
     "without",
+    "without_binding",
 ]

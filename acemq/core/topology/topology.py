@@ -340,6 +340,10 @@ def without(topology: Topology, kind: Literal["queue", "exchange"], *names: str)
     )
 
 
+def without_binding(topology: Topology, binding: Binding) -> Topology:
+    return Topology(topology.exchanges, topology.queues, tuple(each for each in topology.bindings if each != binding))
+
+
 # Queues that the library adds
 
 

@@ -3,6 +3,7 @@
 Import these names from here, and not from the modules of the package.
 """
 
+from acemq.engine.connection.bindings import UNBIND_TIMEOUT, unbinding
 from acemq.engine.connection.connection import Connection, opening, runtime_of
 from acemq.engine.connection.health import PROBE_LIMIT, Health, HealthPart, Status
 from acemq.engine.connection.options import Control
@@ -11,6 +12,7 @@ from acemq.engine.connection.scope_rules import add_worker_to_scope, may_fetch_w
 
 __all__ = [
     "PROBE_LIMIT",
+    "UNBIND_TIMEOUT",
     "Connection",
     "Control",
     "Health",
@@ -21,4 +23,5 @@ __all__ = [
     "may_fetch_work",
     "opening",
     "runtime_of",
+    "unbinding",
 ]

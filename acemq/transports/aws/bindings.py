@@ -8,13 +8,13 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
-from acemq.core.topology import Binding
-from acemq.core.transport import ExchangeMissing
+from acemq.core.topology import Binding, ExchangeKind
+from acemq.core.transport import ExchangeMissing, Unbinding
 from acemq.errors import TopologyError
 
 from .directory import AwsDirectory, AwsTarget, all_of
 from .errors import CallRefused
-from .filters import EVERYTHING, Filter, includes, to_policy
+from .filters import EVERYTHING, Filter, filter_for, filter_without, includes, to_policy
 from .policy import QueuePolicy
 from .reconnector import AwsReconnector
 from .routes import list_subscriptions, read_filter
@@ -58,6 +58,24 @@ class AwsBindings:
             await asyncio.sleep(READ_BACK_SECONDS * random.uniform(1, 1.5))
         names = ", ".join(sorted({repr(each.queue) for each in wanted}))
         raise TopologyError(f"another program keeps overwriting the bindings of {names}; stop it, and declare again")
+
+    async def remove(self, topic: AwsTarget, queue: AwsTarget, kind: ExchangeKind, request: Unbinding) -> bool:
+        """Narrow the filter of the queue's subscription. Its last binding ends the subscription."""
+        present = (await self.read(topic, [queue])).get(queue.name)
+        if present is None:
+            return False
+        if present.clauses is None:
+            raise TopologyError(
+                f"the subscription of {queue.name!r} to {topic.name!r} has a filter that acemq has not written; "
+                "change it at AWS"
+            )
+        if not present.clauses >= filter_for(request.binding, kind):
+            return False
+        if clauses := filter_without(present.clauses, request, kind):
+            await self._set_filter(present, clauses)
+        else:
+            await self._server.ask("sns", "Unsubscribe", SubscriptionArn=present.arn)
+        return True
 
     async def delete_with_queue(self, url: str) -> None:
         """Delete a queue, and first its subscriptions, which belong to their topics."""
@@ -117,13 +135,7 @@ class AwsBindings:
             elif present.clauses is None or includes(present.clauses, clauses):
                 return False
             else:
-                await self._server.ask(
-                    "sns",
-                    "SetSubscriptionAttributes",
-                    SubscriptionArn=present.arn,
-                    AttributeName="FilterPolicy",
-                    AttributeValue=to_policy(present.clauses | clauses),
-                )
+                await self._set_filter(present, present.clauses | clauses)
         except CallRefused as error:
             if present is None and await self.read(topic, [queue]):
                 return True  # another program has subscribed it meanwhile, with another filter
@@ -133,6 +145,15 @@ class AwsBindings:
                 "too complex, bind fewer and wider patterns"
             ) from None
         return True
+
+    async def _set_filter(self, subscription: SnsSubscription, clauses: Filter) -> None:
+        await self._server.ask(
+            "sns",
+            "SetSubscriptionAttributes",
+            SubscriptionArn=subscription.arn,
+            AttributeName="FilterPolicy",
+            AttributeValue=to_policy(clauses),
+        )
 
 
 def policy_of(queue: AwsTarget) -> QueuePolicy:

@@ -13,7 +13,8 @@ from itertools import product
 from typing import Any, NamedTuple, cast
 
 from acemq.core.topology import Binding, ExchangeKind
-from acemq.errors import CapabilityError
+from acemq.core.transport import Unbinding
+from acemq.errors import CapabilityError, TopologyError
 
 from .limits import ILLEGAL_CHARACTER
 
@@ -74,6 +75,38 @@ def filter_for(binding: Binding, kind: ExchangeKind) -> Filter:
         return EVERYTHING
     alone = ".".join(head or tail)  # `#` also stands for no word
     return _one_of([*ends, FilterCondition(KEY, "is", alone)] if alone else ends)
+
+
+def filter_without(present: Filter, request: Unbinding, kind: ExchangeKind) -> Filter:
+    """Return a subscription's filter without one binding. A filter does not say which bindings it was made from.
+
+    Raises `TopologyError` if other bindings may be hidden in it, and the request names none.
+    """
+    binding = request.binding
+    removed = filter_for(binding, kind)
+    kept = Filter().union(*(filter_for(each, kind) for each in request.kept))
+    if not (kept or request.force):
+        if removed == EVERYTHING and kind == "topic":
+            raise TopologyError(
+                f"the filter of {binding.queue!r} passes all of {binding.exchange!r}, so SNS does not know its other "
+                "bindings",
+                advice="Remove the binding with the topology that has the others, or force it if there are none",
+            )
+        if len(removed) > 1:  # The key `order` belongs to the pattern `order.#`, but may also be a binding of its own.
+            removed = Filter(clause for clause in removed if all(each.operator != "is" for each in clause))
+    rest = present - removed
+    return rest | kept | {key for clause in rest if (key := _key_of_open_pattern(clause)) in present}
+
+
+def _key_of_open_pattern(clause: Clause) -> Clause:
+    """Return the clause for `order` if this is the other one of `order.#` or `#.order`, and else the same clause."""
+    match list(clause):
+        case [FilterCondition(_, "prefix", str(head))]:
+            return Clause([FilterCondition(KEY, "is", head[:-1])])
+        case [FilterCondition(_, "suffix", str(tail))]:
+            return Clause([FilterCondition(KEY, "is", tail[1:])])
+        case _:
+            return clause
 
 
 def _one_of(conditions: list[FilterCondition]) -> Filter:

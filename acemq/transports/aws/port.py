@@ -24,6 +24,7 @@ from acemq.core.transport import (
     Settlement,
     Sink,
     TransportState,
+    Unbinding,
 )
 from acemq.errors import CapabilityError
 from acemq.transports.base.arguments import check_mode, check_pull, check_subscription
@@ -101,6 +102,9 @@ class AwsTransport(LifeCycle[AwsParts]):
 
     async def delete(self, name: str, kind: Kind = "queue", *, only_if_empty: bool = False) -> bool:
         return await self._require_open().topology.delete(kind, name, only_if_empty=only_if_empty)
+
+    async def unbind(self, request: Unbinding, /) -> bool:
+        return await self._require_open().topology.unbind(request)
 
     async def depth(self, queue: str) -> Depth:
         ready, held, delayed = counts_of(await self._require_open().directory.read("queue", queue))

@@ -22,7 +22,7 @@ from acemq.core.topology import (
     parked_queue_of,
 )
 from acemq.core.topology.names import ordered_queue_of
-from acemq.core.transport import AccessDenied, ApplyMode, ExchangeMissing, Kind, QueueMissing
+from acemq.core.transport import AccessDenied, ApplyMode, ExchangeMissing, Kind, QueueMissing, Unbinding
 from acemq.errors import CapabilityError, TopologyError
 from acemq.transports.base.topology import as_created, binding_finding, check_bindings, compare
 
@@ -115,6 +115,16 @@ class AwsTopology:
         self._directory.forget(target)
         self._routes.forget()
         return True
+
+    async def unbind(self, request: Unbinding) -> bool:
+        queue = await self._directory.read_if_present("queue", request.binding.queue)
+        topic = await self._directory.read_if_present("exchange", request.binding.exchange)
+        if queue is None or topic is None:
+            return False
+        try:
+            return await self._bindings.remove(topic, queue, await self._kind_of(topic), request)
+        finally:
+            self._routes.forget()
 
     # Reading
 

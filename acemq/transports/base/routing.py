@@ -30,13 +30,19 @@ class TopologySnapshot(Generic[Q]):
         self.queues, self.exchanges = queues, exchanges
         self._bound: dict[str, dict[str, list[str]]] = {}
         """Names of queues by exchange and pattern."""
+        self._ends: dict[str, list[tuple[str, str]]] = {}
+        """Exchanges and patterns by the name of their queue."""
         for exchange, pattern, queue in bindings:
             if queue in queues:
+                self._ends.setdefault(queue, []).append((exchange, pattern))
                 self._bound.setdefault(exchange, {}).setdefault(pattern, []).append(queue)
         self._cache: dict[tuple[str, str], tuple[Q, ...]] = {}
 
     def is_bound(self, binding: Binding) -> bool:
         return binding.queue in self._bound.get(binding.exchange, {}).get(binding.key, ())
+
+    def bindings_of(self, queue: str) -> list[Binding]:
+        return [Binding(exchange, queue, pattern) for exchange, pattern in self._ends.get(queue, ())]
 
     def queues_for(self, exchange: str, key: str) -> tuple[Q, ...] | None:
         """Return each queue once, even if several of its bindings match. `None`: there is no such exchange."""

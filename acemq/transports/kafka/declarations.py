@@ -122,6 +122,11 @@ class Declarations:
             ending = [each for each in ending if not (isinstance(each, MarkEntry) and each.topic_id in staying)]
         await self._registry.remove(ending)
 
+    async def unbind(self, binding: BindingEntry) -> None:
+        if binding.queue in self._private:  # Otherwise, its renewal would write the binding again.
+            self._private[binding.queue] = [each for each in self._private[binding.queue] if each.key != binding.key]
+        await self._registry.remove([binding])
+
     # Comparing
 
     def _compare(self, layout: TopicLayout, topics: Mapping[str, Topic], mode: ApplyMode) -> Iterator[Finding]:

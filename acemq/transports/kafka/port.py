@@ -7,7 +7,7 @@ from datetime import timedelta
 
 from msgspec.structs import replace
 
-from acemq.core.topology import SCHEDULE_QUEUE, Topology
+from acemq.core.topology import SCHEDULE_QUEUE, Binding, Topology
 from acemq.core.topology.needs import Needs
 from acemq.core.topology.topic_names import TopicNames
 from acemq.core.transport import (
@@ -25,6 +25,7 @@ from acemq.core.transport import (
     Settlement,
     Sink,
     TransportState,
+    Unbinding,
 )
 from acemq.errors import CapabilityError
 from acemq.transports.base.arguments import check_mode, check_pull, check_subscription
@@ -45,6 +46,7 @@ from .registry import QueuePlace
 from .risks import find_risks
 from .settler import settle
 from .subscription import KafkaSubscription
+from .unbinding import unbind
 
 
 class KafkaTransport(LifeCycle[KafkaParts]):
@@ -139,6 +141,12 @@ class KafkaTransport(LifeCycle[KafkaParts]):
         parts.tables.forget(entry.topic)
         await parts.declarations.delete(entry)
         return True
+
+    def stored_bindings_of(self, queue: str, /) -> Sequence[Binding]:
+        return self._require_open().registry.routes.bindings_of(queue)
+
+    async def unbind(self, request: Unbinding, /) -> bool:
+        return await unbind(self._require_open(), request)
 
     async def depth(self, queue: str) -> Depth:
         parts = self._require_open()

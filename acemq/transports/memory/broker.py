@@ -555,7 +555,7 @@ class Broker:
         under the lock."""
         queue = self.queues.pop(name)
         for exchange in self.exchanges.values():
-            exchange.unbind(name)
+            exchange.drop_queue(name)
         for subscription in queue.subscriptions:
             subscription.memory_queue = None
             subscription.active = False

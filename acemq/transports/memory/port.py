@@ -11,7 +11,7 @@ from weakref import WeakSet
 
 from acemq._util.checks import check_range
 from acemq.core.clock import ClockWait, check_duration, sleep
-from acemq.core.topology import Topology, without
+from acemq.core.topology import Binding, Topology, without, without_binding
 from acemq.core.transport import (
     ApplyMode,
     Blocked,
@@ -32,6 +32,7 @@ from acemq.core.transport import (
     TimedOut,
     TransportError,
     TransportState,
+    Unbinding,
 )
 from acemq.errors import AcemqError, CapabilityError, ClosedError, ConfigurationError
 from acemq.transports.base.arguments import check_mode, check_subscription
@@ -386,6 +387,17 @@ class MemoryTransport:
             return deleted
 
         return await self._call("delete", name, delete)
+
+    def stored_bindings_of(self, queue: str, /) -> Sequence[Binding]:
+        assert self._connection.broker is not None
+        return memory_topology.bindings_of(self._connection.broker, queue)
+
+    async def unbind(self, request: Unbinding, /) -> bool:
+        def unbind(link: ClientLink) -> bool:
+            self._connection.applied = without_binding(self._connection.applied, request.binding)
+            return memory_topology.unbind(link.broker, request.binding)
+
+        return await self._call("delete", request.binding.queue, unbind)
 
     async def purge(self, queue: str) -> int | None:
         count = await self._call("purge", queue, lambda link: link.broker.purge(queue, link))

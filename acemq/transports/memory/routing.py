@@ -19,7 +19,13 @@ class MemoryExchange:
         self.bindings[queue, key] = None
         self._cache.clear()
 
-    def unbind(self, queue: str) -> None:
+    def unbind(self, queue: str, key: str) -> bool:
+        was_bound = (queue, key) in self.bindings
+        self.bindings.pop((queue, key), None)
+        self._cache.clear()
+        return was_bound
+
+    def drop_queue(self, queue: str) -> None:
         if any(binding[0] == queue for binding in self.bindings):
             self.bindings = {binding: None for binding in self.bindings if binding[0] != queue}
             self._cache.clear()

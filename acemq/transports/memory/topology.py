@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from acemq.core.topology import Exchange, Finding, Queue, Topology, check_drift
+from acemq.core.topology import Binding, Exchange, Finding, Queue, Topology, check_drift
 from acemq.core.transport import ApplyMode
 from acemq.transports.base.topology import (
     QUEUE_OPTIONS,
@@ -37,6 +37,18 @@ def apply(broker: Broker, link: ClientLink, topology: Topology, mode: ApplyMode)
         check_bindings(whole, broker.queues, broker.exchanges, code=404)
         _create(broker, link, whole)
     return as_created(findings)
+
+
+def bindings_of(broker: Broker, queue: str) -> list[Binding]:
+    with broker.lock:
+        bound = ((name, *each) for name, exchange in broker.exchanges.items() for each in exchange.bindings)
+        return [Binding(exchange, queue, key) for exchange, name, key in bound if name == queue]
+
+
+def unbind(broker: Broker, binding: Binding) -> bool:
+    with broker.lock:
+        exchange = broker.exchanges.get(binding.exchange)
+        return exchange is not None and exchange.unbind(binding.queue, binding.key)
 
 
 # Capabilities

@@ -17,7 +17,7 @@ from aiormq.abc import ArgumentsType
 from pamqp.base import Frame
 
 from acemq.core.headers import HeaderValue
-from acemq.core.topology import Declaration, check_key
+from acemq.core.topology import Binding, Declaration, check_key
 from acemq.core.transport import Kind, TransportError
 from acemq.errors import ConfigurationError
 
@@ -43,6 +43,10 @@ class _QueueDeclare(_WithArguments, spec.Queue.Declare):
 
 
 class _QueueBind(spec.Queue.Bind):
+    def validate(self) -> None: ...
+
+
+class _QueueUnbind(spec.Queue.Unbind):
     def validate(self) -> None: ...
 
 
@@ -112,6 +116,10 @@ def delete(channel: aiormq.Channel, kind: Kind, name: str, *, if_empty: bool = F
     if kind == "exchange":
         return channel.rpc(_ExchangeDelete(exchange=name))
     return channel.rpc(_QueueDelete(queue=name, if_empty=if_empty))
+
+
+def unbind(channel: aiormq.Channel, binding: Binding) -> Awaitable[object]:
+    return channel.rpc(_QueueUnbind(queue=binding.queue, exchange=binding.exchange, routing_key=binding.key))
 
 
 def purge(channel: aiormq.Channel, queue: str) -> Awaitable[spec.Queue.PurgeOk]:

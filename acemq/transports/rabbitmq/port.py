@@ -41,6 +41,7 @@ from acemq.core.transport import (
     Sink,
     TransportError,
     TransportState,
+    Unbinding,
 )
 from acemq.errors import AcemqError, CapabilityError, ConfigurationError
 from acemq.transports.base.arguments import check_mode
@@ -400,6 +401,10 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
     async def delete(self, name: str, kind: Kind = "queue", *, only_if_empty: bool = False) -> bool:
         parts = self._require_open()
         return await parts.run_shielded(parts.delete(name, kind, only_if_empty=only_if_empty))
+
+    async def unbind(self, request: Unbinding, /) -> bool | None:
+        parts = self._require_open()
+        return await parts.run_shielded(parts.topology.unbind(request.binding))
 
     async def purge(self, queue: str) -> int | None:
         parts = self._require_open()

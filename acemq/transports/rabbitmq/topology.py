@@ -14,6 +14,7 @@ from aiormq import Channel, spec
 from acemq.core.clock import Clock
 from acemq.core.topology import (
     DEAD_LETTER_EXCHANGE,
+    Binding,
     Declaration,
     Finding,
     Topology,
@@ -363,6 +364,15 @@ class DeclaredTopology:
         else:
             self.read_as_streams.discard(name)
         return True
+
+    async def unbind(self, binding: Binding) -> bool | None:
+        """RabbitMQ reports success for a missing binding, so only a missing queue or exchange gives `False`."""
+        has_ends = await self.find(binding.queue) and await self.find(binding.exchange, "exchange")
+        if has_ends:
+            await self._ask(partial(methods.unbind, binding=binding), f"the binding of queue {binding.queue!r}")
+        for memory in (self._known, self._applied):
+            memory.pop(("binding", binding.queue, binding.exchange, binding.key), None)
+        return None if has_ends else False
 
     async def purge(self, queue: str) -> int | None:
         self.refuse_stream(queue, "purged")

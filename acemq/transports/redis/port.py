@@ -9,7 +9,7 @@ from datetime import timedelta
 from msgspec.structs import replace
 
 from acemq._drivers.redis import RedisAddress
-from acemq.core.topology import Topology
+from acemq.core.topology import Binding, Topology
 from acemq.core.transport import (
     ApplyMode,
     Capabilities,
@@ -25,6 +25,7 @@ from acemq.core.transport import (
     Settlement,
     Sink,
     TransportState,
+    Unbinding,
 )
 from acemq.errors import CapabilityError
 from acemq.transports.base.arguments import check_mode, check_pull, check_subscription
@@ -122,6 +123,13 @@ class RedisTransport(LifeCycle[RedisParts]):
     async def delete(self, name: str, kind: Kind = "queue", *, only_if_empty: bool = False) -> bool:
         parts = self._require_open()
         return await parts.call(lambda: parts.topology.delete(kind, name, only_if_empty=only_if_empty))
+
+    def stored_bindings_of(self, queue: str, /) -> Sequence[Binding]:
+        return self._require_open().topology.stored.bindings_of(queue)
+
+    async def unbind(self, request: Unbinding, /) -> bool:
+        parts = self._require_open()
+        return await parts.call(lambda: parts.topology.unbind(request.binding))
 
     async def depth(self, queue: str) -> Depth:
         ready, held, delayed, _ = await self._inspect(queue)

@@ -14,7 +14,7 @@ from secrets import token_hex
 from typing import Any
 
 from acemq._drivers.redis import Argument, ForeignKeyFound, LuaScript
-from acemq.core.topology import Binding, Finding, Topology, check_drift, without
+from acemq.core.topology import Binding, Finding, Topology, check_drift, without, without_binding
 from acemq.core.transport import AccessDenied, ApplyMode, ExchangeMissing, Kind, QueueMissing, TransportError
 from acemq.transports.base.topology import as_created, check_bindings, find_differences, is_private, private_part
 
@@ -110,6 +110,14 @@ class RedisTopology:
                 if is_deleted is not None:
                     return is_deleted
             await attempts.again()
+
+    async def unbind(self, binding: Binding) -> bool:
+        await self.refresh()
+        async with self._lock:
+            was_bound = await self._undeclare(field_name("binding", binding.queue, binding.exchange, binding.key))
+            self.applied = without_binding(self.applied, binding)
+            self.waiting_bindings.discard(binding)
+        return was_bound
 
     async def delete_queue(self, queue: RedisQueue, *, only_if_empty: bool = False) -> bool | None:
         """Return whether the queue was deleted. `None`: the keys do not belong to this declaration."""

@@ -14,7 +14,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from acemq.core.topology import Topology, merge_latest, without
+from acemq.core.topology import Binding, Topology, merge_latest, without, without_binding
 from acemq.core.transport import (
     ApplyMode,
     Capabilities,
@@ -207,6 +207,8 @@ class SqlTopology:
         async with self._lock:
             findings, routes, was_intact = await self._declare(wanted, mode)
             if mode is not ApplyMode.CREATE:
+                if was_intact:
+                    self._update_routes(routes)
                 return findings
             self._applied = merge_latest(self._applied, wanted)
             if was_intact:
@@ -266,6 +268,18 @@ class SqlTopology:
             self._request_cleanup()
             await self.refresh()
         return deleted
+
+    async def unbind(self, binding: Binding) -> bool:
+        await self._reconnector.wait_connected(self._loop.time() + ANSWER_TIMEOUT_SECONDS)
+        async with self._lock:
+            was_bound = await self._reconnector.run_now(
+                lambda connection: topology.delete_binding(connection, self.context, self.routes, binding)
+            )
+            self._applied = without_binding(self._applied, binding)
+        if was_bound:
+            self._wake_ups.notify_topology_changed()
+            await self.refresh()
+        return was_bound
 
     # Single queues
 

@@ -17,7 +17,7 @@ from acemq._drivers.sql.watch.engines import note_worker
 from acemq._util.aio import shielded
 from acemq.core.headers import UNREADABLE_SINCE
 from acemq.core.security.exposure import exposure_notes
-from acemq.core.topology import Topology
+from acemq.core.topology import Binding, Topology
 from acemq.core.transport import (
     FOREVER,
     ApplyMode,
@@ -36,6 +36,7 @@ from acemq.core.transport import (
     Sink,
     TransportError,
     TransportState,
+    Unbinding,
 )
 from acemq.errors import ClosedError, ConfigurationError
 from acemq.transports.base.arguments import check_mode, check_pull, check_subscription
@@ -210,6 +211,13 @@ class SqlTransport(LifeCycle[SqlParts]):
     async def delete(self, name: str, kind: Kind = "queue", *, only_if_empty: bool = False) -> bool:
         parts = self._require_open()
         return await shielded(parts.reconnector.track(parts.topology.delete(name, kind, only_if_empty)))
+
+    def stored_bindings_of(self, queue: str, /) -> Sequence[Binding]:
+        return self._require_open().topology.routes.bindings_of(queue)
+
+    async def unbind(self, request: Unbinding, /) -> bool:
+        parts = self._require_open()
+        return await shielded(parts.reconnector.track(parts.topology.unbind(request.binding)))
 
     async def purge(self, queue: str) -> int | None:
         parts = self._require_open()

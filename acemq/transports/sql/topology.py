@@ -11,7 +11,7 @@ import sqlalchemy as sa
 
 from acemq._drivers.sql.statements import Statements, decode_text
 from acemq.core.envelope import new_id
-from acemq.core.topology import Finding, Queue, Topology, check_drift
+from acemq.core.topology import Binding, Finding, Queue, Topology, check_drift
 from acemq.core.transport import AccessDenied, ApplyMode, Capabilities
 from acemq.transports.base.topology import as_created, check_bindings, encode_queue, find_differences, is_private
 
@@ -248,6 +248,21 @@ def delete_exchange(connection: sa.Connection, context: TopologyContext, name: s
         return False
     connection.execute(context.statements["delete_exchange_bindings"], named)
     _change_version(connection, context, version)
+    return True
+
+
+def delete_binding(connection: sa.Connection, context: TopologyContext, known: RoutingTable, binding: Binding) -> bool:
+    routes = _lock_routes(connection, context, known)
+    if not routes.is_bound(binding):
+        return False
+    statements = context.statements
+    row = {
+        "exchange": statements.text_parameter(binding.exchange),
+        "pattern": statements.text_parameter(binding.key),
+        "queue": routes.queues[binding.queue].id,
+    }
+    connection.execute(statements["delete_binding"], row)
+    _change_version(connection, context, routes.version)
     return True
 
 

@@ -10,7 +10,8 @@ from datetime import timedelta
 import pytest
 
 from acemq import CapabilityError, DriftError, Topology, TopologyError
-from acemq.core.transport import ApplyMode
+from acemq.core.topology import Binding
+from acemq.core.transport import ApplyMode, Unbinding
 from acemq.testing.conformance.workbench import outgoing
 from acemq.transports.aws import routes
 from tests.transports.aws.client import SECOND, client_of
@@ -341,3 +342,41 @@ async def test_the_first_partition_is_created_when_the_others_exist(stub, client
     await client.declare(Topology().queue("ledger.0").queue("ledger.1").queue("ledger.2"))
     created = [call["QueueName"].rpartition("-")[0] for call in stub.calls_of("CreateQueue")]  # without the hash
     assert (sorted(created[:2]), created[2:]) == (["ledger-1", "ledger-2"], ["ledger-0"])
+
+
+KEYS = ("order", "order.placed", "order.paid", "bill.paid", "end")
+
+
+def unbinding(key, *kept, force=False):
+    return Unbinding(binding=Binding("x", "q", key), kept=[Binding("x", "q", each) for each in kept], force=force)
+
+
+@pytest.mark.parametrize(
+    ("keys", "request_", "arriving"),
+    [
+        (["order.placed", "order.paid"], unbinding("order.placed"), ["order.paid"]),
+        (["order.*", "*.paid"], unbinding("order.*"), ["order.paid", "bill.paid"]),
+        (["order.#", "order"], unbinding("order"), ["order", "order.placed", "order.paid"]),
+        (["order.#", "order"], unbinding("order.#"), ["order"]),
+        (["order.#", "order.paid"], unbinding("order.#", "order.paid", "end"), ["order.paid"]),
+        (["#", "order.paid"], unbinding("#", "order.paid", "end"), ["order.paid"]),
+    ],
+)
+async def test_a_removed_binding_leaves_the_filter_of_the_others(client, keys, request_, arriving):
+    await client.declare(bound(*keys, "end"))
+    assert await client.transport.unbind(request_) is True
+    for key in KEYS:
+        await client.publish(event(key))
+    assert sorted(each.routing_key for each in await client.take(len(arriving) + 1)) == sorted([*arriving, "end"])
+    assert (await client.transport.depth("q")).ready == 0
+
+
+async def test_a_filter_for_everything_is_removed_only_by_force_if_no_other_binding_is_known(stub, client):
+    await client.declare(bound("#", "order.paid"))
+    stub.calls.clear()
+    with pytest.raises(TopologyError, match="does not know its other bindings"):
+        await client.transport.unbind(unbinding("#"))
+    assert not changes(stub)
+    assert await client.transport.unbind(unbinding("#", force=True)) is True
+    assert changes(stub) == ["Unsubscribe"]
+    assert await client.transport.unbind(unbinding("#")) is False

@@ -32,6 +32,9 @@ SELECT id FROM {t}queue AS added WHERE name = :name AND (
 -- add_binding
 INSERT INTO {t}binding (exchange, pattern, queue_id) SELECT :exchange, :pattern, id FROM {t}queue WHERE name = :queue
 
+-- delete_binding
+DELETE FROM {t}binding WHERE exchange = :exchange AND pattern = :pattern AND queue_id = :queue
+
 -- delete_exchange
 DELETE FROM {t}exchange WHERE name = :name
 

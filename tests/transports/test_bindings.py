@@ -1,0 +1,413 @@
+"""A subscription changes its pattern or its group: the old binding is named, and can be removed without a loss."""
+
+import asyncio
+import secrets
+import shlex
+from collections import Counter
+from contextlib import AsyncExitStack
+from itertools import count
+
+import pytest
+import redis.asyncio
+from sqlalchemy.ext.asyncio import create_async_engine
+from typer.testing import CliRunner
+
+import acemq
+from acemq import (
+    Ack,
+    App,
+    CapabilityError,
+    ConfigurationError,
+    Message,
+    RetryPolicy,
+    Routes,
+    Topology,
+    TopologyError,
+    TopologyMode,
+    UnitOfWork,
+)
+from acemq.cli.commands import app as commands
+from acemq.transports.memory.port import MemoryTransport
+from tests.waiting import LIMIT, until, until_async
+
+ON_SERVERS = [pytest.param(each, marks=pytest.mark.full) for each in ("rabbitmq", "redis", "kafka")]
+DATABASES = [pytest.param(each, marks=pytest.mark.full) for each in ("postgresql", "mariadb")]
+on_all = pytest.mark.parametrize("url", ["memory", "sqlite", *ON_SERVERS, *DATABASES], indirect=True)
+on_each_kind = pytest.mark.parametrize("url", ["sqlite", *ON_SERVERS], indirect=True)
+on_those_that_list = pytest.mark.parametrize("url", ["memory", "sqlite", *ON_SERVERS[1:]], indirect=True)
+on_rabbitmq = pytest.mark.parametrize("url", ["rabbitmq"], indirect=True)
+on_kafka = pytest.mark.parametrize("url", ON_SERVERS[2:], indirect=True)
+
+
+@pytest.fixture
+def url(request, tmp_path):
+    token = secrets.token_hex(4)
+    match getattr(request, "param", "sqlite"):
+        case "memory":
+            return f"memory://{token}"
+        case "sqlite":
+            return f"sqlite:///{tmp_path}/broker.db"
+        case "kafka":
+            return f"{request.getfixturevalue('kafka').url}?prefix=t{token}.&partitions=2&session_timeout=4"
+        case "postgresql":
+            return f"{request.getfixturevalue('postgres_url')}?create_schema=true"
+        case "mariadb":
+            return f"{request.getfixturevalue('mariadb_url')}?create_schema=true"
+        case other:
+            return request.getfixturevalue({"rabbitmq": "rabbit_url", "redis": "redis_url"}[other])
+
+
+@pytest.fixture
+def orders():
+    """The name of an exchange that no other test uses."""
+    return f"orders-{secrets.token_hex(4)}"
+
+
+def bound(orders, *keys):
+    topology = Topology().exchange(orders, "topic").queue(f"{orders}.shipping", dead_letter=True)
+    for key in keys:
+        topology = topology.bind(f"{orders}.shipping", orders, key)
+    return topology
+
+
+def build(url, orders, pattern, handled, **options):
+    app = App(url, name="shipping", control="off", **options)
+
+    @app.subscribe(orders, pattern, int, group="shipping")
+    async def ship(message: Message[int]) -> None:
+        handled.append((message.routing_key, message.payload))
+
+    return app
+
+
+def warnings_in(caplog):
+    return [each.acemq.message for each in caplog.records if each.getMessage().startswith("acemq.binding.undeclared")]
+
+
+async def acemq_command(url, *words):
+    return await asyncio.to_thread(CliRunner().invoke, commands, [*words, "--url", url], prog_name="acemq")
+
+
+# Removing
+
+
+@on_all
+async def test_earlier_messages_still_arrive_and_later_ones_do_not(url, orders):
+    queue, handled = f"{orders}.shipping", []
+    async with acemq.connect(url) as mq, acemq.connect(url) as sender:
+        await mq.declare(bound(orders, "order.placed", "order.paid", "ORDER.PLACED") | bound("other", "order.placed"))
+        for number in range(5):
+            await sender.publish(orders, "order.placed", number)
+        async with mq.consume(queue, int, lambda message: handled.append(message.payload)):
+            assert await mq.unbind(queue, orders, "order.placed") is (None if url.startswith("amqp") else True)
+            await sender.publish(orders, "order.placed", 100, mandatory=False)
+            await sender.publish(orders, "order.paid", 5)
+            await sender.publish(orders, "ORDER.PLACED", 6)
+            await until(lambda: len(handled) >= 7)
+        with pytest.raises(acemq.UnroutableError):
+            await sender.publish(orders, "order.placed", 101)
+        await sender.publish("other", "order.placed", 102)
+        assert sorted(handled) == list(range(7))
+        assert {each.key for each in mq.declared().bindings if each.exchange == orders} == {
+            "order.paid",
+            "ORDER.PLACED",
+        }
+        assert not await mq.unbind(queue, orders, "order.placed")
+        assert (
+            await mq.unbind("absent", orders, "order.paid") is await mq.unbind(queue, "absent", "order.paid") is False
+        )
+
+
+@on_each_kind
+async def test_a_rolling_deploy_changes_a_pattern_by_the_manual(url, orders, caplog):
+    """Events of both patterns are published all the time, from before the deploy until after the removal."""
+    queue, handled, sent = f"{orders}.shipping", [], []
+    old, new = (build(url, orders, pattern, handled) for pattern in ("order.placed", "order.paid"))
+
+    async def publish(mq):
+        for number in count():
+            for key in ("order.placed", "order.paid"):
+                await mq.publish(orders, key, number, mandatory=False)
+            sent.append(number)
+            await asyncio.sleep(0.02)
+
+    async def after_more_events():
+        """Return a number that is published wholly after the call, once it is."""
+        number = len(sent) + 1
+        await until(lambda: len(sent) > number + 3)
+        return number
+
+    async def run(app, stop):
+        async with app.lifespan():
+            await stop.wait()
+
+    async with acemq.connect(url) as mq, asyncio.TaskGroup() as tasks:
+        await mq.declare(bound(orders, "order.placed"))
+        old_process = tasks.create_task(run(old, stop_old := asyncio.Event()))
+        publishing = tasks.create_task(publish(mq))
+        await until(lambda: handled)
+        async with new.lifespan():
+            first_paid = await after_more_events()
+            stop_old.set()
+            await old_process
+            await until(lambda: warnings_in(caplog))
+            placed_before = len(sent)
+            ended = await acemq_command(url, "topology", "unbind", queue, orders, "order.placed", "--yes")
+            assert ended.exit_code == 0, ended.output
+            first_unwanted = await after_more_events()
+            publishing.cancel()
+            wanted = {("order.placed", each) for each in range(placed_before)}
+            wanted |= {("order.paid", each) for each in sent[first_paid:]}
+            await until(lambda: wanted <= set(handled))
+    assert max(number for key, number in handled if key == "order.placed") < first_unwanted
+    assert any("'order.placed'" in each for each in warnings_in(caplog))
+
+
+@on_each_kind
+async def test_a_group_is_renamed_by_the_manual_and_each_event_is_booked_once(url, orders, tmp_path):
+    engines = [create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/shop.db") for _ in range(2)]
+    old, new = (App(url, database=engine, control="off") for engine in engines)
+    old_queue, booked = f"{orders}.shipping", Counter()
+
+    async def book(number: int, unit: UnitOfWork) -> None:
+        booked[number] += 1
+
+    old.subscribe(orders, "order.paid", int, group="shipping")(old.once()(book))
+    as_before = new.once(key=lambda message: f"{old_queue}:{message.id}")(book)
+    new.subscribe(orders, "order.paid", int, group="delivery")(as_before)
+    new.consume(old_queue, int)(as_before)
+
+    async def publish(mq, numbers):
+        for number in numbers:
+            await mq.publish(orders, "order.paid", number)
+
+    async def is_drained():
+        depths = [await new.mq.depth(queue) for queue in (old_queue, f"{orders}.delivery")]
+        return len(booked) == 20 and not any(each.ready or each.held for each in depths)
+
+    await old.create_tables()
+    deployed = AsyncExitStack()
+    async with old.lifespan():
+        await publish(old.mq, range(5))
+        await deployed.enter_async_context(new.lifespan())
+        await publish(new.mq, range(5, 10))
+    async with deployed:
+        await publish(new.mq, range(10, 15))
+        await new.mq.unbind(old_queue, orders, "order.paid")
+        await publish(new.mq, range(15, 20))
+        await until_async(is_drained)
+    for engine in engines:
+        await engine.dispose()
+    assert booked == dict.fromkeys(range(20), 1)
+
+
+@on_kafka
+async def test_on_kafka_an_unread_backlog_keeps_the_binding_unless_it_is_forced(url, orders):
+    queue, handled = f"{orders}.shipping", []
+    async with acemq.connect(url) as mq:
+        await mq.declare(bound(orders, "order.placed", "order.paid"))
+        await mq.publish(orders, "order.placed", 1)
+        with pytest.raises(TopologyError, match=r"the binding stays.* has not passed 1 of"):
+            await mq.unbind(queue, orders, "order.placed", timeout=0.5)
+        assert not (await mq.plan(bound(orders, "order.placed"))).missing
+        release = asyncio.Event()
+
+        async def hold(message):
+            handled.append(message.payload)
+            await release.wait()
+
+        async with mq.consume(queue, int, hold):
+            await until(lambda: handled)
+            ended = await acemq_command(
+                url, "topology", "unbind", queue, orders, "order.placed", "--yes", "--wait", "1s"
+            )
+            assert (ended.exit_code, "the binding stays" in ended.output) == (2, True)
+            release.set()
+        await mq.publish(orders, "order.placed", 2)
+        assert await mq.unbind(queue, orders, "order.placed", force=True) is True
+        assert (await mq.plan(bound(orders, "order.placed"))).missing
+
+
+@on_kafka
+async def test_on_kafka_a_running_reader_leaves_the_exchange_with_its_last_binding(url, orders, caplog):
+    queue, handled = f"{orders}.shipping", []
+    async with (app := build(url, orders, "#", handled)).lifespan(), acemq.connect(url) as operator:
+        await operator.publish(orders, "order.placed", 1)
+        assert await operator.unbind(queue, orders, "#", timeout=LIMIT) is True
+        await operator.publish(orders, "order.placed", 2, mandatory=False)
+        await operator.send(queue, 3)
+        await until(lambda: len(handled) == 2)
+        assert (await app.mq.health()).status == "up"
+    assert [number for _, number in handled] == [1, 3]
+
+
+async def test_a_removed_binding_is_not_restored_with_the_others(redis_server, orders):
+    async with acemq.connect(redis_server.url) as mq, redis.asyncio.from_url(redis_server.url) as server:
+        await mq.declare(bound(orders, "order.placed", "order.paid"))
+        await mq.unbind(f"{orders}.shipping", orders, "order.placed")
+        await server.flushall()
+        plan = await mq.plan(bound(orders, "order.placed", "order.paid"))
+    assert [each.verdict for each in plan.findings if each.kind == "binding"] == ["missing", "present"]
+
+
+@pytest.mark.parametrize(
+    ("arguments", "options"),
+    [
+        (("", "x", "k"), {}),
+        (("q", "", "k"), {}),
+        (("q", "x", 7), {}),
+        (("q", "x"), {"timeout": -1}),
+        (("q", "x"), {"force": "no"}),
+    ],
+)
+async def test_bad_arguments_are_refused(arguments, options):
+    async with acemq.connect("memory://") as mq:
+        with pytest.raises(ConfigurationError):
+            await mq.unbind(*arguments, **options)
+
+
+def test_the_blocking_connection_removes_a_binding(url, orders):
+    with acemq.blocking.connect(url) as mq:
+        mq.declare(bound(orders, "order.placed"))
+        assert [mq.unbind(f"{orders}.shipping", orders, "order.placed") for _ in range(2)] == [True, False]
+
+
+# Naming
+
+
+@on_those_that_list
+@pytest.mark.parametrize("mode", TopologyMode)
+async def test_the_start_and_the_plan_name_an_undeclared_binding_and_nothing_else_changes(url, orders, mode, caplog):
+    handled = []
+    async with acemq.connect(url) as mq:
+        async with build(url, orders, "order.paid", handled).lifespan():
+            assert warnings_in(caplog) == []
+        await mq.declare(bound(orders, "order.#"))
+        async with (app := build(url, orders, "order.paid", handled, topology=mode)).lifespan():
+            await mq.publish(orders, "order.gifted", 1)
+            await until(lambda: handled)
+            assert (await app.mq.health()).status == "up"
+        plan = await mq.plan(bound(orders, "order.paid"))
+        assert (await mq.plan(bound(orders, "order.paid", "order.#"))).advice == ()
+    assert (plan.drifted, plan.missing) == (False, False)
+    (advice,) = plan.advice
+    assert warnings_in(caplog) == [advice]
+    assert f"`acemq topology unbind {orders}.shipping {orders} 'order.#'`" in advice
+    assert f"Topology().bind('{orders}.shipping', '{orders}', 'order.#')" in advice
+
+
+async def test_a_plan_sees_a_binding_that_is_younger_than_its_connection(url, orders):
+    async with acemq.connect(url) as mq, acemq.connect(url) as other:
+        await other.declare(bound(orders, "order.placed"))
+        assert len((await mq.plan(bound(orders))).advice) == 1
+
+
+@pytest.mark.parametrize("url", ["memory", "rabbitmq"], indirect=True)
+async def test_a_binding_that_the_program_declares_or_leaves_to_another_gets_no_warning(url, orders, caplog):
+    handled, queue = [], f"{orders}.shipping"
+    app = build(url, orders, "order.paid", handled)
+    app.declare(bound(orders, "order.gifted"))
+    async with app.lifespan():
+        await app.mq.publish(orders, "order.gifted", 1)
+        await until(lambda: handled)
+    async with acemq.connect(url) as mq, mq.consume(queue, int, lambda message: handled.append(2)):
+        await mq.publish(orders, "order.gifted", 2)
+        await until(lambda: 2 in handled)
+    assert warnings_in(caplog) == []
+
+
+async def test_a_bus_names_the_binding_of_a_removed_handler(caplog):
+    routes = (
+        Routes()
+        .event(int, exchange="orders", routing_key="order.placed")
+        .event(str, exchange="orders", routing_key="order.paid")
+    )
+    async with acemq.connect("memory://buses") as first, acemq.connect("memory://buses") as second:
+        async with first.bus(routes, group="shipping").handle(int, print).handle(str, print).start():
+            pass
+        async with second.bus(routes, group="shipping").handle(str, print).start():
+            (warning,) = warnings_in(caplog)
+    assert "on 'order.placed'" in warning
+
+
+@pytest.mark.parametrize("url", ["memory"], indirect=True)
+async def test_an_iterating_reader_names_an_undeclared_binding(url, orders, caplog):
+    async with acemq.connect(url) as old, acemq.connect(url) as mq:
+        await old.declare(bound(orders, "order.placed"))
+        await mq.declare(bound(orders, "order.paid"))
+        async with mq.receive(f"{orders}.shipping", int):
+            assert len(warnings_in(caplog)) == 1
+
+
+@on_rabbitmq
+async def test_only_a_stray_message_warns_on_rabbitmq_and_only_once(url, orders, caplog):
+    queue, handled, failed = f"{orders}.shipping", [], set()
+    app = App(url, name="shipping", control="off")
+
+    @app.subscribe(orders, "*.paid", str, group="shipping", retry=RetryPolicy.fixed(3, 0.1))
+    async def ship(way: str) -> Ack | None:
+        if way in {"retried", "replayed"} - failed:
+            failed.add(way)
+            return Ack.retry("not yet") if way == "retried" else Ack.reject("no address")
+        handled.append(way)
+        return None
+
+    async def has_letter():
+        return (await app.mq.depth(f"{queue}.dlq")).ready
+
+    async with app.lifespan(), acemq.connect(url) as operator:
+        await operator.declare(bound(orders, "order.placed", "order.gifted"))
+        for way in ("retried", "replayed"):
+            await app.mq.publish(orders, "order.paid", way)
+        await app.mq.send(queue, "sent")
+        await until_async(has_letter)
+        await app.mq.replay(f"{queue}.dlq").run()
+        await until(lambda: len(handled) == 3)
+        assert warnings_in(caplog) == []
+        for key in ("order.placed", "order.gifted"):
+            await app.mq.publish(orders, key, key)
+        await until(lambda: len(handled) == 5)
+        assert (await app.mq.health()).status == "up"
+    (warning,) = warnings_in(caplog)
+    assert "with the key 'order.placed'" in warning
+
+
+async def test_a_transport_without_the_optional_methods_works_and_refuses_to_unbind(orders, monkeypatch, caplog):
+    monkeypatch.delattr(MemoryTransport, "unbind")
+    monkeypatch.delattr(MemoryTransport, "stored_bindings_of")
+    handled = []
+    async with (app := build("memory://older", orders, "order.paid", handled)).lifespan():
+        async with acemq.connect("memory://older") as mq:
+            await mq.declare(bound(orders, "order.placed"))
+            assert (await mq.plan(bound(orders, "order.paid"))).advice == ()
+        await app.mq.publish(orders, "order.placed", 1)
+        await until(lambda: handled)
+        with pytest.raises(CapabilityError, match="Remove the binding at the broker"):
+            await app.mq.unbind(f"{orders}.shipping", orders, "order.placed")
+    assert len(warnings_in(caplog)) == 1
+
+
+# The command
+
+
+async def test_the_command_of_the_advice_removes_the_binding_and_no_exit_code_changes(url, tmp_path, monkeypatch):
+    (tmp_path / "changed_shipping.py").write_text(
+        "from acemq import App\napp = App()\n"
+        "app.subscribe('orders', 'order.paid', int, group='shipping')(lambda message: None)\n"
+    )
+    monkeypatch.syspath_prepend(tmp_path)
+    program = ("--app", "changed_shipping:app")
+    async with acemq.connect(url) as mq:
+        await mq.declare(bound("orders", "order.*", "order.paid"))
+        plan, doctor = [await acemq_command(url, *words, *program) for words in (("topology", "plan"), ("doctor",))]
+        assert (plan.exit_code, doctor.exit_code) == (0, 0)
+        _, *words = shlex.split(" ".join(plan.output.split()).split("`")[1])
+        assert (await acemq_command(url, *words)).exit_code == 3
+        removed = await acemq_command(url, *words, "--yes")
+        assert (removed.exit_code, (await mq.plan(bound("orders", "order.paid"))).advice) == (0, ())
+    said = " ".join(removed.output.split())
+    assert "A running old build may declare it again" in said
+    assert "will be unroutable" in said
+    assert (await acemq_command(url, *words, "--yes")).exit_code == 1
+    declared = await acemq_command(url, *words[:-1], "order.paid", *program)
+    assert "Your topology still has this binding" in declared.output
