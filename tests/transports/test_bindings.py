@@ -411,3 +411,16 @@ async def test_the_command_of_the_advice_removes_the_binding_and_no_exit_code_ch
     assert (await acemq_command(url, *words, "--yes")).exit_code == 1
     declared = await acemq_command(url, *words[:-1], "order.paid", *program)
     assert "Your topology still has this binding" in declared.output
+
+
+# A new binding
+
+
+@on_all
+async def test_a_running_sender_reaches_a_new_binding_although_it_needs_no_queue(url, orders):
+    async with acemq.connect(url) as sender, acemq.connect(url) as mq:
+        await sender.declare(bound(orders, "order.placed"))
+        await sender.publish(orders, "order.paid", 1, mandatory=False)
+        await mq.declare(bound(orders, "order.paid"))
+        await sender.publish(orders, "order.paid", 2, mandatory=False)
+        assert (await mq.pull(f"{orders}.shipping", int, wait=LIMIT)).payload == 2

@@ -192,8 +192,8 @@ def write_messages(
     sure = False
     for _ in range(10):
         results, copies = _route(batch, routes)
-        if not sure and any(result is not ROUTED for result in results):
-            # Load the current routes before a message is reported as unroutable.
+        if not sure and (not copies or any(result is not ROUTED for result in results)):
+            # Load the current routes before a message is refused or dropped. Only an insert would notice old ones.
             routes = load_routes(connection, statements, routes)
             sure = True
             continue
