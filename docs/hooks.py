@@ -16,7 +16,7 @@ from mkdocs.structure.files import File, Files
 from mkdocs.structure.pages import Page
 
 from docs.api import ROOT, import_path
-from docs.api_pages import NAMES, alphabet, page_of, short_name, with_pages_of_names
+from docs.api_pages import NAMES, alphabet, page_of, with_pages_of_names
 from docs.redirects import redirects
 from docs.repository_links import added_pages, with_links_of_the_site
 from docs.tables import TABLES
@@ -98,7 +98,7 @@ def _table(mark: re.Match[str]) -> str:
     if mark[1] == "alphabet":
         return alphabet()
     table = TABLES[mark[1]]()
-    linked = SOURCE.sub(lambda found: f"[`{short_name(found[1])}`][{import_path(found[1])}]", table)
+    linked = SOURCE.sub(lambda found: f"[`{found[1]}`][{import_path(found[1])}]", table)
     without_page = [name for name in SOURCE.findall(table) if name not in NAMES]
     return "\n\n".join((linked, *map(_details, without_page)))
 
