@@ -39,7 +39,7 @@ from acemq.ops.messages.notices import notice_queues
 from acemq.ops.messages.replays import ReplayRequest
 from acemq.ops.setup import doctor as doctors
 from acemq.ops.setup.apply_outcome import outcome_between
-from acemq.ops.setup.capabilities import TABLE_LABELS
+from acemq.ops.setup.capabilities import table_row
 from acemq.ops.setup.needs import plan_with_needs
 from acemq.patterns.replay import ReplayResult, ReplayStopReason, name_counts, name_targets
 
@@ -461,7 +461,7 @@ def doctor(
     output.table(("CHECK", "VERDICT", "DETAIL"), rows)
     if found.capabilities:
         output.line()
-        rows = [(TABLE_LABELS.get(key, key), value) for key, value in found.capabilities.items()]
+        rows = [table_row(key, value) for key, value in found.capabilities.items()]
         output.table(("THIS TRANSPORT", "CAN"), rows)
         for note in found.notes:
             output.line(f"Note: {note}")

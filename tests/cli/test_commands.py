@@ -505,8 +505,10 @@ async def test_doctor_says_what_this_url_can_do(run: Run, rabbit_url: str) -> No
     assert shown.code == ExitCode.DONE, shown.out
     assert re.search(r"^connection +ok +127\.0\.0\.1:\d+/, in [\d.]+ ms$", shown.out, re.MULTILINE)
     assert re.search(r"^exclusive consumers +yes$", shown.out, re.MULTILINE)
+    assert re.search(r"^an unroutable message is +reported by the broker$", shown.out, re.MULTILINE)
     told = (await run("doctor", "--json")).json
     assert (told["answered"], told["abilities"]["delivery"]) == (True, "at least once")
+    assert told["abilities"]["an unroutable message is"] == "told"
 
 
 @pytest.mark.full

@@ -31,11 +31,19 @@ CAPABILITY_ROWS: dict[str, Callable[[Capabilities], object]] = {
 }
 """Labels, and functions that read the value. `acemq doctor --json` has the labels as keys, so that they stay."""
 
-TABLE_LABELS = {
+_TABLE_LABELS = {
     "rung queues for long retry waits": "retry queues for long waits",
     "longest time a delivery may be held": "longest time unacknowledged",
 }
 """Labels that the table of `acemq doctor` shows in place of a key, in the terms of the manual."""
+
+_TABLE_VALUES = {"told": "reported by the broker", "checked": "found by a check of acemq"}
+"""The same for values, which say how a publish learns that no queue takes its message."""
+
+
+def table_row(key: str, value: str) -> tuple[str, str]:
+    """Return a capability as the table of `acemq doctor` shows it."""
+    return _TABLE_LABELS.get(key, key), _TABLE_VALUES.get(value, value)
 
 
 def format_capability(value: object) -> str:
