@@ -12,6 +12,7 @@ if backend == "mysql" and find_spec("MySQLdb") is None:  # mysqlclient has to be
     pymysql.install_as_MySQLdb()
 
 SECRET_KEY = "for tests"
+DEBUG = "DEPOT_DEBUG" in os.environ
 DEFAULT_AUTO_FIELD = "django.db.models.AutoField"
 INSTALLED_APPS = ["acemq.contrib.django", "depot"]
 DATABASES = {
