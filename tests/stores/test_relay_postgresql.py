@@ -3,18 +3,22 @@
 import asyncio
 import os
 import signal
+import time
 from contextlib import ExitStack
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from msgspec.structs import replace
 
 from acemq import DbOutboxStore
+from acemq._drivers.sql import looks
 from acemq.stores.sql.outbox import floors as outbox_floors
 from tests.services.databases import LocalPostgreSQL
 from tests.stores.places import engine_for, place_at
 from tests.stores.relaying import POSTGRES, drained, fetched, fill, ids_of, log, of_key, record
-from tests.waiting import NEVER
+from tests.transports.sql.bulk_rows import analyze_idle
+from tests.transports.sql.replayed import most_entries_read, noting_statements
+from tests.waiting import NEVER, until, until_async
 
 __all__ = ["log"]
 
@@ -27,7 +31,22 @@ def floors(monkeypatch):
     for name in ("SLOW_LOOK_SECONDS", "FLOOR_SECONDS", "_FLOOR_TIME_PER_LOOK_TIME"):
         monkeypatch.setattr(outbox_floors, name, 0)
     monkeypatch.setattr(outbox_floors, "ROWS_BETWEEN_PROBES", 1)
+    monkeypatch.setattr(looks, "LONGEST_PAUSE_SECONDS", 0)
     return lambda seconds: monkeypatch.setattr(outbox_floors, "FLOOR_SECONDS", seconds)
+
+
+@pytest.fixture
+def last_complete_look(floors, monkeypatch):
+    """Gives a function after which each fetch makes only a short look."""
+
+    async def look(place, store):
+        await pass_one(place, store, "first")
+        for name in ("SHORTEST_PAUSE_SECONDS", "LONGEST_PAUSE_SECONDS"):
+            monkeypatch.setattr(looks, name, 3_600)
+        await pass_one(place, store, "second")
+        assert (await store.advance(1, [], 0)).is_partial
+
+    return look
 
 
 async def reported(place, engine, query):
@@ -144,6 +163,115 @@ async def test_an_old_retired_record_does_not_hide_that_the_index_is_slow(place,
         for id in "ab":
             await pass_one(place, store, id)
         assert (await store.advance(1, [], 0)).is_partial
+
+
+@POSTGRES
+async def test_a_quiet_relay_and_its_health_read_no_dead_entries_between_complete_looks(place, last_complete_look, mq):
+    store = await place.outbox()
+    engine = place.engine
+    async with place.engine.execution_options(isolation_level="REPEATABLE READ").begin() as backup:
+        await backup.exec_driver_sql("SELECT 1")
+        await fill(engine, "sent", 10_000, "NULL")
+        await place.execute("UPDATE acemq_outbox SET published_at = 9999999999999 WHERE seq + 0 < 10000")
+        await place.execute("UPDATE acemq_outbox SET attempts = 10 WHERE seq = 10000")
+        await analyze_idle(place.engine, "acemq_outbox")
+        await last_complete_look(place, store)
+        store._leases._floors._complete_look_at = 0
+        async with mq.outbox(store).relay(interval=0.05) as relay:
+            await until(lambda: relay.counters.sweeps > 1)
+            sweeps = relay.counters.sweeps
+            with noting_statements("acemq_outbox") as statements:
+                assert "1 records are retired" in (await relay._health()).detail
+                await until(lambda: relay.counters.sweeps > sweeps + 2)
+        read = await most_entries_read(engine, "acemq_outbox", statements)
+    assert read < 1_000
+
+
+@POSTGRES
+async def test_a_relay_that_has_published_little_finds_a_floor(place):
+    store = await place.outbox()
+
+    async def has_floor():
+        released = await store.release_due(datetime.now(UTC), 10)
+        return released is not None and (await store.advance(1, [], 0)).is_partial
+
+    async with place.engine.execution_options(isolation_level="REPEATABLE READ").begin() as backup:
+        await backup.exec_driver_sql("SELECT 1")
+        await fill(place.engine, "sent", 60_000, "NULL")
+        await place.execute("UPDATE acemq_outbox SET published_at = 1")
+        await until_async(has_floor)
+
+
+@POSTGRES
+async def test_a_late_commit_waits_for_no_complete_look(place, last_complete_look):
+    store = await place.outbox()
+    await pass_one(place, store, "before")
+    old = replace(record("late", key="k"), created_at=datetime(2020, 1, 1, tzinfo=UTC))
+    await last_complete_look(place, store)
+    async with place.session() as session, session.begin():
+        await store.add(old, session)
+        for id in "abc":
+            await pass_one(place, store, id)
+    await place.add(store, record("next", key="k"))
+    assert await fetched(store) == ["late", "next"]
+
+
+@POSTGRES
+async def test_a_timer_waits_for_no_look_however_late_it_is(place, last_complete_look, floors):
+    store = await place.outbox()
+    now = datetime.now(UTC)
+    await place.add(
+        store, replace(record("timer"), created_at=now - timedelta(hours=2), due_at=now - timedelta(hours=1))
+    )
+    await last_complete_look(place, store)
+    floors(3_600)
+    assert await fetched(store) == []
+    assert await store.release_due(now, 10) == 1
+    assert await fetched(store) == ["timer"]
+
+
+@POSTGRES
+@pytest.mark.parametrize("key", ["k", None])
+async def test_a_retry_below_the_floor_waits_only_for_its_pause(place, last_complete_look, key):
+    store = await place.outbox(backoff=3)
+    await place.add(store, replace(record("failed", key=key), created_at=datetime(2020, 1, 1, tzinfo=UTC)))
+    assert await store.failed("failed", "refused", (await store.advance(1, [], 0)).token)
+    await last_complete_look(place, store)
+
+    async def is_tried_again():
+        return await fetched(store) == ["failed"]
+
+    await until_async(is_tried_again)
+
+
+@pytest.mark.parametrize("place", ["postgresql"], indirect=True)
+async def test_a_wait_for_a_lock_does_not_lengthen_the_pause_after_a_look(place, mq, log, monkeypatch):
+    monkeypatch.setattr(outbox_floors, "SLOW_LOOK_SECONDS", 0)
+    monkeypatch.setattr(outbox_floors, "ROWS_BETWEEN_PROBES", 1)
+    store = await place.outbox()
+    await pass_one(place, store, "first")
+    async with place.engine.begin() as migration:
+        await migration.exec_driver_sql("LOCK TABLE acemq_outbox")
+        looking = asyncio.create_task(store.advance(1, [], 0))
+        await asyncio.sleep(1)
+    assert (await looking).status is not None
+    found = store._leases._floors
+    assert max(found._look_at, found._complete_look_at) <= time.monotonic() + 1
+    async with mq.outbox(store).relay():
+        await place.add(store, replace(record("timer"), due_at=datetime.now(UTC) + timedelta(seconds=1)))
+        await drained(store)
+    assert log.ids == ["timer"]
+
+
+@POSTGRES
+async def test_no_floor_outlasts_a_restore(place, last_complete_look, floors):
+    store = await place.outbox()
+    await last_complete_look(place, store)
+    floors(3_600)
+    assert await fetched(store) == []
+    await place.execute("TRUNCATE acemq_outbox RESTART IDENTITY")
+    await place.add(store, *of_key("k", 5))
+    assert await fetched(store) == [f"k{number}" for number in range(5)]
 
 
 def place_on(server):

@@ -16,6 +16,7 @@ from typing import Concatenate, ParamSpec, TypeVar
 
 import sqlalchemy as sa
 
+from acemq._drivers.sql.old_snapshots import SnapshotWatch
 from acemq._drivers.sql.statements import Statements, decode_text
 from acemq.core.transport import (
     TransportError,
@@ -41,8 +42,6 @@ MAX_STATEMENTS_PER_CLEANUP = 20
 CLEANUP_LEASE_SECONDS = 30.0
 DELETED_QUEUE_MICROSECONDS = 3600 * 1_000_000
 """How long a deleted queue is remembered: a caller's open transaction may still write messages into it."""
-OLD_SNAPSHOT_AGE = timedelta(minutes=10)
-"""A transaction that reads for longer keeps the database from removing dead rows. That is logged."""
 CLEANUP_QUEUE_ID = 0
 """Id of the lease for cleaning up, in the table of exclusive consumers. No queue has it."""
 
@@ -125,13 +124,6 @@ def remove_old_dead_letters(
     return 0
 
 
-def oldest_snapshot_age(connection: sa.Connection, statements: Statements) -> timedelta:
-    """Age of the oldest snapshot that keeps dead rows from being removed, as far as this user may see it. PostgreSQL
-    only."""
-    seconds: int | None = connection.execute(statements["oldest_snapshot"]).scalar()
-    return timedelta(seconds=seconds or 0)
-
-
 class SqlCleaner:
     """Runs the cleanups of one transport, in a task of its own."""
 
@@ -143,7 +135,7 @@ class SqlCleaner:
         self._id = cleaner_id
         self._task: asyncio.Task[None] | None = None
         self._requested = asyncio.Event()
-        self._has_warned_of_snapshot = False
+        self._snapshots = SnapshotWatch(self._database.address.endpoint)
 
     @property
     def was_started(self) -> bool:
@@ -185,8 +177,8 @@ class SqlCleaner:
             return
         await self._remove_ownerless_queues()
         is_finished = await self._remove_rows()
-        if self._database.dialect.name == "postgresql":
-            await self._warn_of_old_snapshot()
+        if self._database.dialect.name == "postgresql" and self._snapshots.is_due:
+            await self._reconnector.run_now(self._snapshots.check, autocommit=True, read_only=True)
         if not is_finished:
             self.request_cleanup()
 
@@ -219,19 +211,3 @@ class SqlCleaner:
             while left and await remove_some():
                 left -= 1
         return left > 0
-
-    async def _warn_of_old_snapshot(self) -> None:
-        snapshot = await self._reconnector.run_now(
-            lambda connection: oldest_snapshot_age(connection, self._database.statements),
-            autocommit=True,
-            read_only=True,
-        )
-        is_old = snapshot >= OLD_SNAPSHOT_AGE
-        if is_old and not self._has_warned_of_snapshot:
-            log.warning(
-                "%s: a transaction has held its snapshot for %d s; until it ends, the rows of handled messages are not "
-                "removed, and fetching slows down. It is in pg_stat_activity, with the oldest xact_start",
-                self._database.address.endpoint,
-                snapshot.total_seconds(),
-            )
-        self._has_warned_of_snapshot = is_old

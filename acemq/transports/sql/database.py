@@ -29,6 +29,7 @@ from acemq._drivers.sql.engines import Login, connecting
 from acemq._drivers.sql.errors import advice_for, error_text
 from acemq._drivers.sql.home_schema import visible_schema
 from acemq._drivers.sql.isolation import begin_at, isolation_level
+from acemq._drivers.sql.looks import STATEMENT_SECONDS, find_writers, table_version
 from acemq._drivers.sql.notifying import notify_if_alone
 from acemq._drivers.sql.own_pool import with_own_pool
 from acemq._drivers.sql.pool_gate import PoolGate, keep_one_idle
@@ -443,7 +444,15 @@ def database_of(address: Address, options: DatabaseOptions) -> Database:
 
 
 def _statements(dialect: Dialect, tables: TableNames) -> Statements:
-    return Statements("acemq.transports.sql", dialect, tables, notify_if_alone=notify_if_alone("channel", "payload"))
+    return Statements(
+        "acemq.transports.sql",
+        dialect,
+        tables,
+        notify_if_alone=notify_if_alone("channel", "payload"),
+        statement_seconds=STATEMENT_SECONDS,
+        table_version=table_version("{t}message"),
+        writers_of_messages=find_writers("{t}message"),
+    )
 
 
 def _file_id_of(path: str) -> tuple[int, int] | None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from operator import itemgetter
 from typing import Any
 
@@ -15,24 +15,18 @@ from msgspec.structs import replace
 from acemq._drivers.sql.dialects import Dialect
 from acemq._drivers.sql.idle_limit import with_idle_limit
 from acemq._drivers.sql.statements import Row, Statements, decode_text
-from acemq.core.headers import ID, NONE, Headers, from_text
-from acemq.core.transport import (
-    Delivery,
-)
 from acemq.errors import AcemqError
-from acemq.transports.base.leases import LeaseHolder
 
 from .declarations import SqlTopology
-from .publish import StoredProperties, decode_properties
+from .floors import QueueFloor, TableFloors
 from .reconnector import Reconnector
 from .routes import NO_TOPOLOGY
-from .settle import DeliveryHandle, SettleCommand, SqlSettler, renew
+from .settle import SettleCommand, SqlSettler, renew
 from .wake_ups import WakeUps
 
 MAX_EXPIRY_ROUNDS = 5
 """How often a fetch that finds expired messages looks for others."""
 _LOWEST_RANK = -(2**15)
-_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 _queue_order = itemgetter(9, 0)
 """Sorts fetched rows by rank and number. Their columns: seq, token, expires_at, enqueued_at, exchange, routing_key,
@@ -63,7 +57,11 @@ class FetchRequest(msgspec.Struct, frozen=True, kw_only=True):
     include_due: bool = True
     """Whether to look also for delayed messages that are due, and for those whose lease has ended."""
     first_seq: int = 0
-    """Skip rows before this one, in a queue without priorities."""
+    """Skip rows before this one, in a queue without priorities. It is a guess."""
+    floor: QueueFloor | None = None
+    """Where a complete fetch begins on PostgreSQL, while an old snapshot keeps dead rows."""
+    levels: int = 0
+    """Priority levels of the queue."""
     dead_letter_queue_id: int | None = None
     """Dead-letter queue for expired messages; `None` deletes them."""
 
@@ -79,6 +77,11 @@ class FetchResult(msgspec.Struct):
     expired_count: int = 0
     lost_exclusivity: bool = False
     """Another consumer has taken over the exclusive queue."""
+    table_version: int = 0
+    seconds: float = 0.0
+    """How long PostgreSQL has searched."""
+    has_lost_floor: bool = False
+    """The floor has ended, or was found in another version of the table. The fetch has taken nothing from then on."""
 
 
 def fetch_messages(
@@ -161,7 +164,7 @@ def _fetch_by_arrays(
     taken: FetchResult,
 ) -> tuple[list[Row], int]:
     """Fetch with one statement, which also returns what the next fetch should know."""
-    parameters = {
+    parameters: dict[str, Any] = {
         "queue": request.queue,
         "most": limit,
         "lease": request.lease_microseconds,
@@ -172,13 +175,22 @@ def _fetch_by_arrays(
         "rank": 0 if request.first_seq else _LOWEST_RANK,
         "floor": request.first_seq,
     }
-    found = connection.execute(statements["fetch"], parameters).all()
-    at, topology, due, due_in, table_bytes = found[0][:5]
+    statement = statements["fetch"]
+    if request.floor is not None:
+        statement = statements["fetch_from_floor"]
+        parameters |= _floor_parameters(request, request.floor)
+    found = connection.execute(statement, parameters).all()
+    at, topology, due, due_in, table_bytes, taken.table_version, taken.seconds = found[0][:7]
     statements.note_size(table_bytes)
     taken.topology_version = topology or NO_TOPOLOGY
+    taken.has_lost_floor = request.floor is not None and due_in is None
     taken.due_count += due
     taken.next_due_seconds = None if due_in is None else due_in / 1_000_000
-    return [row[5:] for row in found if row[5] is not None], at
+    return [row[7:] for row in found if row[7] is not None], at
+
+
+def _floor_parameters(request: FetchRequest, floor: QueueFloor) -> dict[str, Any]:
+    return {"queue": request.queue, "rank": min(1 - request.levels, 0), **floor._asdict()}
 
 
 def _fetch_by_steps(
@@ -247,56 +259,10 @@ def peek(connection: sa.Connection, now: int, statements: Statements, queue: int
     return FetchResult([], decode_text(topology), None if due_in is None else due_in / 1_000_000)
 
 
-def _message_id_in(headers: Headers) -> str | None:
-    found = headers.get(ID)
-    return found if isinstance(found, str) else None
-
-
-def to_deliveries(
-    rows: Sequence[Row], queue: str, queue_id: int, fetch_id: str, holder: LeaseHolder, until: float
-) -> dict[DeliveryHandle, Delivery]:
-    deliveries: dict[DeliveryHandle, Delivery] = {}
-    for row in rows:
-        handle = DeliveryHandle(row[0], fetch_id, queue_id, holder=holder, until=until)
-        deliveries[handle] = _to_delivery(row, queue, handle)
-    return deliveries
-
-
-def _to_delivery(row: Row, queue: str, handle: DeliveryHandle) -> Delivery:
-    _, token, _, written_at, exchange, routing_key, headers_text, properties_text, body, _ = row
-    fault = None
-    headers: Headers = NONE
-    enqueued_at = expires_in = None
-    try:
-        enqueued_at = _EPOCH + timedelta(0, 0, written_at)  # microseconds; the keyword argument takes twice as long
-        headers = from_text(headers_text)
-        properties = decode_properties(properties_text)
-        if properties.expires_in is not None:
-            expires_in = timedelta(microseconds=properties.expires_in)
-    except (ValueError, OverflowError) as error:
-        properties = StoredProperties()
-        fault = f"its row cannot be read: {error}"
-    return Delivery(
-        queue=queue,
-        body=body,
-        headers=headers,
-        message_id=properties.message_id or _message_id_in(headers),
-        content_type=properties.content_type,
-        exchange=exchange if type(exchange) is str else decode_text(exchange),
-        routing_key=routing_key if type(routing_key) is str else decode_text(routing_key),
-        reply_to=properties.reply_to,
-        redelivered=token > 1,
-        deliveries=token,
-        fence=token,
-        lease_until=handle.until,
-        enqueued_at=enqueued_at,
-        priority=properties.priority,
-        expires_in=expires_in,
-        arrived_at=None if expires_in is None else datetime.now(UTC),
-        ordering_key=properties.ordering_key,
-        fault=fault,
-        receipt=handle,
-    )
+def _has_available(connection: sa.Connection, now: int, statements: Statements, request: FetchRequest) -> bool:
+    if request.floor is None:
+        return peek(connection, now, statements, request.queue) is None
+    return bool(connection.scalar(statements["peek_from_floor"], _floor_parameters(request, request.floor)))
 
 
 class LastFetch(msgspec.Struct):
@@ -321,6 +287,7 @@ class SqlFetcher:
         self._settler = settler
         self._last_fetches: dict[int, LastFetch] = {}
         """The key is the id of the queue."""
+        self._floors = TableFloors()
 
     async def fetch(
         self,
@@ -351,6 +318,9 @@ class SqlFetcher:
                 self._topology.note_version(seen.topology_version)
                 return seen
         known = self._topology.routes.queues.get(queue)
+        if is_retry:
+            self.forget_floors()
+        floor = None if known is None else await self._find_floor(queue_id, known.levels)
         last = self._last_fetches.setdefault(queue_id, LastFetch())
         now = self._loop.time()
         first_seq = last.first_seq if fence is None else None
@@ -375,17 +345,11 @@ class SqlFetcher:
             fence=fence,
             include_due=is_complete,
             first_seq=first_seq or 0,
+            floor=floor if is_complete else None,
+            levels=0 if known is None else known.levels,
             dead_letter_queue_id=self._topology.routes.dead_letter_queue_of(queue),
         )
-
-        def work(connection: Any) -> FetchResult:
-            nonlocal request
-            # A second attempt must also return the messages that the first one has taken.
-            this_request = request
-            request = replace(request, is_retry=True)
-            return fetch_messages(connection, self._database.now(), dialect, statements, this_request)
-
-        taken = await self._reconnector.run_now(with_idle_limit(work), autocommit=not is_retry)
+        taken = await self._run(request)
         if is_complete:
             # Beside an old snapshot, it can take longer than the interval. Then each fetch would be a complete one.
             last.complete_at = self._loop.time()
@@ -405,7 +369,7 @@ class SqlFetcher:
             # After a restore, this id may belong to another queue.
             await self._settler.requeue([SettleCommand(row[0], fetch_id, queue_id, 0) for row in taken.rows])
             taken.rows = []
-        if first_seq is not None and len(taken.rows) < most:
+        if taken.has_lost_floor or (first_seq is not None and len(taken.rows) < most):
             if not taken.rows:
                 last.first_seq = None
                 return await self.fetch(
@@ -414,6 +378,7 @@ class SqlFetcher:
                     most,
                     lease,
                     fetch_id=fetch_id,
+                    fence=fence,
                     consumer_id=consumer_id,
                     expects_messages=expects_messages,
                 )
@@ -422,12 +387,57 @@ class SqlFetcher:
         if not (taken.rows or self._wake_ups.is_notified) and dialect.array_statements and fence is None:
             # Another consumer may have locked messages that it did not take, and sends no notification when they are
             # free again.
-            seen = await self._reconnector.run_now(
-                lambda connection: peek(connection, self._database.now(), statements, queue_id), read_only=True
+            has_locked = await self._reconnector.run_now(
+                lambda connection: _has_available(connection, self._database.now(), statements, request), read_only=True
             )
-            if seen is None:
+            if has_locked:
                 taken.next_due_seconds = LOCKED_RETRY_SECONDS
         return taken
+
+    async def _run(self, request: FetchRequest) -> FetchResult:
+        """Send the fetch, and tell the floors what it has seen."""
+        database = self._database
+        floors = self._floors
+        attempts = 0
+
+        def work(connection: Any) -> FetchResult:
+            nonlocal attempts
+            attempts += 1
+            # A second attempt must also return the messages that the first one has taken.
+            this_request = request if attempts == 1 else replace(request, is_retry=True, floor=None)
+            return fetch_messages(connection, database.now(), database.dialect, database.statements, this_request)
+
+        taken = await self._reconnector.run_now(with_idle_limit(work), autocommit=not request.is_retry)
+        if attempts > 1:
+            self.forget_floors()
+        elif database.dialect.array_statements:
+            floors.note_fetch(taken.table_version, taken.rows)
+            looks = floors.of(request.queue)
+            if taken.has_lost_floor:
+                looks.floor = None
+            elif request.floor is None and request.include_due:
+                looks.note_complete_fetch(taken.seconds, len(taken.rows))
+        return taken
+
+    async def _find_floor(self, queue_id: int, levels: int) -> QueueFloor | None:
+        """Return the floor of the queue, after a look if one is due."""
+        looks = self._floors.of(queue_id)
+        if (plan := self._floors.begin_look(looks)) is not None:
+            statements = self._database.statements
+            try:
+                await self._reconnector.run_now(
+                    lambda connection: looks.look(connection, statements, queue_id, levels, plan),
+                    autocommit=True,
+                    read_only=True,
+                )
+            except BaseException:
+                self.forget_floors()
+                raise
+        return self._floors.of(queue_id).floor
+
+    def forget_floors(self) -> None:
+        """Begin at the first row again. A server that has crashed may have lost its last commits."""
+        self._floors = TableFloors()
 
     async def undo_fetch(self, queue_id: int, fetch_id: str, seqs: list[int]) -> bool:
         """Requeue messages that no consumer has seen, and take back their count. Returns whether it had an answer."""
@@ -456,3 +466,4 @@ class SqlFetcher:
     def forget_deleted_queues(self) -> None:
         existing = self._topology.routes.by_id
         self._last_fetches = {queue: last for queue, last in self._last_fetches.items() if queue in existing}
+        self._floors.keep_only(existing)

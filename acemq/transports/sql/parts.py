@@ -133,6 +133,7 @@ class SqlParts:
 
     def _on_connection_lost(self) -> None:
         self.topology.connection_lost()
+        self.fetcher.forget_floors()
         for subscription in tuple(self.subscriptions):
             subscription.connection_lost()
 

@@ -48,8 +48,8 @@ from acemq.transports.base.topology import check_supported, with_dead_letter_que
 
 from . import topology as tables
 from .database import Database, database_of
+from .deliveries import to_deliveries
 from .exclusive import keep_queues_apart, lease_holder
-from .fetch import to_deliveries
 from .message_tables import MessageTables
 from .options import MAX_MESSAGE_BYTES, DatabaseOptions
 from .parts import SqlParts

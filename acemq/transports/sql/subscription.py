@@ -20,8 +20,9 @@ from acemq.core.transport import (
 )
 from acemq.transports.base.subscription import LeasedSubscription
 
+from .deliveries import to_deliveries
 from .exclusive import ExclusiveLease
-from .fetch import FetchResult, to_deliveries
+from .fetch import FetchResult
 from .settle import DeliveryHandle, SettleCommand
 
 if TYPE_CHECKING:

@@ -1,7 +1,9 @@
 """Tells the fast fetch on PostgreSQL where to begin in the index of pending jobs.
 
 While any transaction keeps an old snapshot, that index keeps the entries of finished jobs. A fetch skips them, and with
-them a job that becomes pending among them, by a late commit or by recovery. That waits for `BOOKMARK_SECONDS` at most.
+them a job that becomes pending among them. That waits for the next look: a job that is committed late for
+`BOOKMARK_SECONDS` at most, and one that was released or whose queue was resumed for `LONGEST_PAUSE_SECONDS`.
+`acemq/_drivers/sql/looks.py` explains looks and floors.
 """
 
 from __future__ import annotations
@@ -11,14 +13,14 @@ from collections.abc import Sequence
 from operator import attrgetter, itemgetter
 from typing import NamedTuple
 
+from acemq._drivers.sql.looks import LONGEST_PAUSE_SECONDS, Durations, OpenWriters, pause_after
 from acemq.jobs.stores.sql.rows import Row, to_text
 from acemq.jobs.values import JobFetchRequest
 
 BOOKMARK_SECONDS = 1.0
 SLOW_LOOK_SECONDS = 0.003
 """The server takes about so long for the entries of 10,000 finished jobs."""
-_SLOW_LOOKS = 3
-"""This many slow looks in a row are no accident."""
+_MAX_HORIZON_AGE_SECONDS = 2 * LONGEST_PAUSE_SECONDS
 
 _subqueue_of = itemgetter("queue", "task", "node", "rank_key")
 _scope_of = attrgetter("queues", "tasks", "node")
@@ -59,7 +61,13 @@ class Floors:
 
     def __init__(self) -> None:
         self._floors: dict[object, Floor] = {}
-        self._slow_looks = 0
+        self._looks = Durations()
+        self.writers = OpenWriters()
+
+    @property
+    def needs_writers(self) -> bool:
+        """Whether the next floor may last so long that it must stay below the jobs of open transactions."""
+        return pause_after(self._looks.least) > BOOKMARK_SECONDS
 
     def of(self, request: JobFetchRequest) -> Floor | None:
         if not self._floors:
@@ -70,7 +78,19 @@ class Floors:
 
     def note_full_look(self, request: JobFetchRequest, now: int, seconds: float) -> None:
         """Note a fetch that has read the whole index, and left no due job."""
-        self._slow_looks = self._slow_looks + 1 if seconds > SLOW_LOOK_SECONDS else 0
-        if self._slow_looks >= _SLOW_LOOKS:
-            span = int(BOOKMARK_SECONDS * 1_000_000)
-            self._floors[_scope_of(request)] = Floor(now - span, now + span, time.monotonic() + BOOKMARK_SECONDS)
+        self._looks.note(seconds)
+        if self._looks.least <= SLOW_LOOK_SECONDS:
+            return
+        since = self.writers.horizon.at
+        pause = pause_after(self._looks.least)
+        # Below a transaction that stays open, fetches would read more and more. Frequent looks find its jobs instead.
+        if not 0 <= now - since <= _microseconds(_MAX_HORIZON_AGE_SECONDS):
+            since = now
+            pause = BOOKMARK_SECONDS
+        due_at = since - _microseconds(BOOKMARK_SECONDS)
+        next_look = now + _microseconds(seconds + pause)
+        self._floors[_scope_of(request)] = Floor(due_at, next_look, time.monotonic() + pause)
+
+
+def _microseconds(seconds: float) -> int:
+    return int(seconds * 1_000_000)

@@ -15,6 +15,7 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers.sql.errors import error_code
+from acemq._drivers.sql.looks import find_writers
 from acemq.errors import JobRefusedError, NotWaitingError
 from acemq.jobs.stores.signals import PREFIX, accept, is_progress, prefixes_to_read
 from acemq.jobs.stores.sql.bookmarks import Bookmarks, Floors
@@ -123,6 +124,7 @@ class FastSteps:
         self._fetch_in_turns, self._start, self._succeed = map(fill, (FETCH_IN_TURNS, START, SUCCEED))
         self._succeed_and_pass_on = fill(SUCCEED_AND_PASS_ON)
         self._pass_on = fill(PASS_ON)
+        self._find_writers = find_writers(names["jobs"])
         self._record_steps = fill(RECORD_STEPS)
         self._steps, self._wait, self._wake = map(fill, (STEPS, WAIT, WAKE))
 
@@ -171,6 +173,9 @@ class FastSteps:
     async def _fetch_oldest(self, now: int | None, request: JobFetchRequest, *, has_passed_on: bool) -> Fetched | None:
         bookmarks = self._bookmarks.to_text()
         floor = self._floors.of(request)
+        if not (bookmarks or floor) and self._floors.needs_writers:
+            ((at, writers),) = await self._fetching.fetch(self._find_writers)
+            self._floors.writers.note(0, at, writers)
         values = _fetch_values(request, bookmarks, floor.due_at if floor else 0)
         rows = await self._fetching.fetch(self._fetch[self._layout.has_groups], now, *values, has_passed_on)
         if (first := rows[0])["has_turns"]:

@@ -18,6 +18,7 @@ from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
 from acemq._drivers.sql.database import drop_idle
 from acemq._drivers.sql.ddl import TableLocation
 from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
+from acemq._drivers.sql.old_snapshots import SnapshotWatch
 from acemq._drivers.sql.own_pool import with_own_pool
 from acemq._drivers.sql.sqlite_file import Durability
 from acemq._drivers.sql.watch.engines import note_worker
@@ -142,6 +143,7 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
         self._use(engine)
         self.location = TableLocation(engine.url, self._source.options["schema"], self._runner.tables.jobs.name, engine)
         self.name = self._runner.dialect
+        self._snapshots = SnapshotWatch(endpoint_of(engine.url))
         self.capabilities = JobStoreCapabilities(
             durable=True,
             shared=True,
@@ -366,6 +368,8 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
     async def recover(self, most: int) -> Recovered:
         if self.name == "postgresql":
             await self._runner.read(lambda tx: frozen.end_transactions(tx.connection))
+            if self._snapshots.is_due:
+                await self._runner.read(lambda tx: self._snapshots.check(tx.connection))
         return await self._runner.run(partial(settling.recover, most=most))
 
     async def claim(self, task: str, key: str, job: FencedId) -> JobClaim:

@@ -18,9 +18,6 @@ DELAYED = 10**14
 That puts it in the year 5000, and so behind all other records in the index by age: a fetch reads none of a million
 reminders. The column `not_before` has the true due time, which the released relays obey."""
 
-
-SERVER_START = "CAST(1000000 * extract(epoch FROM pg_postmaster_start_time()) AS bigint)"
-
 _DUE_COLUMNS = "r.seq, r.lease_token, r.created_at, r.id, r.order_key, r.last_error"
 
 

@@ -14,7 +14,8 @@ from sqlalchemy import Connection, Row, Table
 
 from acemq._drivers.sql.home_schema import HomeSchema
 from acemq._drivers.sql.plans import TableSize
-from acemq.stores.sql.outbox.due import MAX_BATCH_BYTES
+from acemq.stores.outbox import OutboxStatus
+from acemq.stores.sql.outbox.due import DELAYED, MAX_BATCH_BYTES
 from acemq.stores.sql.outbox.floors import OutboxFloors
 from acemq.stores.sql.outbox.statements import TOKEN_TAGS, OutboxStatements
 from acemq.stores.sql.store_engine import StoreEngine
@@ -44,6 +45,7 @@ class Leased(NamedTuple):
     marked: int = 0
     is_partial: bool = False
     is_contended: bool = False
+    status: OutboxStatus | None = None
 
 
 class RowLeases:
@@ -92,6 +94,7 @@ class RowLeases:
             yield tag
         except BaseException:
             self._lost_tags[tag] = time.monotonic() + self._lease_milliseconds / 1000
+            self._floors = OutboxFloors()  # The server may have crashed, and lost its last commits.
             raise
 
     async def _free(self, tag: int) -> None:
@@ -100,6 +103,25 @@ class RowLeases:
             given = {"seqs": [row.seq for row in rows], "token": rows[0].lease_token}
             await self._engine.run(lambda connection: connection.execute(sql.end_lease, given).rowcount)
 
+    def find_due(self, connection: Connection, given: dict[str, int]) -> Sequence[Row[Any]]:
+        """Return the delayed rows that are due, those beyond all time, and one other row if there is no floor."""
+        sql = self.statements
+        rows = connection.execute(sql.find_due if self._floors.floor is None else sql.find_only_due, given).all()
+        for row in rows:
+            if row.kind == "microseconds":
+                self._floors.note_search(row.seq / 1_000_000)
+        return [row for row in rows if row.kind != "microseconds"]
+
+    @property
+    def is_slow(self) -> bool:
+        """Whether the index has many dead entries. Then a fetch from a floor costs less than a search for any row."""
+        return self._floors.is_slow
+
+    def note_released(self, due: Sequence[Row[Any]]) -> None:
+        """Let the next fetch find these delayed rows, however late they are."""
+        if self._floors.floor is not None:
+            self._floors.lower_to(min(row.created_at for row in due) - DELAYED)
+
     async def take(self, most: int, max_attempts: int, tag: int, mark: Mark | None) -> Leased:
         """Lease up to `most` rows that are not retired.
 
@@ -107,8 +129,11 @@ class RowLeases:
         With a `mark`, even an empty one, the following rows are leased, too.
         """
         due = {"most": most, "lease": self._lease_milliseconds, "looked_at": 4 * most}
-        if has_looked := mark is not None and self._floors.is_look_due():
-            await self._engine.run(lambda connection: self._floors.look(connection, self.statements, max_attempts))
+        status = None
+        if mark is not None and self._floors.is_look_due():
+            sql = self.statements
+            with self._engine.translate_errors(self._table):
+                status = await self._engine.run(lambda connection: self._floors.look(connection, sql, max_attempts))
         leased = Leased()
         if self._fetches_until_retries:
             leased = await self._lease_rows({**due, "ceiling": 1}, tag, mark)
@@ -122,7 +147,7 @@ class RowLeases:
             marked += leased.marked
             if _is_full(leased.rows, most) and any(row.attempts for row in leased.rows):
                 self._fetches_until_retries = _FETCHES_BETWEEN_RETRIES
-        return Leased(leased.rows, marked, leased.is_partial and not has_looked, leased.is_contended)
+        return Leased(leased.rows, marked, leased.is_partial and status is None, leased.is_contended, status)
 
     async def _lease_rows(self, due: dict[str, int], tag: int, mark: Mark | None) -> Leased:
         work = self._lease_at_once if self._engine.kind == "postgresql" else self._lease_in_transaction
@@ -150,11 +175,11 @@ class RowLeases:
             facts = rows[0]
             if (size := sql.size.updated(facts.table_bytes)) is not sql.size:
                 self._statements = self._statements_for(sql.schema, size)
-            if facts.server != self._floors.server:
-                self._floors = OutboxFloors(facts.server)
+            if facts.table_version != self._floors.table_version:
+                self._floors = OutboxFloors(facts.table_version)
             if expects_few and not facts.fits:
                 self._searches_left = _SEARCHES_AFTER_BACKLOG
-            elif size.max_bytes <= sql.size.max_bytes and (floor is None or floor.server == facts.server):
+            elif size.max_bytes <= sql.size.max_bytes and (floor is None or floor.table_version == facts.table_version):
                 leased = () if facts.seq is None else rows
                 self._floors.note_leased(leased)
                 if self._searches_left and not _is_full(leased, due["most"]):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Collection, Mapping, Sequence
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from typing import Any
 
 from sqlalchemy import Table, TextClause
@@ -21,11 +21,11 @@ from acemq.stores import (
     OutboxStatus,
 )
 from acemq.stores.outbox import DISCARDED, PlacedRecord
+from acemq.stores.sql.outbox.figures import figure_parameters, read_status
 from acemq.stores.sql.outbox.headers import encode_headers
 from acemq.stores.sql.outbox.leases import RowLeases
 from acemq.stores.sql.outbox.rows import read_record
 from acemq.stores.sql.outbox.statements import (
-    DELAYED,
     OutboxStatements,
     text_parameter,
 )
@@ -57,11 +57,10 @@ class OutboxOperatorCalls:
         )
 
     async def status(self) -> OutboxStatus:
-        # Programs wrote the times, so their clock is compared; that of the database may differ.
-        given = {"ceiling": self.max_attempts, "until": DELAYED + to_millis(datetime.now(UTC))}
-        row = await self._engine.run(lambda connection: connection.execute(self._statements.status, given).one())
-        oldest = None if row[2] is None else _age(row[2])
-        return OutboxStatus(int(row[0]), int(row[1]), oldest, int(row[3]))
+        given = figure_parameters(self.max_attempts)
+        return read_status(
+            await self._engine.run(lambda connection: connection.execute(self._statements.status, given).one())
+        )
 
     async def oldest_age(self) -> timedelta | None:
         """Return the age of the oldest pending record that is not retired."""
@@ -234,14 +233,6 @@ class OutboxOperatorCalls:
 
 def _record_and_end(row: Any) -> tuple[OutboxRecord, datetime | None]:
     return read_record(row)[0], None if row.published_at is None else from_millis(row.published_at)
-
-
-def _age(written_at: Any) -> timedelta:
-    """Return the age; zero if another program has written a value that is not a time."""
-    try:
-        return max(datetime.now(UTC) - from_millis(int(written_at)), timedelta())
-    except (ValueError, OverflowError):
-        return timedelta()
 
 
 def _storable_error(error: str) -> str:

@@ -48,11 +48,14 @@ from sqlalchemy.engine import Dialect
 from sqlalchemy.types import TypeEngine
 
 from acemq._drivers.sql.dialects import DatabaseKind
+from acemq._drivers.sql.looks import STATEMENT_SECONDS, table_version
 from acemq._drivers.sql.plans import TableSize
 from acemq.core.envelope import MAX_EPOCH_MS
 from acemq.stores.outbox import DISCARDED, LINKING_HEADERS, UNCONFIRMED
 from acemq.stores.sql.outbox.due import DELAYED as DELAYED
-from acemq.stores.sql.outbox.due import IS_PENDING_WITHOUT_INDEX, SERVER_START, DueRecords, hidden
+from acemq.stores.sql.outbox.due import IS_PENDING_WITHOUT_INDEX, DueRecords, hidden
+from acemq.stores.sql.outbox.figures import figures_of
+from acemq.stores.sql.outbox.look_statements import LookStatements
 from acemq.stores.sql.store_engine import NOW_MILLISECONDS, quoted_name
 from acemq.stores.sql.tables import LEGACY_SLOTS, SLOTS
 
@@ -64,9 +67,6 @@ TOKEN_TAGS = 2**28
 
 By the tag, a relay finds the rows of a fetch whose reply was lost. The tag also keeps two tokens apart when a crash of
 the database has undone the first lease."""
-
-MAX_HELD_KEYS = 100
-"""A floor passes the failed records of so many keys. See `floors.py`."""
 
 
 def waiting_key(due_at: int) -> str:
@@ -186,7 +186,7 @@ class OutboxStatements:
             """It returns one row at least, with the size of the table. If that has outgrown the plan, it takes none."""
             return (
                 f"WITH RECURSIVE {parts}, facts AS MATERIALIZED "
-                f"(SELECT pg_relation_size('{t}') AS table_bytes, {SERVER_START} AS server{facts}), "
+                f"(SELECT pg_relation_size('{t}') AS table_bytes, {table_version(t)} AS table_version{facts}), "
                 f"leased AS ({lease_all(last_part)} WHERE seq = ANY (ARRAY(SELECT seq FROM {last_part})) "
                 f"AND (SELECT table_bytes <= {size.max_bytes}{condition} FROM facts) RETURNING {columns}, lease_token) "
                 f"SELECT * FROM facts LEFT JOIN leased ON true"
@@ -204,8 +204,8 @@ class OutboxStatements:
                 ", (SELECT count(*) FROM marked) AS marked, "
                 "CASE WHEN NOT EXISTS (SELECT 1 FROM marked) THEN set_config('synchronous_commit', 'off', true) END"
             )
-            names = ["table_bytes", "server", "marked", "commit_mode"]
-            condition = " AND server = :server" if has_floor else ""
+            names = ["table_bytes", "table_version", "marked", "commit_mode"]
+            condition = " AND table_version = :table_version" if has_floor else ""
             if expects_few:
                 parts += found.with_few(_LOCK)
                 facts += f", {found.facts_of_few()}"
@@ -224,28 +224,7 @@ class OutboxStatements:
         match kind:
             case "postgresql":
                 self.fetch = sql(fetch_on_postgresql(due.with_clauses(_LOCK), "due"))
-                undelayed = f"FROM {t} WHERE published_at IS NULL AND created_at < {DELAYED}"
-                # It reads many records, because retired ones may lie ahead of the slow part of the index.
-                oldest = f"SELECT 1 {undelayed} ORDER BY created_at LIMIT (SELECT {_TIMED_RECORDS})"
-                self.time_oldest = sql(
-                    f"SELECT extract(epoch FROM clock_timestamp() - statement_timestamp()) "
-                    f"FROM (SELECT count(*) FROM ({oldest}) o) counted"
-                )
-                self.find_writers = sql(
-                    f"SELECT virtualtransaction, pid FROM pg_locks WHERE relation = CAST('{t}' AS regclass) "
-                    "AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) "
-                    "AND mode = 'RowExclusiveLock'"
-                )
-                self.find_floor = sql(
-                    f"WITH pending AS MATERIALIZED (SELECT seq, order_key, created_at, "
-                    f"attempts >= :ceiling OR COALESCE(not_before, 0) > {now} AS is_held {undelayed}), "
-                    f"held AS MATERIALIZED (SELECT CAST(order_key AS text) FROM pending WHERE order_key IS NOT NULL "
-                    f"GROUP BY order_key HAVING min(seq) = min(seq) FILTER (WHERE is_held) "
-                    f"ORDER BY min(seq) LIMIT {MAX_HELD_KEYS}) "
-                    f"SELECT LEAST(min(seq), :seq) AS seq, LEAST(min(created_at), {now} - 1000) AS created_at, "
-                    f"ARRAY(SELECT * FROM held) AS held_keys FROM pending "
-                    f"WHERE CASE WHEN order_key IS NULL THEN NOT is_held ELSE order_key NOT IN (SELECT * FROM held) END"
-                )
+                self.looks = LookStatements(t, sql)
             case "sqlite":
                 self.fetch = sql(
                     f"WITH RECURSIVE {due.with_clauses()} "
@@ -337,22 +316,21 @@ class OutboxStatements:
 
         def by_time(kind: str, condition: str, most: str) -> str:
             return (
-                f"SELECT '{kind}' AS kind, seq FROM (SELECT seq FROM {t}{by_age} WHERE published_at IS NULL "
-                f"AND {condition} ORDER BY created_at LIMIT {most}) {kind}_rows"
+                f"SELECT '{kind}' AS kind, seq, created_at FROM (SELECT seq, created_at FROM {t}{by_age} "
+                f"WHERE published_at IS NULL AND {condition} ORDER BY created_at LIMIT {most}) {kind}_rows"
             )
 
-        self.find_due = sql(
-            " UNION ALL ".join(
-                (
-                    by_time("due", f"{due.unlikely(f'created_at >= {DELAYED}')} AND created_at <= :until", ":most"),
-                    by_time("other", due.unlikely(f"created_at < {DELAYED}"), "1"),
-                    # Another program has written a value that is no time, behind the range that a fetch reads.
-                    by_time(
-                        "beyond", f"{due.unlikely(f'created_at >= {MAX_EPOCH_MS}')} AND attempts < :ceiling", ":most"
-                    ),
-                )
-            )
-        )
+        timers = [
+            by_time("due", f"{due.unlikely(f'created_at >= {DELAYED}')} AND created_at <= :until", ":most"),
+            # Another program has written a value that is no time, behind the range that a fetch reads.
+            by_time("beyond", f"{due.unlikely(f'created_at >= {MAX_EPOCH_MS}')} AND attempts < :ceiling", ":most"),
+        ]
+        others = [by_time("other", due.unlikely(f"created_at < {DELAYED}"), "1")]
+        if kind == "postgresql":
+            others.append(f"SELECT 'microseconds', CAST(1000000 * {STATEMENT_SECONDS} AS bigint), NULL")
+        self.find_due = sql(" UNION ALL ".join(timers + others))
+        self.find_only_due = sql(" UNION ALL ".join(timers))
+        """For a relay with a floor. The search for any other record would read all dead entries."""
         self.next_due = sql(f"SELECT min(created_at) FROM {t} WHERE published_at IS NULL AND created_at >= {DELAYED}")
         self.lock_due = sql(f"SELECT seq FROM {t} WHERE seq IN :seqs FOR UPDATE SKIP LOCKED")
         self.release_due = sql(
@@ -360,13 +338,7 @@ class OutboxStatements:
             f"not_before = CASE WHEN attempts > 0 THEN not_before END WHERE seq IN :seqs AND created_at >= {DELAYED}"
         )
         self.pending_count = sql(f"SELECT count(*) FROM {t} WHERE published_at IS NULL")
-        self.status = sql(
-            f"SELECT count(*), count(CASE WHEN attempts >= :ceiling THEN 1 END), "
-            f"min(CASE WHEN attempts >= :ceiling OR created_at > :until THEN NULL "
-            f"WHEN created_at >= {DELAYED} THEN created_at - {DELAYED} ELSE created_at END), "
-            f"count(CASE WHEN attempts < :ceiling AND created_at > :until THEN 1 END) "
-            f"FROM {t} WHERE published_at IS NULL"
-        )
+        self.status = sql(figures_of(f"{t} WHERE published_at IS NULL"))
         is_unconfirmed = f"SUBSTR(last_error, 1, {len(UNCONFIRMED)}) = '{UNCONFIRMED}'"
         self.retired, self.failing = (
             sql(
@@ -436,7 +408,6 @@ def _with_numbers(statement: str, numbers: dict[str, int]) -> str:
     return _PARAMETER.sub(lambda found: f"{numbers[found[1]]:d}" if found[1] in numbers else found[0], statement)
 
 
-_TIMED_RECORDS = 400
 _LOCK = "FOR UPDATE OF r SKIP LOCKED"
 _PARAMETER = re.compile(r":(\w+)")
 _DEFAULT_TYPE = BigInteger()

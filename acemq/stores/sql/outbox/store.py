@@ -14,6 +14,7 @@ from sqlalchemy.exc import IntegrityError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers import django
+from acemq._drivers.sql.address import endpoint_of
 from acemq._drivers.sql.commits import CommitNotifier, Committer
 from acemq._drivers.sql.compiled import execute_compiled
 from acemq._drivers.sql.ddl import TableLocation, creating, script
@@ -24,6 +25,7 @@ from acemq._drivers.sql.install_lock import stable_hash
 from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction, autoflush
 from acemq._drivers.sql.notifications import PostgresListener
 from acemq._drivers.sql.notifying import UNSENT, NotifyLater, notify_later_in_django, notify_later_on
+from acemq._drivers.sql.old_snapshots import SnapshotWatch
 from acemq._drivers.sql.watch.engines import note_worker
 from acemq._util.checks import check_switch
 from acemq._util.deferred import DeferrableStore
@@ -155,6 +157,7 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
         layout = (self._table, slots, database.dialect, database.kind, channel)
         statements_for = functools.partial(OutboxStatements, *layout)
         self._leases = RowLeases(database, self._table, self._home, statements_for, self._lease)
+        self._snapshots = SnapshotWatch(endpoint_of(source.engine.url))
         self._inserts_for = functools.partial(OutboxInserts, *layout)
         self._writers: dict[tuple[str | None, bool], RowWriter] = {}
         self._rows_beyond_time: list[int] = []
@@ -350,19 +353,23 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
             marked=leased.marked,
             is_partial=leased.is_partial,
             is_contended=leased.is_contended,
+            status=leased.status,
         )
 
     async def release_due(self, now: datetime, most: int, /) -> int | None:
         note_worker(self._engine.sync_engine)  # The relay of an empty outbox makes no fetch.
-        sql = self._statements
         given = {"until": DELAYED + to_millis(now), "most": most, "ceiling": self.max_attempts}
         with self._engine.translate_errors(self._table):
-            rows = await self._engine.run(lambda connection: connection.execute(sql.find_due, given).all())
+            if self._engine.kind == "postgresql" and self._snapshots.is_due:
+                await self._engine.run(self._snapshots.check)
+            rows = await self._engine.run(lambda connection: self._leases.find_due(connection, given))
         self._rows_beyond_time = [row.seq for row in rows if row.kind == "beyond"]
-        if due := sorted(row.seq for row in rows if row.kind == "due"):
+        if due := [row for row in rows if row.kind == "due"]:
             with self._engine.translate_errors(self._table):
-                return await self._engine.run(functools.partial(self._release_due, due))
-        return 0 if rows else None
+                released = await self._engine.run(functools.partial(self._release_due, sorted(row.seq for row in due)))
+            self._leases.note_released(due)
+            return released
+        return 0 if rows or self._leases.is_slow else None
 
     def _release_due(self, seqs: Sequence[int], connection: Connection) -> int:
         if self._engine.kind != "sqlite":

@@ -1,5 +1,6 @@
 -- Leased rows are looked up by `seq`. `state + 0` keeps the planner from the index of waiting rows, which it would read
--- completely while its statistics say that nothing waits.
+-- completely while its statistics say that nothing waits. For the same reason, a join with `seq` is written with `ANY`,
+-- which leaves the planner only the lookup of each row.
 
 -- publish_ending
 -- The common end of both statements that publish. If an array has a single exchange, key or properties, that holds for
@@ -45,38 +46,138 @@ WITH message AS (
   JOIN message USING (number)),
  {publish_ending}
 
--- fetch
--- While an old snapshot keeps dead rows from being removed, skipping them takes most of the time. So most fetches of a
--- busy queue begin at `floor` and do not look for `due` messages. An exclusive consumer first locks its lease, so
--- that the next token is given out only after this fetch has ended.
-WITH clock AS MATERIALIZED (SELECT {now} AS now),
- due AS (
-  SELECT seq, rank_key FROM {t}message
-  WHERE CAST(:due AS boolean) AND queue_id = :queue AND state <> 0 AND visible_at <= (SELECT now FROM clock)
-    AND (CAST(:fence AS bigint) IS NULL OR EXISTS (SELECT 1 FROM {t}exclusive
-         WHERE queue_id = :queue AND holder = :holder AND token = :fence FOR SHARE))
-  ORDER BY visible_at, seq LIMIT :most FOR UPDATE SKIP LOCKED),
- fresh AS (
-  SELECT seq, rank_key FROM {t}message
-  WHERE queue_id = :queue AND state = 0 AND (rank_key, seq) >= (CAST(:rank AS smallint), CAST(:floor AS bigint))
-    AND (CAST(:fence AS bigint) IS NULL OR EXISTS (SELECT 1 FROM {t}exclusive
-         WHERE queue_id = :queue AND holder = :holder AND token = :fence FOR SHARE))
-  ORDER BY rank_key, seq LIMIT :most FOR UPDATE SKIP LOCKED),
- pick AS (
+-- has_fence
+(CAST(:fence AS bigint) IS NULL OR EXISTS (SELECT 1 FROM {t}exclusive
+  WHERE queue_id = :queue AND holder = :holder AND token = :fence FOR SHARE))
+
+-- take_picked
+pick AS (
   SELECT seq FROM (SELECT * FROM due UNION ALL SELECT * FROM fresh) AS both_kinds ORDER BY rank_key, seq LIMIT :most),
  taken AS (
   UPDATE {t}message SET state = 1, token = token + 1, visible_at = (SELECT now FROM clock) + :lease, holder = :fetch_id
   WHERE seq = ANY (ARRAY(SELECT seq FROM pick))
   RETURNING seq, token, expires_at, enqueued_at, exchange, routing_key, headers, properties, body, rank_key)
+
+-- fetch
+-- Most fetches of a busy queue begin at `floor`, which is a guess, and do not look for `due` messages. An exclusive
+-- consumer first locks its lease, so that the next token is given out only after this fetch has ended.
+WITH clock AS MATERIALIZED (SELECT {now} AS now),
+ due AS (
+  SELECT seq, rank_key FROM {t}message
+  WHERE CAST(:due AS boolean) AND queue_id = :queue AND state <> 0 AND visible_at <= (SELECT now FROM clock)
+    AND {has_fence}
+  ORDER BY visible_at, seq LIMIT :most FOR UPDATE SKIP LOCKED),
+ fresh AS (
+  SELECT seq, rank_key FROM {t}message
+  WHERE queue_id = :queue AND state = 0 AND (rank_key, seq) >= (CAST(:rank AS smallint), CAST(:floor AS bigint))
+    AND {has_fence}
+  ORDER BY rank_key, seq LIMIT :most FOR UPDATE SKIP LOCKED),
+ {take_picked}
 SELECT clock.now,
        (SELECT value FROM {t}meta WHERE name = 'topology'),
        (SELECT count(*) FROM due),
        (SELECT min(visible_at) FROM {t}message
         WHERE CAST(:due AS boolean) AND queue_id = :queue AND state <> 0
           AND visible_at > (SELECT now FROM clock)) - clock.now,
-       pg_relation_size('{t}message'),
+       pg_relation_size('{t}message'), {table_version}, (SELECT {statement_seconds}),
        taken.*
 FROM clock LEFT JOIN taken ON true
+
+-- is_above_floor
+queue_id = (SELECT queue FROM floor) AND (queue_id, seq) >= ((SELECT queue FROM floor), (SELECT seq FROM floor))
+
+-- is_listed
+seq = ANY (CAST((SELECT listed FROM floor) AS bigint[]))
+
+-- fetch_from_floor
+-- A complete fetch that begins at a certain floor; see `floors.py`. If that no longer holds, it takes nothing, and
+-- returns no time for the next fetch. `is_above_floor` compares rows: so it is checked within the indexes of a queue,
+-- and cannot lead the planner to the primary key.
+WITH clock AS MATERIALIZED (SELECT {now} AS now),
+ floor AS MATERIALIZED (
+  SELECT CAST(:queue AS integer) AS queue, CAST(:floor_seq AS bigint) AS seq,
+         CAST(:floor_visible_at AS bigint) AS visible_at, CAST(:listed AS bigint[]) AS listed,
+         CAST(:ends_at AS bigint) AS ends_at
+  FROM clock WHERE now BETWEEN :found_at AND :ends_at AND {table_version} = :table_version),
+ due_above AS (
+  SELECT seq, rank_key FROM {t}message
+  WHERE {is_above_floor} AND state <> 0
+    AND visible_at BETWEEN (SELECT visible_at FROM floor) AND (SELECT now FROM clock) AND {has_fence}
+  ORDER BY visible_at, seq LIMIT :most FOR UPDATE SKIP LOCKED),
+ due_below AS (
+  SELECT seq, rank_key FROM {t}message
+  WHERE {is_listed} AND (state + 0 = 0 OR visible_at + 0 <= (SELECT now FROM clock)) AND {has_fence}
+  ORDER BY rank_key, seq LIMIT :most FOR UPDATE SKIP LOCKED),
+ due AS (SELECT * FROM due_above UNION ALL SELECT * FROM due_below),
+ fresh AS (
+  SELECT seq, rank_key FROM {t}message
+  WHERE {is_above_floor} AND state = 0 AND (rank_key, seq) >= (CAST(:rank AS smallint), (SELECT seq FROM floor))
+    AND {has_fence}
+  ORDER BY rank_key, seq LIMIT :most FOR UPDATE SKIP LOCKED),
+ {take_picked}
+SELECT clock.now,
+       (SELECT value FROM {t}meta WHERE name = 'topology'),
+       (SELECT count(*) FROM due),
+       least((SELECT ends_at FROM floor),
+             (SELECT visible_at FROM {t}message WHERE {is_above_floor} AND state <> 0
+                AND visible_at > (SELECT now FROM clock) AND visible_at < (SELECT ends_at FROM floor)
+              ORDER BY visible_at LIMIT 1),
+             (SELECT min(visible_at + 0) FROM {t}message
+              WHERE {is_listed} AND visible_at + 0 > (SELECT now FROM clock))) - clock.now,
+       pg_relation_size('{t}message'), {table_version}, 0,
+       taken.*
+FROM clock LEFT JOIN taken ON true
+
+-- peek_from_floor
+-- Whether a fetch would find anything.
+WITH clock AS MATERIALIZED (SELECT {now} AS now),
+ floor AS MATERIALIZED (
+  SELECT CAST(:queue AS integer) AS queue, CAST(:floor_seq AS bigint) AS seq,
+         CAST(:floor_visible_at AS bigint) AS visible_at, CAST(:listed AS bigint[]) AS listed)
+SELECT coalesce(
+  (SELECT seq FROM {t}message
+   WHERE {is_above_floor} AND state = 0 AND (rank_key, seq) >= (CAST(:rank AS smallint), (SELECT seq FROM floor))
+   ORDER BY rank_key, seq LIMIT 1),
+  (SELECT seq FROM {t}message
+   WHERE {is_above_floor} AND state <> 0 AND visible_at BETWEEN (SELECT visible_at FROM floor) AND (SELECT now FROM clock)
+   ORDER BY visible_at LIMIT 1),
+  (SELECT min(seq + 0) FROM {t}message WHERE {is_listed} AND (state + 0 = 0 OR visible_at + 0 <= (SELECT now FROM clock)))
+) IS NOT NULL
+
+-- find_floor
+-- The look. It begins at the last floor while that holds, and otherwise at the first row. It then reads the leased and
+-- delayed rows only if the way to the first row of each index was slow.
+WITH clock AS MATERIALIZED (SELECT {now} AS now),
+ floor AS MATERIALIZED (
+  SELECT CAST(:floor_seq AS bigint) AS seq, CAST(:floor_visible_at AS bigint) AS visible_at,
+         CAST(:listed AS bigint[]) AS listed
+  FROM clock WHERE now BETWEEN :found_at AND :ends_at),
+ first AS MATERIALIZED (
+  SELECT now,
+         least((SELECT min(seq + 0) FROM {t}message WHERE {is_listed} AND state + 0 = 0),
+               (SELECT min(ready.seq) FROM unnest(CAST(:ranks AS smallint[])) AS ranks (rank), LATERAL (
+                  SELECT seq FROM {t}message
+                  WHERE queue_id = :queue AND state = 0 AND rank_key <= rank
+                    AND (rank_key, seq) >= (rank, coalesce((SELECT seq FROM floor), 0))
+                  ORDER BY rank_key, seq LIMIT 1) AS ready)) AS seq,
+         (SELECT visible_at FROM {t}message
+          WHERE queue_id = :queue AND state <> 0
+            AND visible_at >= coalesce((SELECT visible_at FROM floor), -9223372036854775807)
+          ORDER BY visible_at LIMIT 1) AS visible_at,
+         EXISTS (SELECT FROM floor) OR {statement_seconds} >= :slow AS is_slow
+  FROM clock),
+ passed AS MATERIALIZED (
+  SELECT ARRAY(
+    SELECT seq FROM {t}message
+    WHERE (SELECT is_slow FROM first) AND queue_id = :queue AND state <> 0
+      AND visible_at BETWEEN (SELECT visible_at FROM first) AND (SELECT 9223372036854775807)
+      AND (state = 1 OR visible_at <= (SELECT now FROM first) + :life)
+      AND seq + 0 < least((SELECT seq FROM first), CAST(:horizon_seq AS bigint) + 1)
+    ORDER BY seq + 0 LIMIT CAST(:most AS integer) + 1) AS seqs)
+SELECT least(first.seq, CAST(:horizon_seq AS bigint) + 1, seqs[CAST(:most AS integer) + 1]),
+       least(first.visible_at, CAST(:horizon_at AS bigint) - 1000000), seqs[1 : CAST(:most AS integer)],
+       now, now + :life, is_slow, NOT EXISTS (SELECT FROM floor), {statement_seconds}
+FROM first, passed
 
 -- settle
 -- If all messages are acknowledged, the arrays from `delays` on are empty. A single fetch id holds for all.
@@ -87,12 +188,14 @@ WITH command AS (
     AS command (seq, fetch_id, delay, headers, properties)),
  removed AS (
   DELETE FROM {t}message AS m USING command
-  WHERE command.delay IS NULL AND m.seq = command.seq AND m.holder = command.fetch_id AND m.state + 0 = 1 RETURNING m.seq),
+  WHERE command.delay IS NULL AND m.seq = ANY (ARRAY[command.seq]) AND m.holder = command.fetch_id AND m.state + 0 = 1
+  RETURNING m.seq),
  returned AS (
   UPDATE {t}message AS m SET state = CASE WHEN command.delay > 0 THEN 2 ELSE 0 END, visible_at = {now} + command.delay,
          holder = NULL, headers = coalesce(command.headers, m.headers), properties = coalesce(command.properties, m.properties)
   FROM command
-  WHERE command.delay IS NOT NULL AND m.seq = command.seq AND m.holder = command.fetch_id AND m.state + 0 = 1 RETURNING m.seq)
+  WHERE command.delay IS NOT NULL AND m.seq = ANY (ARRAY[command.seq]) AND m.holder = command.fetch_id
+    AND m.state + 0 = 1 RETURNING m.seq)
 SELECT seq FROM removed UNION ALL SELECT seq FROM returned
 
 -- undo_fetch
@@ -102,7 +205,8 @@ WHERE seq = ANY (CAST(:seqs AS bigint[])) AND holder = :fetch_id AND state + 0 =
 -- renew
 UPDATE {t}message AS m SET visible_at = {now} + :lease
 FROM unnest(CAST(:seqs AS bigint[]), CAST(:fetch_ids AS text[])) AS command (seq, fetch_id)
-WHERE m.seq = command.seq AND m.holder = coalesce(command.fetch_id, (CAST(:fetch_ids AS text[]))[1]) AND m.state + 0 = 1 RETURNING m.seq
+WHERE m.seq = ANY (ARRAY[command.seq]) AND m.holder = coalesce(command.fetch_id, (CAST(:fetch_ids AS text[]))[1])
+  AND m.state + 0 = 1 RETURNING m.seq
 
 -- expire
 WITH gone AS (
@@ -136,6 +240,5 @@ SET LOCAL enable_seqscan = off
 -- notify
 SELECT pg_notify(CAST(:channel AS text), CAST(:payload AS text))
 
--- oldest_snapshot
-SELECT CAST(extract(epoch FROM max(clock_timestamp() - xact_start)) AS bigint) FROM pg_stat_activity
-WHERE backend_xmin IS NOT NULL AND datname = current_database() AND pid <> pg_backend_pid()
+-- find_writers
+{writers_of_messages}

@@ -162,6 +162,30 @@ async def test_idle_fetches_beside_an_old_snapshot_skip_finished_jobs_and_still_
 
 @pytest.mark.full
 @on_postgresql
+@pytest.mark.parametrize("horizon_age", [3_600, 0])
+async def test_late_commit_does_not_wait_for_the_end_of_a_long_floor(store, url, monkeypatch, horizon_age):
+    monkeypatch.setattr("acemq.jobs.stores.sql.bookmarks.SLOW_LOOK_SECONDS", -1)
+    monkeypatch.setattr("acemq.jobs.stores.sql.bookmarks._MAX_HORIZON_AGE_SECONDS", horizon_age)
+    for name in ("SHORTEST_PAUSE_SECONDS", "LONGEST_PAUSE_SECONDS"):
+        monkeypatch.setattr(f"acemq._drivers.sql.looks.{name}", 3_600)
+    request = JobFetchRequest(fetch_id="f", worker="w", queues=("q",), tasks=frozenset("a"), most=5, lease=LEASE)
+    await store.insert([job(1, delay=LEASE)])
+    await work_off(store, 5)  # It has other tasks, and so a floor of its own.
+
+    async def finds_a_job():
+        return bool((await store.fetch(request)).jobs)
+
+    async with transaction(url) as within:
+        await store.insert_in(within, [job("late")])
+        await asyncio.sleep(1.1)
+        assert not await finds_a_job()
+        found = await store.fetch(request)
+        assert (found.next_due - found.now > timedelta(seconds=1)) == bool(horizon_age)
+    await until_async(finds_a_job)
+
+
+@pytest.mark.full
+@on_postgresql
 async def test_first_try_of_an_insert_that_arrives_after_the_end_stores_nothing(store, url, monkeypatch):
     sent, fetch = [], asyncpg.Connection.fetch
 

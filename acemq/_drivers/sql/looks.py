@@ -1,0 +1,90 @@
+"""What the floors of the outbox, the job store and the SQL transport on PostgreSQL have in common.
+
+While any transaction keeps an old snapshot, as a backup does, the indexes keep the entries of all rows that were
+handled since. A fetch that began at the first entry would read them all. So one *look* reads them now and then, and
+finds a *floor*. The fetches until the next look begin there.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from .dialects import POSTGRESQL
+
+SHORTEST_PAUSE_SECONDS = 1.0
+LONGEST_PAUSE_SECONDS = 5.0
+PAUSE_PER_LOOK_TIME = 40
+
+STATEMENT_SECONDS = "CAST(extract(epoch FROM clock_timestamp() - statement_timestamp()) AS float8)"
+"""How long the statement has run so far. It leaves out the network, the pool, and waits for the lock of a table."""
+
+
+class Durations:
+    """The last three durations of a statement. Only the least one counts, because chance can inflate any single one."""
+
+    def __init__(self, assumed: float = 0.0) -> None:
+        """`assumed` stands for the durations that are still missing."""
+        self._seconds = deque([assumed] * 3, maxlen=3)
+
+    def note(self, seconds: float) -> None:
+        self._seconds.append(seconds)
+
+    @property
+    def least(self) -> float:
+        return min(self._seconds)
+
+
+def pause_after(look_seconds: float) -> float:
+    """Return the seconds until the next look."""
+    return min(max(PAUSE_PER_LOOK_TIME * look_seconds, SHORTEST_PAUSE_SECONDS), LONGEST_PAUSE_SECONDS)
+
+
+def table_version(table: str) -> str:
+    """Return SQL for a number that changes with a restart, a failover, or a restore that creates or empties the table.
+
+    After each of these, rows below a floor may be back, and their numbers may be given again.
+    """
+    started = "CAST(1000000 * extract(epoch FROM pg_postmaster_start_time()) AS bigint)"
+    return f"({started} + coalesce(CAST(pg_relation_filenode('{table}') AS bigint), 0))"
+
+
+def find_writers(table: str) -> str:
+    """Return the query for `OpenWriters.note`. It must be a transaction of its own, and come before the look."""
+    return (
+        f"SELECT {POSTGRESQL.statement_now}, ARRAY(SELECT CASE WHEN pid IS NOT NULL THEN virtualtransaction END "
+        f"FROM pg_locks WHERE relation = CAST('{table}' AS regclass) AND mode = 'RowExclusiveLock' "
+        "AND database = (SELECT oid FROM pg_database WHERE datname = current_database()))"
+    )
+
+
+class Horizon(NamedTuple):
+    """Each row that is yet to be committed has a higher number, and was written later."""
+
+    seq: int = 0
+    at: int = 0
+    """Microseconds, by the server's clock."""
+
+
+class OpenWriters:
+    """Follows the transactions that write to a table, so that no floor passes a row that is committed late.
+
+    Such a transaction has locked the table before it drew its number, which `pg_locks` shows to every role.
+    """
+
+    def __init__(self) -> None:
+        self.horizon = Horizon()
+        self._next_horizon = Horizon()
+        self._awaited = frozenset[str | None]()
+        """The transactions after whose end the next horizon holds."""
+
+    def note(self, highest_seq: int, now: int, writers: Sequence[str | None]) -> Horizon:
+        """Take the result of `find_writers`. `highest_seq` is a number that was seen before that query."""
+        # A transaction loses its process, and may change its name, when it is prepared for a two-phase commit.
+        if None not in writers and self._awaited.isdisjoint(writers):
+            current = Horizon(highest_seq, now)
+            self.horizon = self._next_horizon if writers else current
+            self._next_horizon = current
+            self._awaited = frozenset(writers)
+        return self.horizon

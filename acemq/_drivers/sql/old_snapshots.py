@@ -1,0 +1,86 @@
+"""Warns of a snapshot that keeps PostgreSQL from removing dead rows, and names who holds it."""
+
+from __future__ import annotations
+
+import logging
+import time
+from datetime import timedelta
+
+import sqlalchemy as sa
+from sqlalchemy.exc import DBAPIError
+
+from .dialects import POSTGRESQL, ErrorKind
+
+log = logging.getLogger("acemq.sql")
+
+OLD_SNAPSHOT_AGE = timedelta(minutes=10)
+CHECK_SECONDS = 10.0
+"""Shortest time between two checks."""
+
+# A transaction that has written holds back the snapshots of all others, in every database. So it comes first among
+# those of the same age. A vacuum keeps no dead rows, and only its workers have no role.
+_OLDEST = sa.text("""
+WITH session AS (
+  SELECT backend_xid, backend_xmin, datname, xact_start, concat(
+      CASE WHEN datname IS NULL THEN 'the standby or replication client with ' END, 'process ', pid, ' of role ',
+      quote_ident(usename), ' (' || nullif(application_name, '') || ')') AS holder
+  FROM pg_stat_activity WHERE pid <> pg_backend_pid() AND usename IS NOT NULL
+    AND pid NOT IN (SELECT pid FROM pg_stat_progress_vacuum)),
+ held (xid, place, holder, since, source) AS (
+  SELECT backend_xid, 1, holder, xact_start, 'pg_stat_activity' FROM session
+  UNION ALL SELECT transaction, 1, concat('the prepared transaction ', quote_literal(gid), ' of role ',
+    quote_ident(owner)), prepared, 'pg_prepared_xacts' FROM pg_prepared_xacts
+  UNION ALL SELECT backend_xmin, 2, holder, xact_start, 'pg_stat_activity' FROM session
+    WHERE datname IS NULL OR datname = current_database()
+  UNION ALL SELECT xmin, 2, concat('the replication slot ', slot_name), NULL, 'pg_replication_slots'
+    FROM pg_replication_slots)
+SELECT CAST(xid AS text) AS xid, holder, source,
+  CAST(coalesce(extract(epoch FROM clock_timestamp() - since), 0) AS float8) AS seconds
+FROM held WHERE age(xid) > 0 AND xid IS NOT NULL ORDER BY age(xid) DESC, place, since LIMIT 1""")
+
+_warned_of: dict[str, str] = {}
+"""The last snapshot that was logged, by database. A program's outbox, jobs and queues share one warning."""
+
+
+class SnapshotWatch:
+    """Checks one database. PostgreSQL hides when another role's transaction began, so this counts the time itself."""
+
+    def __init__(self, endpoint: str) -> None:
+        self._endpoint = endpoint
+        self._checked_at = time.monotonic()
+        self._oldest: str | None = None
+        self._first_seen_at = 0.0
+        self._is_denied = False
+
+    @property
+    def is_due(self) -> bool:
+        return not self._is_denied and time.monotonic() - self._checked_at >= CHECK_SECONDS
+
+    def check(self, connection: sa.Connection) -> None:
+        """Log an old snapshot once. It needs a transaction to itself."""
+        self._checked_at = now = time.monotonic()
+        try:
+            found = connection.execute(_OLDEST).first()
+        except DBAPIError as error:
+            if POSTGRESQL.error_kind(error) is not ErrorKind.DENIED:
+                raise
+            log.info("%s: old snapshots are not reported, as this role may not read the server's views", self._endpoint)
+            self._is_denied = True
+            return
+        if found is None:
+            return
+        if found.xid != self._oldest:
+            self._oldest = found.xid
+            self._first_seen_at = now
+        seconds = max(found.seconds, now - self._first_seen_at)
+        if seconds >= OLD_SNAPSHOT_AGE.total_seconds() and _warned_of.get(self._endpoint) != found.xid:
+            _warned_of[self._endpoint] = found.xid
+            log.warning(
+                "%s: %s has held its snapshot for at least %d s. Until it ends, the rows of handled messages and jobs "
+                "are not removed, and their tables grow. If it is not a backup or a report that you expect, find it in "
+                "%s and end it",
+                self._endpoint,
+                found.holder,
+                seconds,
+                found.source,
+            )
