@@ -15,6 +15,7 @@ from pathlib import Path
 from benches import (
     avro,
     aws,
+    backup,
     c_client,
     costs,
     databases,
@@ -74,6 +75,7 @@ SUITES = (
 ASKED_FOR = (
     "avro",
     "aws",
+    "backup",
     "kafka",
     "jobs",
     "groups",
@@ -217,9 +219,25 @@ def _service(rounds: int, quick: bool, only: str) -> Results:
 def _distant(rounds: int, quick: bool, only: str) -> Results:
     with RabbitMQ.obtain() as server, PostgreSQL.obtain(max_connections="600") as database:
         with distant.measures(_processes_of(server, database), database, quick=quick) as measures:
-            runs = _runs(measures, rounds, only)
+            runs = distant.with_faster_faststream(_runs(measures, rounds, only))
         broker = _versions_of(server, database)
     return conclude("distant", _of(distant.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
+
+
+def _backup(rounds: int, quick: bool, only: str) -> Results:
+    with PostgreSQL.obtain(**backup.SETTINGS) as database:
+        with MariaDB.obtain() as mariadb:
+            servers = {databases.POSTGRESQL: database, databases.MARIADB: mariadb}
+            pids = {name: getattr(each, "pid", 0) for name, each in servers.items()}
+            runs = _runs(backup.quiet_measures(databases.Places(servers, Path()), pids, quick=quick), rounds, only)
+            version = mariadb.execute("SELECT VERSION()").strip().partition("-")[0]
+        # These clients stay between their bursts, and would disturb the quiet ones.
+        with RabbitMQ.obtain() as server:
+            processes = _processes_of(server, database)
+            with backup.service_measures(processes, database.create_database, quick=quick) as measures:
+                runs += _runs(measures, rounds, only)
+            broker = f"{_versions_of(server, database)}, MariaDB {version}"
+    return conclude("backup", _of(backup.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
 
 
 def _processes_of(server: RabbitMQ, database: PostgreSQL) -> Task:
@@ -346,6 +364,7 @@ RUN: dict[str, Suite] = {
     "outbox": _outbox,
     "service": _service,
     "distant": _distant,
+    "backup": _backup,
     "releases": _releases,
     "costs": _on_broker("costs", costs.measures, costs.TARGETS),
     "ordered": _on_broker("ordered", ordered.measures, ordered.TARGETS),

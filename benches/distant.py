@@ -12,13 +12,14 @@ from collections.abc import Generator, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from functools import partial
 from itertools import count
+from statistics import median
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
 from benches.bursts import ResidentClient
 from benches.forwarder import at_a_distance
-from benches.rounds import BurstMeasure, Measure
+from benches.rounds import BurstMeasure, Measure, Run
 from benches.running import Figures, Task, percentiles
 from benches.service import BATCHES, BY_HAND, PREFETCH_BY_HAND
 from benches.targets import Target
@@ -39,6 +40,7 @@ FLUSHES = {ms: f"{WRITERS} writers with a flush of {ms} ms" for ms in (2, 5)}
 DEFAULTS, PRODUCTION, JOBS = "acemq with its defaults", "acemq for production", "acemq's jobs with a lock and once"
 FASTSTREAM, DBOS = "FastStream with faststream-outbox", "DBOS"
 PEERS = (FASTSTREAM, DBOS, BY_HAND)
+UNPREFETCHED = "the same FastStream, with a prefetch of 1"
 PREFETCHING = "the same FastStream, prefetching behind a lock"
 CONCURRENT = f"concurrency={CONCURRENCY}"
 NOTIFYING, SILENT = "acemq", "without notifications"
@@ -68,7 +70,6 @@ TARGETS = (
     backlog(BATCHES, at_least=2.5),
     *(writers(ms, at_least=0.85) for ms in FLUSHES),
     *(rate(PRODUCTION, peer) for peer in (DBOS, BY_HAND)),
-    *(rate(ours, PREFETCHING) for ours in (DEFAULTS, PRODUCTION)),
     *(latency(ours, BY_HAND) for ours in (PRODUCTION, JOBS)),
     *(processor_time(ours, BY_HAND) for ours in (DEFAULTS, PRODUCTION, JOBS)),
 )
@@ -114,7 +115,7 @@ def measures(servers: Task, database: Database, *, quick: bool = False) -> Gener
             PRODUCTION: resident("acemq_service", distant("serve", concurrency=CONCURRENCY)),
             JOBS: resident("acemq_job_service", distant("serve")),
             BY_HAND: resident("aio_pika_service", distant("serve", prefetch=PREFETCH_BY_HAND)),
-            FASTSTREAM: resident("faststream_service", distant("serve", prefetch=1)),
+            UNPREFETCHED: resident("faststream_service", distant("serve", prefetch=1)),
             PREFETCHING: resident("faststream_service", distant("serve", prefetch=PREFETCH_BY_HAND)),
             # Its polls would take processor time from the others.
             DBOS: resident("dbos_service", distant("serve", concurrency=CONCURRENCY), is_frozen_when_idle=True),
@@ -135,6 +136,18 @@ def measures(servers: Task, database: Database, *, quick: bool = False) -> Gener
                 for ms, name in FLUSHES.items()
             ),
         )
+
+
+def with_faster_faststream(runs: Sequence[Run]) -> list[Run]:
+    """Repeat the runs of one build as those of `FASTSTREAM`: the faster one that has passed its check in each round."""
+    rounds = {(run.measure, run.round) for run in runs if run.measure in (RATE, LATENCY)}
+    builds = [[run for run in runs if run.candidate == build] for build in (UNPREFETCHED, PREFETCHING)]
+    passed = [build for build in builds if build and len(build) == len(rounds)]
+
+    def rate_of(build: list[Run]) -> float:
+        return median([run.figures["rate"] for run in build if run.measure == RATE] or [0])
+
+    return [*runs, *(replace(run, candidate=FASTSTREAM) for run in max(passed, key=rate_of, default=[]))]
 
 
 def _round_trips(url: str) -> Figures:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
-from benches import distant
+from benches import backup, distant
 from benches.results import Results, Spread, read, shown, two_digits
 from benches.targets import Verdict
 
@@ -14,6 +14,7 @@ PUBLISHED = Path(__file__).parent / "results"
 TITLES = {
     "distant": "A whole service, 1 ms away",
     "service": "A whole service",
+    "backup": "During a backup",
     "rabbitmq": "RabbitMQ",
     "redis": "Redis",
     "databases": "A database as the broker",
@@ -59,9 +60,17 @@ FIGURES = {
     "queries": "queries a second",
     "commands": "commands in 5 s",
     "writes": "writing transactions for a message",
+    "pages": "pages",
+    "statement_ms_first": "ms of statements in a second, at first",
+    "statement_ms_aged": "after 90,000",
+    "statement_ms_old": "after 900,000",
+    "server_ms_first": "processor ms of the server in a second, at first",
+    "server_ms_aged": "after 90,000",
+    "server_ms_old": "after 900,000",
+    "rate_aged": "messages a second after 90,000",
 }
 """Headings of the figures that are shown, in this order."""
-_WITH_RANGE = ("rate", "p50_ms", "p99_ms", "ms")
+_WITH_RANGE = ("rate", "p50_ms", "p99_ms", "ms", "statement_ms_aged", "statement_ms_old")
 
 
 def benchmarks(folder: Path = PUBLISHED) -> str:
@@ -173,6 +182,7 @@ _MAIN = {
         "run jobs with 30 locks, 10 at once, processor time": "Processor time of a job with a lock",
     },
     "explain": {"a recent id with ten parts, ms": "`acemq explain` beside a million outbox records, ms"},
+    "backup": {each.name: f"During a backup, {each.name}" for each in backup.TARGETS if each.promised},
     "ordered": {
         "consume, 8 partitions, 1,000 keys, a handler of 20 ms, concurrency=128, of the default": (
             "RabbitMQ: 128 keys at once instead of 8, handlers of 20 ms"

@@ -19,6 +19,7 @@ import pytest
 
 from benches import __main__ as benches
 from benches import (
+    backup,
     c_client,
     costs,
     databases,
@@ -189,7 +190,7 @@ def test_every_target_speaks_of_what_is_measured(service_measures, distant_measu
         (patterns.TARGETS, patterns.measures("amqp://localhost")),
         (outbox.TARGETS, outbox.measures("amqp://localhost", {outbox.POSTGRESQL: "", outbox.SQLITE: ""})),
         (service.TARGETS, service_measures),
-        (distant.TARGETS, distant_measures),
+        ([each for each in distant.TARGETS if each.peer != distant.FASTSTREAM], distant_measures),
         (releases.TARGETS, release_measures),
         (peers.TARGETS, peers.measures("amqp://localhost")),
         (million.TARGETS, million.measures("amqp://localhost")),
@@ -207,6 +208,25 @@ def test_every_target_speaks_of_what_is_measured(service_measures, distant_measu
         candidates = {measure.name: {*measure.candidates} for measure in measures}
         for target in (each for each in targets if each.peer not in databases.left_out()):
             assert {target.ours, target.peer or target.ours} <= candidates[target.measure], target.name
+
+
+def test_every_target_of_the_backup_speaks_of_what_is_measured():
+    with backup.service_measures(Task(job=""), str) as busy:
+        measures = (*backup.quiet_measures(databases.Places({}, Path()), {}), *busy)
+    candidates = {measure.name: {*measure.candidates} for measure in measures}
+    for target in backup.TARGETS:
+        assert {target.ours, target.peer or target.ours} <= candidates[target.measure], target.name
+
+
+@pytest.mark.parametrize(
+    ("unprefetched", "prefetching", "compared"),
+    [([70, 72], [80, 82], [80, 82]), ([90, 92], [80, 82], [90, 92]), ([90], [80, 82], [80, 82]), ([90], [], [])],
+)
+def test_the_service_is_compared_with_the_faster_faststream_that_has_passed(unprefetched, prefetching, compared):
+    rates = {distant.DEFAULTS: [120, 125], distant.UNPREFETCHED: unprefetched, distant.PREFETCHING: prefetching}
+    done = [Run(distant.RATE, name, n, {"rate": rate}) for name, each in rates.items() for n, rate in enumerate(each)]
+    found = [run for run in distant.with_faster_faststream(done) if run.candidate == distant.FASTSTREAM]
+    assert [run.figures["rate"] for run in found] == compared
 
 
 def test_what_a_measure_asks_of_a_candidate_is_changed_by_what_the_candidate_is() -> None:
