@@ -33,6 +33,7 @@ def parse_options():
     add = parser.add_argument
     add("--broker", choices=(*DURABLE_BROKERS, WITHOUT_DISK), help="run only on this one; the last one must fail")
     add("--bad-day", action="store_true", help="take the payments service through all events, with kills between them")
+    add("--backup", action="store_true", help="keep a snapshot open on PostgreSQL, and commit some work late")
     add("--minutes", type=positive, help="time on each broker (default: 10; a bad day: 15, and 45 on RabbitMQ)")
     add("--seed", type=int, default=secrets.randbelow(10**9), help="draws the kills and events (default: at random)")
     add("--rate", type=positive, help="messages a second that the senders offer (default: 100; a bad day: 2 payments)")
@@ -46,6 +47,8 @@ def parse_options():
         parser.error(f"a run on {WITHOUT_DISK} only tests the soak itself; leave out --store")
     if (options.events or options.database) and (options.store or not options.bad_day):
         parser.error("--events and --database vary the bad day; use them with --bad-day, and without --store")
+    if options.backup and (options.bad_day or options.store):
+        parser.error("--backup varies the run with kills; use it without --bad-day and --store")
     if options.bad_day and options.kills:
         parser.error("a bad day has one kill after each event; leave out --kills")
     if options.minutes and options.minutes * 60 < 5:
@@ -66,7 +69,7 @@ def passes(broker, options):
 
 
 def run_kills(broker, folder, options):
-    pace = {"seconds": (options.minutes or 10) * 60, "rate": options.rate or 100}
+    pace = {"seconds": (options.minutes or 10) * 60, "rate": options.rate or 100, "has_backup": options.backup}
     with start_servers(broker) as servers:
         return asyncio.run(Soak(servers, folder, seed=options.seed, kills_per_minute=options.kills or 10, **pace).run())
 

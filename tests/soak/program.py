@@ -77,6 +77,9 @@ FAILURE_SHARE = 0.002
 HANDLER_SECONDS = 0.005
 STEP_SECONDS = 0.05
 MAX_CALL_SECONDS = 4
+LATE_SHARE = 0.1
+MAX_LATE_SECONDS = 12
+"""Longer than a floor lasts, so that looks happen while the transaction is open."""
 
 
 class Plan(msgspec.Struct, frozen=True, kw_only=True):
@@ -89,6 +92,7 @@ class Plan(msgspec.Struct, frozen=True, kw_only=True):
     rate: float
     """Messages a second from this process."""
     seed: int
+    commits_late: bool = False
 
 
 class Reply(msgspec.Struct, frozen=True):
@@ -133,6 +137,9 @@ class Program:
         self._plan, self._note = plan, Recorder(plan.record).note
         self._random = random.Random(f"{plan.seed} {plan.name}")
         self._engine = create_async_engine(plan.database.replace("://", "+asyncpg://"))
+        self._broker_engine = None
+        if plan.broker.startswith("postgresql:"):
+            self._broker_engine = create_async_engine(plan.broker.partition("?")[0].replace("://", "+asyncpg://"))
         retention = Retention(done=KEPT, dead=KEPT, every=KEPT / 10)
         self._jobs = Jobs(plan.job_store, retry=RETRY, retention=retention)
         self._declare_jobs()
@@ -143,7 +150,7 @@ class Program:
             self._note("ready")
             for flow, send in (
                 ("outbox", self._commit),
-                ("ordered", partial(self._send_each, self._ordered.send)),
+                ("ordered", self._send_ordered),
                 ("pipeline", partial(self._send_each, self._pipeline.send)),
                 ("job", partial(self._enqueue, self._job)),
                 ("saga", partial(self._enqueue, self._saga)),
@@ -209,13 +216,41 @@ class Program:
 
         await asyncio.gather(*map(send_one, ids))
 
+    async def _send_ordered(self, ids):
+        if self._broker_engine is None or not self._is_late():
+            return await self._send_each(self._ordered.send, ids)
+        return await self._commit_late(self._broker_engine, lambda to, id: self._ordered.send(id, transaction=to), ids)
+
+    def _is_late(self):
+        return self._plan.commits_late and self._random.random() < LATE_SHARE
+
+    async def _commit_late(self, engine, write, ids):
+        """Keep the transaction open while the work of other senders is committed and handled."""
+
+        async def commit():
+            async with engine.begin() as connection:
+                for id in ids:
+                    await write(connection, id)
+                await asyncio.sleep(self._random.uniform(0, MAX_LATE_SECONDS))
+
+        await repeat(commit)
+        for id in ids:
+            self._note("accepted", id)
+
+    async def _add_record(self, connection, id):
+        # The messages go to a partition, whose consumer shows the order in which they were published.
+        queue = self._ordered.queues[self._ordered.partition_of(key_of(id))]
+        await self._outbox.bind(connection).send(queue, id, key=key_of(id), message_id=id)
+
     async def _commit(self, ids):
+        if self._is_late():
+            await self._commit_late(self._engine, self._add_record, ids)
+            return
+
         async def write(ids, is_committed):
             async with self._engine.connect() as connection:
                 for id in ids:
-                    # The messages go to a partition, whose consumer shows the order in which they were published.
-                    queue = self._ordered.queues[self._ordered.partition_of(key_of(id))]
-                    await self._outbox.bind(connection).send(queue, id, key=key_of(id), message_id=id)
+                    await self._add_record(connection, id)
                 await (connection.commit() if is_committed else connection.rollback())
 
         await repeat(write, ids, True)
@@ -224,7 +259,15 @@ class Program:
         if self._random.random() < 0.1:
             await repeat(write, [ids[0].replace("/", "/rolled-back-", 1)], False)
 
+    async def _enqueue_in(self, connection, id):
+        once = Dedupe(id, until=KEPT)
+        job = await self._job.options(dedupe=once, lock=key_of(id)).enqueue_in(connection, id)
+        await self._witness.options(dedupe=once, after=[job.id], after_end=True).enqueue_in(connection, id)
+
     async def _enqueue(self, task, ids):
+        if task is self._job and self._plan.job_store == self._plan.database and self._is_late():
+            await self._commit_late(self._engine, self._enqueue_in, ids)
+            return
         calls = []
         for id in ids:
             once = Dedupe(id, until=KEPT)  # an enqueue that has failed may have stored its jobs

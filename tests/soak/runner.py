@@ -17,6 +17,7 @@ from tests.crash.process import Worker
 from tests.crash.recording import Recorder
 from tests.proxy import WAYS
 from tests.services import RIPE
+from tests.soak.backup import begin_backup
 from tests.soak.checker import FLOWS, MESSAGE_FLOWS, SERVERS, Checker
 from tests.soak.kills import SURVIVOR, draw_kills
 from tests.soak.program import SHARES, WORKERS, Plan, hold_file
@@ -33,9 +34,10 @@ MAX_START_SECONDS = 300
 
 
 class Soak:
-    def __init__(self, servers, folder, *, seed, seconds, rate, kills_per_minute):
+    def __init__(self, servers, folder, *, seed, seconds, rate, kills_per_minute, has_backup=False):
         self._servers, self._folder, self._seed, self._seconds, self._rate = servers, folder, seed, seconds, rate
         self._plan = draw_kills(seed, seconds, kills_per_minute)
+        self._has_backup = has_backup
         self._record = str(folder / "history")
         self._history, self._checker = Recorder(self._record), Checker()
         self._workers, self._names, self._proxies = {}, {}, {}
@@ -61,6 +63,8 @@ class Soak:
             async with asyncio.TaskGroup() as tasks:
                 watching = tasks.create_task(self._watch())
                 await asyncio.gather(*map(self._start, range(WORKERS)))
+                if self._has_backup:
+                    await asyncio.to_thread(begin_backup, self._servers)
                 await asyncio.sleep(RIPE)
                 await self._send_and_kill()
                 await self._await_the_rest()
@@ -204,7 +208,8 @@ class Soak:
         name = f"w{number}.{next(self._starts)}"
         proxies = self._proxies[number, "broker"] | self._proxies[number, "database"]
         urls = self._servers.urls({port: proxy.port for port, proxy in proxies.items()})
-        plan = Plan(name=name, record=self._record, rate=self._rate / WORKERS, seed=self._seed, **urls)
+        work = {"rate": self._rate / WORKERS, "seed": self._seed, "commits_late": self._has_backup}
+        plan = Plan(name=name, record=self._record, **work, **urls)
         log = self._folder / f"worker-{number}.log"
         worker = Worker("tests.soak.program", plan, log, own_session=True)
         self._checker.ready.discard(worker.pid)  # the system reuses ids

@@ -125,7 +125,7 @@ def _obtain(name):
     if name == "mariadb":
         return MariaDB.obtain(max_connections="400")
     if name == "postgresql":
-        return PostgreSQL.obtain(max_wal_size="256MB", autovacuum_naptime="10s")
+        return PostgreSQL.obtain(max_wal_size="256MB", autovacuum_naptime="10s", max_prepared_transactions="1")
     if name in ("rabbitmq", RABBITMQ_CLUSTER):
         if not os.environ.get(BIN_VARIABLE):
             (program,) = (each for each in NEWEST.servers if each.variable == BIN_VARIABLE)
