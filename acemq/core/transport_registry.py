@@ -16,7 +16,7 @@ from acemq._util.urls import read_scheme
 from acemq.errors import ConfigurationError
 
 if TYPE_CHECKING:
-    from acemq.core.transport import Factory, Transport
+    from acemq.core.transport import Capabilities, Factory, Transport
 
 
 class Known(msgspec.Struct, frozen=True, kw_only=True):
@@ -30,10 +30,12 @@ class Known(msgspec.Struct, frozen=True, kw_only=True):
     """Scheme of encrypted connections, if they have their own."""
     default_user: str | None = None
     """User that is assumed if the URL names none."""
+    imitates_topics: bool = False
+    """A queue takes the place of a topic of Kafka, so that a program with `reading()` can be tested."""
 
 
 TRANSPORTS = {
-    "memory": Known(schemes=("memory",), messaging_system="acemq_memory"),
+    "memory": Known(schemes=("memory",), messaging_system="acemq_memory", imitates_topics=True),
     "rabbitmq": Known(schemes=("amqp", "amqps"), messaging_system="rabbitmq", tls_scheme="amqps", default_user="guest"),
     "redis": Known(schemes=("redis", "rediss"), messaging_system="redis", tls_scheme="rediss"),
     "sql": Known(schemes=("sqlite", "postgresql", "mariadb", "mysql"), messaging_system="acemq_sql"),
@@ -69,6 +71,10 @@ def is_database(url: str) -> bool:
 
 def is_url_of(transport: str, url: str) -> bool:
     return "://" in url and read_scheme(url)[0].partition("+")[0] in TRANSPORTS[transport].schemes
+
+
+def imitates_topics(can: Capabilities) -> bool:
+    return can.transport in TRANSPORTS and TRANSPORTS[can.transport].imitates_topics
 
 
 def _factory_of(scheme: str) -> Factory:

@@ -18,6 +18,7 @@ from msgspec.structs import replace
 from acemq._util.inspection import implements
 from acemq.core import headers as h
 from acemq.core.transport import Delivery, DividesTopics
+from acemq.core.transport_registry import imitates_topics
 from acemq.engine.connection import runtime_of
 from acemq.patterns.base.partition_keys import KeyHashes
 
@@ -37,7 +38,7 @@ def writes_its_topic(described: Ordered[Any]) -> bool:
 def as_on_its_broker(described: Ordered[T]) -> Ordered[T]:
     """Leave out `reading()` if the broker has no topics, and the program's own sends take the topic's place."""
     transport = runtime_of(described.connection).transport
-    if implements(transport, DividesTopics) or transport.capabilities.transport == "memory":
+    if implements(transport, DividesTopics) or imitates_topics(transport.capabilities):
         return described
     return replace(described, source=None) if writes_its_topic(described) else described
 
