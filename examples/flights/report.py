@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import shutil
 import subprocess
 import sys
 import sysconfig
@@ -104,13 +105,20 @@ def show_next_steps(setting: Setting, seconds: float) -> None:
         if setting.given_url is None:
             lines.append(shell.export("ACEMQ_URL", setting.broker_url))
         lines.append(shell.export("FLIGHTS_DATABASE_URL", setting.database_url))
-    acemq = shell.program(_short(Path(sysconfig.get_path("scripts"), "acemq")))
+    acemq = _command()
     lines += [f"{acemq} explain {shell.quote(setting.grounded)} --app {APP}", f"{acemq} deck --app {APP}"]
     for line in lines:
         console.print(f"   {line}")
     console.print(
         f"In the Deck, find the id {setting.grounded}. To repair a service that is in trouble:\n   {acemq} deck --demo"
     )
+
+
+def _command() -> str:
+    """After `pip install --user`, the script is not among those of this Python."""
+    if script := shutil.which("acemq", path=sysconfig.get_path("scripts")):
+        return shell.program(_short(Path(script)))
+    return f"{shell.program(_short(Path(sys.executable)))} -m acemq"
 
 
 def _short(path: Path) -> str:

@@ -55,7 +55,7 @@ def test_the_demo_loses_nothing_and_its_commands_work(windows, tmp_path):
     output = windows.python("-m", "examples.flights", "--departures", "40", cwd=tmp_path)
 
     assert "lost 0, twice 0, out of order 0" in output
-    commands = [line.split()[1:] for line in output.splitlines() if "Scripts\\acemq " in line]
+    commands = [line.split()[3:] for line in output.splitlines() if "python.exe -m acemq " in line]
     assert commands
     for words in commands:
         if words[0] != "deck":
