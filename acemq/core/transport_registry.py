@@ -74,7 +74,8 @@ def is_url_of(transport: str, url: str) -> bool:
 
 
 def imitates_topics(can: Capabilities) -> bool:
-    return can.transport in TRANSPORTS and TRANSPORTS[can.transport].imitates_topics
+    known = TRANSPORTS.get(can.transport)
+    return known is not None and known.imitates_topics
 
 
 def _factory_of(scheme: str) -> Factory:
