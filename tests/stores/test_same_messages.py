@@ -1,4 +1,4 @@
-"""The table of `docs/reference/same-messages.md`, cell by cell, and the report of a skip with another body."""
+"""The table of `docs/reference/behaviour/once.md`, cell by cell, and the report of a skip with another body."""
 
 import itertools
 from datetime import timedelta
