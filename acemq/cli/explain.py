@@ -85,8 +85,7 @@ def _show_answer(found: Explanation, output: Output) -> None:
     if not found.parts:
         output.line(f"{found.id!r} must be a whole id, correlation id or key. --wide shows whole ids in lists.")
         return
-    if found.tally:
-        output.line(one_line(f"{found.id} has {found.tally}."))
+    output.line(one_line(f"{found.id} has {found.tally or '1 part'}."))
     output.line()
     output.styled(tree_lines(found.parts, width=output.room, has_ids=output.wide, writable=output.writable))
     for part in all_parts(found.parts):

@@ -216,7 +216,7 @@ async def test_a_skip_of_another_body_is_shown_until_the_next_deploy(operator, s
         await mq.send("orders", number, message_id="o-1")
     await operator.notices()
     await operator.follows("explain")
-    operator.repairs("o-1")
+    operator.repairs("o-1", "another body was skipped")
     await shop.processes.aclose()
     await shop.start()
     await operator.sees_it_end(done=[1])

@@ -117,12 +117,15 @@ class Evidence(msgspec.Struct, frozen=True):
     def _handled(self, stop: Stop, claim: StoredClaim, record: Copy | None) -> Outcome:
         """The claim of an id may be that of another message with this id."""
         handled = Outcome("handled", "done", f"Handled in {stop.queue}", claim.at)
+        if self._was_skipped(stop):
+            note = "a second message with this id and another body was skipped"
+            handled = replace(handled, summary=f"{handled.summary}, where a second message was skipped", note=note)
         if record is None or record.body is None:
-            return replace(handled, note=self._note_of_skip(stop))
+            return handled
         is_later = _is_later(claim, record)
         if claim.note is not None and not is_opaque(record.body):
             if claim.note == note_of(record.body):
-                return replace(handled, note=self._note_of_skip(stop) if is_later else "by an earlier send of it")
+                return handled if is_later else replace(handled, note=handled.note or "by an earlier send of it")
             if not is_later:
                 note = "an earlier message with another body has taken this id; to run it, send it with a new id"
                 return Outcome("skipped", "dropped", f"Skipped as a duplicate in {stop.queue}", note=note)
@@ -133,12 +136,11 @@ class Evidence(msgspec.Struct, frozen=True):
         note = "its id was claimed before it was written, and the two bodies cannot be compared"
         return replace(record.outcome, note=note)
 
-    def _note_of_skip(self, stop: Stop) -> str:
+    def _was_skipped(self, stop: Stop) -> bool:
         """A process remembers the last message that it has skipped for its other body."""
         consumers = (each for answer in self.processes.answers for each in answer.consumers)
         skips = (each for each in consumers if each.mismatches and each.mismatches.last_id == plain(stop.id))
-        is_skipped = any(self.receivers.declared_name(each.queue) == stop.queue for each in skips)
-        return "a second message with this id and another body was skipped" if is_skipped else ""
+        return any(self.receivers.declared_name(each.queue) == stop.queue for each in skips)
 
     def _unproven(self, stop: Stop) -> Outcome:
         """Return the outcome of a published message that has left no other row."""

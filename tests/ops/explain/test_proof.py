@@ -98,7 +98,7 @@ async def test_a_skipped_duplicate_without_a_row_is_told_by_its_process(service)
         await service.app.mq.send("payments", 6, message_id="p-1")
 
         async def tells_of_it():
-            return "another body was skipped" in (await service.explain("p-1")).parts[0].outcome.note
+            return (await service.explain("p-1")).heading.text.endswith("where a second message was skipped")
 
         await until_async(tells_of_it)
 
