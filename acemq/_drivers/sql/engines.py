@@ -24,13 +24,20 @@ from acemq.core.security.exposure import warn_if_exposed
 from acemq.core.security.handshake import make_tls_context
 from acemq.core.security.url_settings import choose_tls
 from acemq.core.transport import NotConnected
-from acemq.errors import AcemqError, SecurityError
+from acemq.errors import AcemqError, ConfigurationError, SecurityError
 
 from . import asyncmy_driver
 from .address import Address, making_engine
 from .driver_connection import is_ended_by_server
 from .errors import is_refused_login
-from .postgresql_drivers import check_refused_loop, connect_asyncpg, connect_psycopg, has_psycopg, missing_file
+from .postgresql_drivers import (
+    REFUSED_LOOP,
+    connect_asyncpg,
+    connect_psycopg,
+    has_psycopg,
+    is_refused_loop,
+    missing_file,
+)
 
 log = logging.getLogger("acemq.sql")
 
@@ -204,7 +211,8 @@ def connecting() -> Generator[None]:
         with own_lookups(), unwatched():
             yield
     except exc.InterfaceError as error:
-        check_refused_loop(error)
+        if is_refused_loop(error):  # It would pass for a lost connection.
+            raise ConfigurationError(REFUSED_LOOP) from None
         raise
     except exc.InvalidRequestError as error:
         if str(error) != "This connection is closed":  # The pool says this after two lost connections in a row.

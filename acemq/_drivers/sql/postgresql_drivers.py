@@ -11,7 +11,7 @@ from typing import Any
 from urllib.parse import urlencode
 
 from acemq._drivers.reads import reuse_read_buffer
-from acemq._util.aio.event_loops import LOOP_VARIABLE, RefusedLoopError
+from acemq._util.aio.event_loops import LOOP_VARIABLE
 from acemq.core.reasons import failure_text
 from acemq.core.security import Tls
 from acemq.errors import ConfigurationError, SecurityError
@@ -26,21 +26,21 @@ ASYNCPG_OPTIONS = frozenset((*_IN_DSN, *ONLY_ASYNCPG, "sslmode", "host", "port",
 _ASYNCPG_CONNECT_SECONDS = 60
 """The default of the driver."""
 _MODES = ("disable", "allow", "prefer", "require", "verify-ca", "verify-full")
+REFUSED_LOOP = (
+    "psycopg does not run on the default event loop of Windows, ProactorEventLoop. Choose a selector loop, which "
+    f"cannot start subprocesses: set the variable {LOOP_VARIABLE}=selector, and where your own code starts the loop, "
+    "use asyncio.SelectorEventLoop. Or use asyncpg: leave out the options that only libpq knows, such as "
+    "channel_binding, and begin a URL with postgresql+asyncpg://"
+)
 
 
 def has_psycopg() -> bool:
     return find_spec("psycopg") is not None
 
 
-def check_refused_loop(error: BaseException) -> None:
-    """Raise `RefusedLoopError` if psycopg has refused the event loop. Its own error looks like an outage."""
-    if "ProactorEventLoop" in str(error):
-        raise RefusedLoopError(
-            "psycopg does not run on the default event loop of Windows. Choose a selector loop, which cannot start "
-            f"subprocesses: set the variable {LOOP_VARIABLE}=selector, and where your own code starts the loop, use "
-            "asyncio.SelectorEventLoop. Or use asyncpg: leave out the options that only libpq knows, such as "
-            "channel_binding, and begin a URL with postgresql+asyncpg://"
-        ) from None
+def is_refused_loop(error: BaseException) -> bool:
+    """Whether psycopg has refused the event loop, in its words or in ours. No later attempt can succeed."""
+    return "ProactorEventLoop" in str(error)
 
 
 def psycopg_options() -> Collection[str]:

@@ -18,10 +18,6 @@ _LoopFactory: TypeAlias = Callable[[], asyncio.AbstractEventLoop]
 LOOP_VARIABLE = "ACEMQ_LOOP"
 
 
-class RefusedLoopError(ConfigurationError):
-    """A driver does not run on this event loop. No later attempt can succeed."""
-
-
 def chosen_loop() -> _LoopFactory | None:
     """Return the factory that the variable names. `None` leaves the choice to Python, and to a program's policy."""
     given = read_variable(LOOP_VARIABLE)
