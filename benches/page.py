@@ -223,8 +223,8 @@ _MAIN = {
     "jobs": {"work off a backlog, 200 at once, of pgqueuer": "PostgreSQL: run jobs, 200 at once"},
     "steps": {
         "empty steps of a lone workflow, of DBOS": "PostgreSQL: empty steps of a lone workflow",
-        "steps that insert a row in their transaction, of DBOS": "PostgreSQL: steps with `once`",
-        "steps that insert a row in their transaction, of SQLite, without once": "SQLite: steps with `once`",
+        "steps that insert a row in their transaction, of DBOS": "PostgreSQL: steps of jobs, with `once`",
+        "steps that insert a row in their transaction, of SQLite, without once": "SQLite: steps of jobs, with `once`",
     },
     "django": {
         "work off Django tasks with one query, 2 worker processes, of Celery on Redis": "PostgreSQL: run Django tasks"
@@ -246,7 +246,7 @@ _HEADLINE = {
     ("Kafka: consume", "FastStream"),
     ("Redis: run jobs, 200 at once", "arq"),
     ("PostgreSQL: run jobs, 200 at once", "pgqueuer"),
-    ("PostgreSQL: steps with `once`", "DBOS"),
+    ("PostgreSQL: steps of jobs, with `once`", "DBOS"),
     ("PostgreSQL: run Django tasks", "Celery on Redis"),
 }
 """Rows of the summary that the README shows, each with its peer."""

@@ -6,10 +6,10 @@ from sqlalchemy.orm import Mapped, mapped_column
 from acemq import Ack, App, Message, Topology
 
 app = App(name="billing", database=engine)
-app.declare(Topology().queue("orders").queue("outcomes"))
+app.declare(Topology().queue("orders"))
 outbox = app.outbox()
 # [handlers]
-app.declare(Topology().queue("orders.failed"))
+app.declare(Topology().queue("orders.failed").queue("outcomes"))
 
 
 class Outcome(Base):
