@@ -10,8 +10,9 @@ import httpx
 import pytest
 
 import acemq
-from acemq import AvroCodec, DecodeError, SchemaRegistryError, Topology
+from acemq import AvroCodec, DecodeError, ProtobufCodec, SchemaRegistryError, Topology
 from tests.codec.avro_versions import NEW, OLD
+from tests.codec.shop_messages import shop_file
 
 SNIPPET = Path(__file__).parents[2] / "docs" / "snippets" / "confluent_registry.py"
 
@@ -26,7 +27,8 @@ class Confluent(BaseHTTPRequestHandler):
     def do_GET(self):
         schemas = {f"/schemas/ids/{id}?format=resolved": definition for definition, id in self.server.ids.items()}
         if self.path in schemas:
-            return self.answer(200, {"schema": schemas[self.path]})
+            kind = {"schemaType": "PROTOBUF"} if schemas[self.path].startswith("syntax") else {}
+            return self.answer(200, {"schema": schemas[self.path], **kind})
         return self.answer(404, {"error_code": 40403 if self.path.startswith("/schemas/ids/") else 404})
 
     def answer(self, status, body):
@@ -72,3 +74,11 @@ async def test_only_an_unknown_id_is_the_fault_of_a_message(registry):
     registry.client.base_url = registry.client.base_url.join("/wrong")
     with pytest.raises(SchemaRegistryError, match="404"):
         await codec.decode(b"\0\0\0\0\7\2a", dict)
+
+
+async def test_the_same_adapter_names_the_class_of_a_protobuf_record(registry):
+    text = 'syntax = "proto3";\npackage shop;\n\nmessage Placed {\n}\nmessage Refunded {\n}\n'
+    schema = await registry.register("shop/orders", "PROTOBUF", text)
+    refunded, placed = shop_file("Refunded", "Placed").values()
+    body = b"\0" + schema.id.to_bytes(4) + b"\2\2" + refunded(cents=500).SerializeToString()
+    assert await ProtobufCodec.registered(registry).decode(body, placed | refunded) == refunded(cents=500)
