@@ -5,7 +5,7 @@ These servers end the connection at a statement beyond `max_allowed_packet`, whi
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sized
+from typing import Any
 
 import sqlalchemy as sa
 
@@ -14,6 +14,8 @@ from .dialects import find_dialect
 
 _RESERVE_BYTES = 4_096
 """The part of a statement that is reserved for its text and its short values."""
+_ESCAPED = b"\0\n\r\x1a\"'\\"
+"""The bytes that get a backslash in a quoted value."""
 
 
 def exceeded_packet_limit(connection: sa.Connection, *values: bytes) -> int | None:
@@ -23,6 +25,16 @@ def exceeded_packet_limit(connection: sa.Connection, *values: bytes) -> int | No
     limit = int(connection.exec_driver_sql("SELECT @@max_allowed_packet").scalar_one())
     if connection.dialect.driver == "asyncmy":
         limit = sendable_bytes(limit)
-    # Only the driver knows the length: newer ones write each byte as two digits, and older ones escape a few.
-    as_sent: Callable[[bytes], Sized] = getattr(connection.connection.driver_connection, "escape", bytes)
-    return limit if _RESERVE_BYTES + sum(len(as_sent(each)) for each in values) > limit else None
+    room = limit - _RESERVE_BYTES
+    length = sum(map(len, values))
+    if 2 * length <= room:
+        return None
+    added = length if _writes_hex(connection) else sum(each.count(byte) for each in values for byte in _ESCAPED)
+    return limit if length + added > room else None
+
+
+def _writes_hex(connection: sa.Connection) -> bool:
+    """Newer versions of asyncmy and PyMySQL write each byte as two digits. Other drivers quote the bytes."""
+    driver: Any = connection.connection.driver_connection
+    cursor = driver.cursor()
+    return hasattr(cursor, "mogrify") and b"12".hex() in cursor.mogrify("%s", (b"12",))
