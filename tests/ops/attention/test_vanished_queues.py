@@ -49,3 +49,14 @@ async def test_a_consumer_that_declares_nothing_causes_no_entry(url, name):
     async with app.lifespan(), connect(url) as mq:
         assert not await mq.exists(f"{queue}.dlq")
         assert await entries_of(mq, queue) == []
+
+
+async def test_a_deleted_queue_that_is_shared_with_a_queue_without_a_consumer_has_an_entry(url, name):
+    app, queue, home = App(url), f"q{name[-8:]}", f"home{name[-8:]}"
+    app.declare(Topology().queue(queue).queue(home))
+    app.consume(queue, int, dead_letter_queue_of=home)(handle)
+    async with app.lifespan(), connect(url) as mq:
+        assert await entries_of(mq, home) == []
+        await mq.delete(f"{home}.dlq")
+        (entry,) = await entries_of(mq, home)
+    assert entry.detail.startswith(f"{home}.dlq is missing")
