@@ -1,20 +1,24 @@
 """A file system that is really full costs no attempt, and the work goes on when there is room."""
 
+import asyncio
+import secrets
 import shutil
 from collections.abc import AsyncIterator
 from contextlib import ExitStack
+from datetime import timedelta
 
 import pytest
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
 
-from acemq import App, DbOutboxStore, Depends, RetryPolicy, Topology, connect
+from acemq import App, DbOutboxStore, Depends, Message, RetryPolicy, Topology, connect
 from acemq.app import outages
 from acemq.core.ack import UNCLAIMED
 from acemq.jobs import JobContext
 from acemq.jobs.worker.once import claim
 from acemq.ops.attention.overview import read_overview
 from acemq.ops.base.sources import Sources
+from tests.cli.conftest import run as run
 from tests.jobs.databases import async_engine, execute
 from tests.services import CannotBeHad
 from tests.services.small_disk import small_disk
@@ -114,6 +118,45 @@ async def test_a_message_waits_for_room(shop, has_once):
         shop.disk.free()
         await until_async(shop.is_up)
         assert (shop.invoices(), (await shop.app.mq.depth("orders.dlq")).ready) == (1, 0)
+
+
+@pytest.fixture
+def acemq_url(shop):
+    return shop.broker
+
+
+async def test_a_skip_that_waits_for_room_stays_listed_and_can_be_repeated(shop, run, caplog, monkeypatch):
+    for module in ("acemq.cli.control", "acemq.ops.attention.progress"):
+        monkeypatch.setattr(f"{module}.LATE_AFTER", timedelta(seconds=-1))
+    shop.app.declare(Topology().queue("failed"))
+    shop.app.outbox()
+    queue, notices = shop.app.ordered("scans", str).partitions(1).keyed_by(lambda _: "amy"), []
+
+    @queue.consume()
+    @shop.app.once(failures_to="failed")
+    async def store(scan: str, session: AsyncSession = Depends(shop.get_session)) -> None:
+        await shop.bill(session)
+
+    @shop.app.consume("failed", str)
+    async def cancel(notice: Message[str]) -> None:
+        notices.append(notice.envelope.causation_id)
+
+    await shop.app.create_tables()
+    async with shop.app.lifespan():
+        await queue.send(secrets.token_hex(30_000), message_id="large")  # Its notice needs new pages.
+        await queue.send("small")
+        await until(lambda: shop.calls > 1)
+        declared = await queue.declared()
+        first = asyncio.create_task(declared.skip(0))
+        await until(lambda: "could not remember a refusal" in caplog.text)
+        second = asyncio.create_task(declared.skip(0))
+        listed = " ".join((await run("ordered", "ls")).out.split())
+        shop.disk.free()
+        assert await asyncio.gather(first, second) == ["large", "large"]
+        await until(lambda: notices and shop.invoices())
+        assert (notices, shop.invoices(), (await shop.app.mq.depth("scans.0.dlq")).ready) == (["large"], 1, 1)
+    assert "WAITS FOR ROOM scans, partition 0" in listed
+    assert "to catch up the database has no room" in listed
 
 
 @pytest.mark.parametrize("role", ["step", "task"])
