@@ -27,13 +27,11 @@ class Durations:
     def __init__(self, assumed: float = 0.0) -> None:
         """`assumed` stands for the durations that are still missing."""
         self._seconds = deque([assumed] * 3, maxlen=3)
+        self.least = assumed
 
     def note(self, seconds: float) -> None:
         self._seconds.append(seconds)
-
-    @property
-    def least(self) -> float:
-        return min(self._seconds)
+        self.least = min(self._seconds)
 
 
 def pause_after(look_seconds: float) -> float:

@@ -111,7 +111,9 @@ FROM (SELECT) one LEFT JOIN taken ON true"""
 
 FETCH = f"""
 WITH {_OPEN},
-ready AS MATERIALIZED (SELECT o.*, {{has_turns}} AS has_turns FROM open o, LATERAL (SELECT FROM {_DUE} LIMIT 1) j),
+ready AS MATERIALIZED (
+  SELECT queue, task, node, rank_key, subqueue, generation, is_limited, {{has_turns}} AS has_turns, j.*
+  FROM open o, LATERAL (SELECT due_at, created_at, id FROM {_DUE} LIMIT 1) j (from_due, from_created, from_id)),
 declined AS MATERIALIZED (
   SELECT FROM ready WHERE is_limited OR has_turns UNION ALL SELECT FROM {_HAS_FOLLOWUPS} f WHERE NOT $15::bool),
 chosen AS MATERIALIZED (
@@ -130,7 +132,9 @@ count of running jobs needs a snapshot from after the lock. A rate limit has the
 So have stored follow-ups, unless `$15` says that they have just been handled.
 
 `$5` says where to begin in some sub-queues, and `$14` at which due time in the others. A row that changed before it
-was locked is missed, and fetched next time. If jobs take turns, it leaves them to `FETCH_IN_TURNS`."""
+was locked is missed, and fetched next time. If jobs take turns, it leaves them to `FETCH_IN_TURNS`.
+
+The later parts begin at the job that `ready` has found, so that the entries of finished jobs are read only once."""
 
 _HAS_TURNS = f"((SELECT turn FROM {_TURNS} {_IN_TURN} LIMIT 1) IS NOT NULL OR {_IS_LATER_DUE}) IS TRUE"
 _FIRST_AFTER = f"SELECT turn, due_at, created_at, id FROM {_TURNS} AND turn > {{}} AND turn <= high {_IN_TURN} LIMIT 1"

@@ -83,7 +83,7 @@ class OutboxFloors:
         if self._is_looking:  # Another relay has the same store.
             return False
         if self.floor is None:
-            return self.is_slow or self._rows_since_probe >= ROWS_BETWEEN_PROBES
+            return self._searches.least > SLOW_LOOK_SECONDS or self._rows_since_probe >= ROWS_BETWEEN_PROBES
         return time.monotonic() >= self._look_at
 
     def look(self, connection: Connection, sql: OutboxStatements, max_attempts: int) -> OutboxStatus | None:
