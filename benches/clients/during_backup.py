@@ -23,7 +23,7 @@ from benches.running import Figures, Task, cpu_of_server, serve
 MESSAGES_PER_SECOND = 10
 BATCH_SIZE = 1_000
 ACKNOWLEDGEMENTS = 20
-WARM_UP_SECONDS = 8
+WARM_UP_SECONDS = 12
 """The statements are planned anew after an analysis, and looks find their pace."""
 _TOTALS = (
     "SELECT coalesce(sum(total_exec_time), 0), coalesce(sum(shared_blks_hit + shared_blks_read), 0) "
@@ -165,12 +165,15 @@ class Traffic:
             await service.send([msgspec.structs.replace(self._order, id=id) for id in ids])
             await self._all_handled.wait()
 
+    async def _pass_one(self, service: Service) -> None:
+        await asyncio.gather(self.pass_through(service, 1), asyncio.sleep(1 / MESSAGES_PER_SECOND))
+
     async def trickle(self, service: Service, seconds: float) -> int:
         """Return how many messages have passed. They are fewer than planned if the service falls behind."""
         until = time.perf_counter() + seconds
         count = 0
         while time.perf_counter() < until:
-            await asyncio.gather(self.pass_through(service, 1), asyncio.sleep(1 / MESSAGES_PER_SECOND))
+            await self._pass_one(service)
             count += 1
         return count
 
@@ -178,7 +181,8 @@ class Traffic:
         """Return the figures of `Task.window` periods of this length, one after another."""
         if self._task.url.startswith("postgresql"):
             await _execute(self._task, "VACUUM ANALYZE")  # Autovacuum does this within a minute.
-        await self.trickle(service, min(seconds, WARM_UP_SECONDS))
+        for _ in range(int(min(seconds, WARM_UP_SECONDS) * MESSAGES_PER_SECOND)):
+            await self._pass_one(service)
         return [await self._measure_once(service, seconds) for _ in range(self._task.window)]
 
     async def _measure_once(self, service: Service, seconds: float) -> Figures:
