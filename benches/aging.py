@@ -97,9 +97,12 @@ def age(url: str, life: Life, count: int) -> None:
 
 
 def update_each(url: str, table: str, change: str, times: int) -> None:
-    """Change each row of an application's table so many times."""
+    """Change each row of an application's table so many times. Its key is `id`."""
     update = _noting_places(f"UPDATE {table} SET {change} WHERE ctid = ANY (places)")
+    # Each update would check the key against all earlier versions of its row, which takes minutes in all.
+    execute(url, f"ALTER TABLE {table} DROP CONSTRAINT {table}_pkey")
     _run(url, f"places := ARRAY(SELECT ctid FROM {table}); FOR turn IN 1..{times} LOOP {update} COMMIT;")
+    execute(url, f"ALTER TABLE {table} ADD PRIMARY KEY (id)")
 
 
 def _noting_places(statement: str) -> str:
