@@ -98,8 +98,9 @@ class QueueLooks:
             "most": MAX_LISTED_ROWS,
             "slow": SLOW_LOOK_SECONDS,
         }
-        *floor, is_slow, was_complete, seconds = connection.execute(statements["find_floor"], given).one()
-        self.floor = QueueFloor._make((*floor, seen.table_version)) if is_slow else None
+        found = connection.execute(statements["find_floor"], given).one()
+        seq, visible_at, listed, found_at, ends_at, is_slow, was_complete, seconds = found
+        self.floor = QueueFloor(seq, visible_at, listed, found_at, ends_at, seen.table_version) if is_slow else None
         self._fetches = Durations()
         self.looked_at = time.monotonic()
         if was_complete:
