@@ -66,7 +66,10 @@ class StepWriter:
             command = next((each for each in SHARED_OPTIONS if f"{found[0]} ".startswith(f"acemq {each} ")), None)
             if command is None:
                 return found[0]
-            return AS_TYPED.get()(f"{found[0]} {shlex.join(self._sources_for(command, source))}".rstrip())
+            options = shlex.join(self._sources_for(command, source))
+            if options and found[0].endswith(options):  # A question that is not confirmed comes again, as an error.
+                return found[0]
+            return AS_TYPED.get()(f"{found[0]} {options}".rstrip())
 
         with suppress(ConfigurationError):  # the text may be the error of an App that cannot be imported
             return _HINT.sub(completed, _ANY_SOURCE.sub(r"\1", text))

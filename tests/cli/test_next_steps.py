@@ -244,6 +244,10 @@ async def test_an_undecodable_message_is_skipped(operator, shop, mq):
     await mq.send_many("ledger.0", ["one", 2])
     await operator.notices()
     await operator.follows("ordered ls")
+    listed = operator.screen
+    await operator.follows("ordered skip")  # It has no terminal to ask at.
+    assert re.search(r"`acemq explain \S+ --app shop:app` shows its body", operator.screen), operator.screen
+    operator.screen = listed
     await operator.follows("ordered skip", "--yes")
     await operator.sees_it_end(done=[2])
 

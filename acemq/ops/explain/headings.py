@@ -12,6 +12,7 @@ from acemq.ops.explain.parts import Outcome, Part, all_parts
 from acemq.ops.processes.broker_survey import SILENCE_NOTE
 
 _ORDER = ("stopped", "under way", "dropped", "unknown", "done", "not reached")
+_MAX_NAMES = 3
 _NOUNS = ("dead letter", "duplicate")
 
 
@@ -30,7 +31,7 @@ def heading_of(parts: Sequence[Part], unsearched: Collection[str]) -> Standing:
         root = parts[0]
         text = root.outcome.summary if len(parts) == 1 and root.kind == "job" and root.outcome else "Handled"
     elif level == "unknown" and done:
-        text = f"Done in {done:,} of {len(reached):,} parts; the end of {len(reached) - done:,} is not recorded"
+        text = f"Done, except that no end is recorded for {_unknown_among(parts)}"
     # Processes could only tell of a halt, and work that is done has none.
     if any(level != "done" or each != SILENCE_NOTE for each in unsearched):
         return Standing("unknown", f"{text}, but a part was not searched")
@@ -45,6 +46,14 @@ def tally_of(parts: Sequence[Part]) -> str:
     states = Counter(each.state for each in outcomes)
     counts = (counted(count, state) if state in _NOUNS else f"{count:,} {state}" for state, count in states.items())
     return f"{counted(len(outcomes), 'part')}: {', '.join(counts)}"
+
+
+def _unknown_among(parts: Sequence[Part]) -> str:
+    names = list(
+        dict.fromkeys(each.name for each in all_parts(parts) if each.outcome and each.outcome.level == "unknown")
+    )
+    others = len(names) - _MAX_NAMES
+    return ", ".join(names[:_MAX_NAMES]) + (f" and {others:,} more" if others > 0 else "")
 
 
 def _outcomes(parts: Sequence[Part]) -> list[Outcome]:

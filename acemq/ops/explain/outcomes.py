@@ -149,9 +149,9 @@ class Evidence(msgspec.Struct, frozen=True):
         reason = self._why_unknown(stop, record.written_at)
         for halt in self.processes.halts:
             if queue_of(halt.name, halt.partition) == record.queue:
-                summary = f"Published, but may wait behind the halt in {halt.name}, partition {halt.partition}"
+                state, waits = ("may wait", "may wait") if reason else ("held up", "waits")
+                summary = f"Published, but {waits} behind the halt in {halt.name}, partition {halt.partition}"
                 note = f"partition {halt.partition} is halted by message {halt.message_id}: {halt.error}"
-                state = "may wait" if reason else "held up"
                 return Outcome(state, "under way", summary, record.outcome.at, note, next_step=step_for(halt))
         if reason is not None:
             return replace(record.outcome, note=reason)
@@ -198,5 +198,8 @@ def _refused(stop: Stop, claim: StoredClaim, record: Copy | None) -> Outcome | N
         claimant = Claimant(stop.queue, stop.id, record.body, record.headers, None)
         if not claim.refusal.holds_for(claimant):
             return None
-    note = f"it has failed ({claim.refusal.how}), but no dead letter was found: a replay is under way, or it was purged"
-    return Outcome("refused", "stopped", f"Refused in {stop.queue}", claim.at, note)
+    note = (
+        f"it has failed ({claim.refusal.how}), and no dead letter was found; "
+        "it was purged, unless a replay is just under way"
+    )
+    return Outcome("refused", "stopped", f"Failed in {stop.queue}, and not handled since", claim.at, note)

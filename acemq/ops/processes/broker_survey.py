@@ -31,7 +31,7 @@ from acemq.ops.processes.queue_activity import consumers_by_queue
 from acemq.patterns.scheduler import has_control_queue
 
 TIME_OVER_NOTE = "The time was over before all processes could answer, so a halt may be missing."
-SILENCE_NOTE = "No process has answered, so lag and halts are unknown: none runs, or none has control=."
+SILENCE_NOTE = "No process has answered, so lag and halts are unknown: each is down, busy or without control=."
 _BLOCKED_NOTE = "Processes cannot be asked while the broker takes no publishes, so halts and pauses are unknown."
 RECOUNT_SECONDS = 0.3
 """Shortest time between the two counts of a queue."""

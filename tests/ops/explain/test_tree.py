@@ -50,7 +50,7 @@ async def test_an_order_stops_at_its_third_step_and_is_handled_after_the_replay(
     shop.has_courier = True
     await shop.app.mq.replay("review.ship.dlq").run()
     found = await shop.until("order-42", *tree_of_order("handled"))
-    assert found.heading.text == "Done in 6 of 7 parts; the end of 1 is not recorded"
+    assert found.heading.text == "Done, except that no end is recorded for mails"
     assert {"written", "published", "handled", "succeeded"} <= {each.kind for each in found.events}
 
 
