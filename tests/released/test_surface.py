@@ -6,7 +6,7 @@ import pickle
 import shutil
 import subprocess
 import sys
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from pathlib import Path
 
@@ -225,6 +225,12 @@ async def test_an_option_under_both_names_is_refused(former, name):
     async with acemq.connect("memory://") as mq:
         with pytest.raises(acemq.ConfigurationError, match=f"{former}= is the former name of {name}="):
             mq.consume("q", int, print, **{former: 5, name: 5})
+
+
+def test_a_held_key_takes_the_number_of_its_messages_in_the_released_position():
+    held = acemq.HeldKey(0, "m-1", "amy", "closed", 1, datetime.now(UTC), False, False, 7)
+    assert (held.messages, held.raised_in) == (7, None)
+    assert pickle.loads(pickle.dumps(held)) == held
 
 
 def test_a_constructor_takes_an_argument_by_both_names():
