@@ -26,7 +26,8 @@ commands = typer.Typer()
 def show_overview(access: SourcesAccess) -> None:
     """List what needs attention, with next steps. It reads the broker, the job store and the outbox."""
     output = access.output
-    found = access.run(partial(read_overview, within=access.timeout))
+    # A script needs a subject that does not change when a second partition gets a dead letter.
+    found = access.run(partial(read_overview, within=access.timeout, joins_partitions=not output.as_json))
     check_any_source(any(each.state != "absent" for each in found.sources))
     steps = [(_with_options(entry, access), access.command_line(entry.next_step)) for entry in found.entries]
     notes = [*found.notes, *access.notes]

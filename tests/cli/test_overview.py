@@ -316,6 +316,9 @@ async def test_the_partitions_of_one_queue_have_one_entry_with_its_error_in_one_
 
             await until_async(have_failed)
             shown = (await run("overview", "--url", acemq_url, "--timeout", "30s")).out
+            items = (await run("overview", "--url", acemq_url, "--timeout", "30s", "--json")).json["items"]
+        subjects = [each["subject"] for each in items if each["what"] == "dead letters"]
+        assert subjects == [f"ledger.{number}.dlq" for number in range(4)]  # Scripts read these.
         (entry,) = (line for line in shown.splitlines() if "dead letters" in line)
         assert re.search(r"ledger.dlq has 4 messages in 4 partitions; the last: declined by the bank, \d+ s ago", entry)
         assert (await paste(run, entry[entry.index("acemq dlq show") :])).out.count("declined by the bank") == 4

@@ -51,11 +51,13 @@ async def read_overview(
     within: Duration = SOURCE_LIMIT,
     check_schedules: ScheduleCheck = schedule_findings,
     waits_in_full: bool = False,
+    joins_partitions: bool = True,
 ) -> Overview:
     """Read each source for at most `within`. One that fails becomes an entry. No message is fetched.
 
     `check_schedules` lets a caller that reads often keep this part, which takes the most calls. `waits_in_full`: for
     processes, also when no consumer is missing. The broker has `within` for connecting, and again for being read.
+    `joins_partitions`: the dead letters of an ordered queue have one entry, instead of one for each partition.
     """
     within = check_duration("within", within)
     readers: dict[SourceName, Callable[[], Awaitable[Findings]]] = {}
@@ -69,7 +71,7 @@ async def read_overview(
     )
     survey = None if broker is None else broker.value
     if broker is not None:
-        findings = None if survey is None else broker_findings(survey, sources)
+        findings = None if survey is None else broker_findings(survey, sources, joins_partitions=joins_partitions)
         readings.insert(0, Reading(broker.status, findings))
     found = [each.value or _without_findings(each.status, {}) for each in readings]
     for outbox, reading in outboxes:
