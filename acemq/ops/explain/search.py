@@ -146,12 +146,15 @@ def _explanation(id: str, traces: Sequence[Trace], statuses: Sequence[SourceStat
             events.append(Event(part.outcome.at, part.outcome.state, part.name, part.outcome.note, message=part.id))
     branches += [branch for each in traces for branch in each.branches]
     parts = joined(branches, id)
+    # A job ends without the jobs that it has enqueued, and a script may wait for that end.
+    is_job = any(each.part.kind == "job" and each.part.id == id for each in branches)
+    decisive = [each.part for each in branches if id in each.ids] if is_job else parts
     silent = [f"The {each.name} has not answered: {each.detail}" for each in statuses if each.state == "no answer"]
     unsearched = (*silent, *(note for each in traces for note in each.unsearched))
     larger = (each.correlation_id for each in branches if id in each.ids and each.correlation_id != id)
     return Explanation(
         id=id,
-        heading=heading_of(parts, unsearched),
+        heading=heading_of(decisive, unsearched),
         tally=tally_of(parts),
         parts=parts,
         correlation_id=next(larger, None),

@@ -217,7 +217,7 @@ async def test_a_delayed_message_has_the_time_at_which_it_is_due(shop):
     assert (found.heading.level, found.parts[0].at) == ("under way", record.due_at)
 
 
-async def test_a_job_has_the_jobs_that_it_has_enqueued(service):
+async def test_a_job_has_the_jobs_that_it_has_enqueued_and_the_heading_has_its_own_state(service):
     jobs = service.app.jobs()
 
     @jobs.task("mail")
@@ -230,7 +230,8 @@ async def test_a_job_has_the_jobs_that_it_has_enqueued(service):
 
     async with service.running():
         found = await service.until((await close.enqueue()).id, "close: succeeded", "  mail: dead")
-    assert (found.heading.text, found.is_job) == ("Job mail is dead: fatal", True)
+    assert (found.heading.level, found.heading.text, found.is_job) == ("ended", "Job close: succeeded", True)
+    assert found.tally == "2 parts: 1 dead, 1 succeeded"
 
 
 async def test_a_dead_job_that_only_shares_the_correlation_id_is_not_drawn_as_an_effect(service):
