@@ -64,7 +64,7 @@ class Repairs:
             target = {"queue": stop.queue, "partition": stop.partition, "message": packed(stop.message_id)}
             if outcome.state == "held":
                 yield Repair("Resume the key", act("resume-key", **target), "post")
-            else:
+            elif outcome.state == "halted":
                 yield Repair(f"Resume partition {stop.partition}", act("resume-partition", **target), "post")
 
 

@@ -8,6 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 import sqlalchemy as sa
+from sqlalchemy.ext.asyncio import async_sessionmaker
 
 from acemq import Ack, ConfigurationError, From, Message, PartitionFailure, RetryPolicy, Topology
 from acemq.app import outages
@@ -243,6 +244,29 @@ async def test_the_commands_and_the_deck_show_the_wait_and_skip_it(shop, short_p
             await confirm(amy, await amy.press(page, "Skip the message"), "skip 1")
         await until(lambda: imports.loaded() == [1])
         assert (await imports.app.mq.depth("imports.0.dlq")).ready == 1
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("has_copy", [True, False])
+async def test_the_message_that_waits_can_be_seen_before_its_skip(shop, short_pauses, acemq_url, has_copy):
+    imports = Imports(shop, url=acemq_url, control="all")
+    imports.unfit = {987654321}
+    imports.queue.consume()(imports.load)
+    await imports.app.create_tables()
+    async with imports.app.lifespan():
+        if has_copy:
+            async with async_sessionmaker(shop.engine).begin() as session:
+                await imports.outbox.bind(session).send(imports.queue, 987654321, message_id="m-9")
+        else:
+            await imports.queue.send(987654321, message_id="m-9")
+        await until(lambda: imports.tries > 1)
+        amy, viewer = (Visitor(Deck(imports.app, authorize=by_header), role) for role in ("purge", "view"))
+        queue, tree = await amy.open("queues/ordered/imports"), await amy.open("explain/m-9")
+        for page in (queue, await amy.press(queue, "Skip the message"), tree):
+            assert ("987654321" in page.text, "no copy of the body" in page.text) == (has_copy, not has_copy)
+        assert ("Waits for room in imports, partition 0" in tree.text, "Resume" in tree.text) == (True, False)
+        for address in ("queues/ordered/imports", "explain/m-9"):
+            assert "987654321" not in (await viewer.open(address)).html
 
 
 @pytest.mark.full
