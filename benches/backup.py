@@ -132,10 +132,11 @@ def service_measures(
     `servers` has the URL of the broker and the processes of both servers.
     """
     names = (f"bench_backup_{number}" for number in count())
-    handled, size = (30_000, 100) if quick else (300_000, 400)
+    handled, usual_size = (30_000, 100) if quick else (300_000, 400)
     keyed_outbox = aging.outbox(f"mod(n, {CUSTOMERS})")
 
     def service(name: str, *, is_aged: bool) -> Callable[[], Burst]:
+        size = usual_size // 10 if name == FASTSTREAM else usual_size  # Aged, it takes minutes for a usual burst.
         url = create_database(queue := next(names))
         task = replace(servers, job="serve", database=url, queue=queue, partitions=PARTITIONS, limit=120)
         module, lives = "acemq_service", [keyed_outbox, aging.INBOX]
