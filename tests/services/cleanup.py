@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import atexit
 import os
 import shutil
 import signal
@@ -28,6 +29,12 @@ class _CleanupProcess:
             text=True,
             start_new_session=True,
         )
+        atexit.register(self._end)
+
+    def _end(self) -> None:
+        """Without this, Python ends some runs with warnings of a running child and an open pipe."""
+        with suppress(subprocess.TimeoutExpired):  # A forked process may still have the pipe.
+            self._process.communicate(timeout=60)
 
     def keep(self, kind: str, what: object) -> None:
         self._tell(f"+ {kind} {what}")
