@@ -108,20 +108,16 @@ class SourceFinder:
         return {name: value for name, value in self.program.options.items() if name in wanted} if self.program else {}
 
     def find_topology(self) -> Topology | None:
-        return (
-            settings.find_topology(self.topology)
-            if self.topology or not self.program
-            else self._topology_of(self.program)
-        )
+        url = self.url or self.default_url
+        if self.topology or not self.program:
+            return settings.find_topology(self.topology, url)
+        return self.program.topology_on(url)
 
     def require_topology(self) -> tuple[Topology, Sequence[Part]]:
+        url = self.url or self.default_url
         if self.topology or not self.program:
-            return settings.require_topology(self.topology)
-        return self._topology_of(self.program), self.program.parts
-
-    def _topology_of(self, program: Program) -> Topology:
-        program.url_of_command = self.url or self.default_url
-        return program.topology
+            return settings.require_topology(self.topology, url)
+        return self.program.topology_on(url), self.program.parts
 
     @property
     def handled_queues(self) -> tuple[str, ...]:

@@ -79,16 +79,16 @@ def find_job_store(*, jobs: str | None, database: str | None = None) -> JobStore
     return None
 
 
-def find_topology(option: str | None) -> Topology | None:
+def find_topology(option: str | None, url: str | None) -> Topology | None:
     """Load the topology that `module:name` names: a `Topology`, a function that returns one, or an `App`.
 
-    `None`: not given.
+    `url` is the broker of the command, on which the topology of an `App` can depend. Returns `None` if none is named.
     """
     where = _named_topology(option)
-    return _load_topology(where)[0] if where else None
+    return _load_topology(where, url)[0] if where else None
 
 
-def require_topology(option: str | None) -> tuple[Topology, Sequence[Part]]:
+def require_topology(option: str | None, url: str | None) -> tuple[Topology, Sequence[Part]]:
     """Return the topology as `find_topology` does, together with the parts of an `App`."""
     where = _named_topology(option)
     if not where:
@@ -96,14 +96,14 @@ def require_topology(option: str | None) -> tuple[Topology, Sequence[Part]]:
             f"no topology is named; give --app or --topology module:name, set {TOPOLOGY_VARIABLE}, "
             "or write topology under [tool.acemq] in pyproject.toml"
         )
-    return _load_topology(where)
+    return _load_topology(where, url)
 
 
 def _named_topology(option: str | None) -> str | None:
     return option or read_variable(TOPOLOGY_VARIABLE) or _project_setting("topology")
 
 
-def _load_topology(where: str) -> tuple[Topology, Sequence[Part]]:
+def _load_topology(where: str, url: str | None) -> tuple[Topology, Sequence[Part]]:
     module, colon, name = where.partition(":")
     if not (module and colon and name):
         raise ConfigurationError(f"topology {where!r} must be module:name, for example shop.queues:topology")
@@ -119,7 +119,7 @@ def _load_topology(where: str) -> tuple[Topology, Sequence[Part]]:
             from acemq.app import App, program_of  # Most commands need no `App`.
 
             if isinstance(found, App):
-                return program_of(found).topology, program_of(found).parts
+                return program_of(found).topology_on(url), program_of(found).parts
     except Exception as error:
         text = without_secrets(f"{type(error).__name__}: {error}")
         raise ConfigurationError(f"topology {where!r} could not be loaded from here: {text}") from error

@@ -269,7 +269,9 @@ def fraud_app():
     return app
 
 
-def test_for_kafka_it_names_the_topics_and_groups(caplog):
+@pytest.mark.parametrize("own_url", ["", "sqlite:///development.db"])
+def test_for_kafka_it_names_the_topics_and_groups(own_url, monkeypatch, caplog):
+    monkeypatch.setenv("ACEMQ_URL", own_url)
     document = document_of(fraud_app(), url="kafkas://me:s3cret@127.0.0.1:9093?prefix=f.")
     found = []
     for operation in document["operations"].values():

@@ -101,10 +101,14 @@ async def test_an_outbox_that_does_not_know_the_broker_refuses_to_guess(engine, 
     await bank.through_outbox("a1")
 
 
-async def test_the_commands_declare_all_its_partitions_on_another_broker(run, engine, monkeypatch):
-    bank = Bank(None, engine)
-    monkeypatch.setattr(sys.modules[__name__], "app", bank.app, raising=False)
-    await expect(run, (f"topology apply --yes --app {__name__}:app", 0, "settle.3"))
+@pytest.mark.parametrize("option", ["--app", "--topology"])
+@pytest.mark.parametrize("own_url", [None, "kafka://127.0.0.1"])
+async def test_the_commands_declare_all_its_partitions_on_another_broker(
+    option, own_url, run, acemq_url, engine, monkeypatch
+):
+    monkeypatch.delenv("ACEMQ_URL")
+    monkeypatch.setattr(sys.modules[__name__], "app", Bank(own_url, engine).app, raising=False)
+    await expect(run, (f"topology apply --yes --url {acemq_url} {option} {__name__}:app", 0, "settle.3"))
 
 
 async def test_a_harness_is_idle_although_a_service_only_sends_to_its_topic():
