@@ -98,7 +98,11 @@ class Declarations:
         """Return the topic of this name, if it exists without a declaration."""
         registry = self._registry
         topic = registry.topic_of(name)
-        is_declared = name in registry.queues or (name in registry.exchanges and name not in registry.external)
+        queue = registry.queues.get(name)
+        if name in registry.external:  # A queue with `reading()` may have the name of its topic, and does not hide it.
+            is_declared = queue is not None and not queue.is_read_only
+        else:
+            is_declared = queue is not None or name in registry.exchanges
         if is_declared or not TOPIC_NAME.fullmatch(topic):
             return None
         return (await self._admin.topics([topic])).get(topic)

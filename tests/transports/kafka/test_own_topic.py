@@ -28,11 +28,11 @@ def acemq_url(url):
 
 
 class Bank:
-    def __init__(self, url, engine, topic, *, writes=True, **options):
+    def __init__(self, url, engine, topic, *, name="settle", writes=True, **options):
         self.engine, self.inbox = engine, Inbox()
         self.app = App(url, name="bank", database=engine, **options)
         self.outbox = self.app.outbox()
-        self.queue = self.app.ordered("settle", Transfer).reading(topic, start=From.first())
+        self.queue = self.app.ordered(name, Transfer).reading(topic, start=From.first())
         self.queue.keyed_by(lambda transfer: transfer.account)
         if writes:
             self.app.declare(Topology().queue(topic, external=True))
@@ -68,6 +68,17 @@ async def test_each_way_to_send_writes_to_the_partition_that_other_clients_choos
     assert (len(records), other.read("settle.retry")) == (16, [])
     assert sum("SE-471" in f"{each.key()} {each.headers()}" for each in records) == (0 if codec is ENCRYPTED else 16)
     assert "murmur2_random" not in caplog.text
+
+
+async def test_with_a_prefix_the_queue_may_have_the_name_of_its_topic(url, engine, other):
+    topic = other.create("transfers", 3)
+    bank = Bank(url.replace(other.prefix, f"{other.prefix}bank."), engine, topic, name=topic)
+    await bank.app.create_tables()
+    async with bank.app.lifespan():
+        for send in bank.ways:
+            await send(Transfer("a"))
+        await bank.inbox.has(3)
+    assert [each.key() for each in other.read("transfers")] == [b"a"] * 3
 
 
 async def test_a_service_that_only_reads_cannot_send_although_another_may(mq, url, engine, other):
