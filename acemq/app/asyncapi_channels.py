@@ -19,7 +19,7 @@ Document: TypeAlias = dict[str, Any]
 Flow: TypeAlias = Input | AppOutput
 
 
-class Channel(NamedTuple):
+class DescribedChannel(NamedTuple):
     """A channel of one flow."""
 
     identity: object
@@ -31,7 +31,7 @@ class Channel(NamedTuple):
 
 
 class Channels(NamedTuple):
-    of: Callable[[Flow], list[Channel]]
+    of: Callable[[Flow], list[DescribedChannel]]
     note: str | None = None
     """Says why they are not those of the broker."""
 
@@ -57,7 +57,7 @@ def _name_and_route(flow: Flow) -> tuple[str, tuple[str, str | None] | None]:
     return (flow.source, flow.subscription) if isinstance(flow, Input) else (flow.target, flow.route)
 
 
-def _on_rabbitmq(topology: Topology, flow: Flow) -> list[Channel]:
+def _on_rabbitmq(topology: Topology, flow: Flow) -> list[DescribedChannel]:
     name, route = _name_and_route(flow)
     document: Document
     if flow.partitions:
@@ -72,7 +72,7 @@ def _on_rabbitmq(topology: Topology, flow: Flow) -> list[Channel]:
         binding = {"name": exchange.name, "type": exchange.kind, "durable": exchange.durable}
         document = {"address": route[1], "bindings": {"amqp": {"is": "routingKey", "exchange": binding}}}
     # The commands of a bus can share a queue, and so can the sender and the handler of a pipeline's step.
-    return [Channel(name if route is None else flow, name, document, {})]
+    return [DescribedChannel(name if route is None else flow, name, document, {})]
 
 
 def _with_undeclared(topology: Topology, flows: Sequence[Flow]) -> Topology:
@@ -90,8 +90,8 @@ def _with_undeclared(topology: Topology, flows: Sequence[Flow]) -> Topology:
     return Topology(tuple(exchanges.values()), tuple(queues.values()), topology.bindings)
 
 
-def _on_kafka(topology: Topology, names: TopicNames, flow: Flow) -> list[Channel]:
-    channels: list[Channel] = []
+def _on_kafka(topology: Topology, names: TopicNames, flow: Flow) -> list[DescribedChannel]:
+    channels: list[DescribedChannel] = []
     for topic, queue, keys in _topics_of(topology, names, flow):
         of_operation: Document = {}
         if keys and "#" not in keys:
@@ -100,7 +100,7 @@ def _on_kafka(topology: Topology, names: TopicNames, flow: Flow) -> list[Channel
         if isinstance(flow, Input) and queue in names.groups:
             of_operation["bindings"] = {"kafka": {"groupId": {"type": "string", "enum": [names.groups[queue]]}}}
         channels.append(
-            Channel(topic, topic, {"address": topic, "bindings": {"kafka": {"topic": topic}}}, of_operation)
+            DescribedChannel(topic, topic, {"address": topic, "bindings": {"kafka": {"topic": topic}}}, of_operation)
         )
     return channels
 

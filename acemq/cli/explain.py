@@ -15,7 +15,7 @@ from acemq.cli.sources import SourcesAccess
 from acemq.cli.tree import tree_lines
 from acemq.engine.telemetry import one_line
 from acemq.ops.attention.entries import NextStep
-from acemq.ops.explain import Explanation, Part, explain
+from acemq.ops.explain import Explanation, TreePart, explain
 from acemq.ops.explain.history import ROUTINE_GAPS
 from acemq.ops.explain.parts import all_parts
 from acemq.ops.processes.stopped_messages import NO_COPY_TEXT
@@ -98,7 +98,7 @@ def _show_answer(found: Explanation, output: Output) -> None:
         output.table(("TIME", "EVENT", "WHERE", "ATTEMPT", "BY", "DETAIL"), rows, right=("ATTEMPT",))
 
 
-def _show_body(part: Part, state: str, output: Output) -> None:
+def _show_body(part: TreePart, state: str, output: Output) -> None:
     """The body is indented, so that none of its lines looks like one of the command."""
     if part.body is None:
         output.line(NO_COPY_TEXT)
@@ -116,7 +116,7 @@ def _steps_to_show(found: Explanation) -> list[NextStep]:
     return steps
 
 
-def _as_json(part: Part, access: SourcesAccess) -> dict[str, object]:
+def _as_json(part: TreePart, access: SourcesAccess) -> dict[str, object]:
     """The next step is a line for a shell, as in the other fields."""
     fields: dict[str, object] = {name: getattr(part, name) for name in part.__struct_fields__}
     if (outcome := part.outcome) is not None:

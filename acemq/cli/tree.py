@@ -12,7 +12,7 @@ from rich.text import Text
 
 from acemq.engine.telemetry import one_line
 from acemq.ops.base.wording import offset, quoted
-from acemq.ops.explain import Part
+from acemq.ops.explain import TreePart
 
 MAX_NAME_CHARACTERS = 40
 MIN_PAYLOAD_CHARACTERS = 20
@@ -24,7 +24,7 @@ _ASCII_GUIDES = str.maketrans("├└─│", "|`-|")
 
 
 class _Row(NamedTuple):
-    part: Part
+    part: TreePart
     guide: str
     """The lines of the tree before its name."""
     below: str
@@ -35,7 +35,7 @@ class _Row(NamedTuple):
 
 
 def tree_lines(
-    parts: Sequence[Part], *, width: int | None = None, has_ids: bool = False, writable: Callable[[str], str] = str
+    parts: Sequence[TreePart], *, width: int | None = None, has_ids: bool = False, writable: Callable[[str], str] = str
 ) -> list[Text]:
     """Return a line for each part with its state, time and payload, and below it its error and its note.
 
@@ -73,7 +73,7 @@ def tree_lines(
     return lines
 
 
-def _rows(parts: Sequence[Part], above: str | None, since: datetime | None) -> Iterator[_Row]:
+def _rows(parts: Sequence[TreePart], above: str | None, since: datetime | None) -> Iterator[_Row]:
     """`above`: the lines that pass these parts, which are roots without any. `since`: the time of their root."""
     previous = None
     for number, part in enumerate(parts, 1):
@@ -87,12 +87,12 @@ def _rows(parts: Sequence[Part], above: str | None, since: datetime | None) -> I
         previous = None if part.parts else note
 
 
-def _name_of(part: Part) -> str:
+def _name_of(part: TreePart) -> str:
     name = part.name if len(part.name) <= MAX_NAME_CHARACTERS else f"{part.name[: MAX_NAME_CHARACTERS - 3]}..."
     return f"{part.kind} {name}" if part.kind in ("job", "event", "notice") else name
 
 
-def _state_of(part: Part) -> str:
+def _state_of(part: TreePart) -> str:
     return "" if part.outcome is None else part.outcome.state
 
 

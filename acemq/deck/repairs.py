@@ -9,8 +9,8 @@ from acemq.deck.access import Operator
 from acemq.deck.addresses import address, packed
 from acemq.deck.next_steps import link_of
 from acemq.ops.attention.entries import NextStep
-from acemq.ops.explain import Explanation, Part
-from acemq.ops.explain.parts import Outcome, all_parts
+from acemq.ops.explain import Explanation, TreePart
+from acemq.ops.explain.parts import PartOutcome, all_parts
 
 
 class Repair(NamedTuple):
@@ -40,17 +40,17 @@ class Repairs:
                 repairs[0] = repairs[0]._replace(is_main=True)
                 has_main = True
 
-    def of(self, part: Part) -> list[Repair]:
+    def of(self, part: TreePart) -> list[Repair]:
         return self._by_part.get(id(part), [])
 
-    def _repairs(self, part: Part, outcome: Outcome, step: NextStep) -> Iterator[Repair]:
+    def _repairs(self, part: TreePart, outcome: PartOutcome, step: NextStep) -> Iterator[Repair]:
         page = link_of(step)
         if self._operator.may("operate") and page is not None:
             yield from self._acts(part, outcome, step)
         if page is not None and page.to is not None:
             yield Repair(page.text, page.to, "link")
 
-    def _acts(self, part: Part, outcome: Outcome, step: NextStep) -> Iterator[Repair]:
+    def _acts(self, part: TreePart, outcome: PartOutcome, step: NextStep) -> Iterator[Repair]:
         """A parked message would be parked again, and only the page of a dead job knows which repair fits."""
 
         def act(name: str, **target: object) -> str:
@@ -68,7 +68,7 @@ class Repairs:
                 yield Repair(f"Resume partition {stop.partition}", act("resume-partition", **target), "post")
 
 
-def page_of(part: Part, explained: str) -> str | None:
+def page_of(part: TreePart, explained: str) -> str | None:
     """Return the page of a job or a failed message. Any other message has its own tree."""
     step = part.outcome and part.outcome.next_step
     if step and step.command in ("jobs show", "dlq show", "outbox retired") and (page := link_of(step)):

@@ -15,7 +15,7 @@ from acemq.deck.readings import QUICK_ANSWER_WAIT
 from acemq.deck.repairs import Repairs, page_of
 from acemq.deck.responses import redirect
 from acemq.deck.visit import Visit
-from acemq.ops.explain import Part, explain
+from acemq.ops.explain import TreePart, explain
 from acemq.ops.explain.history import ROUTINE_GAPS
 from acemq.ops.explain.parts import all_parts
 
@@ -47,7 +47,7 @@ async def show_explanation(visit: Visit, id: str) -> Response:
     )
 
 
-def _period_of(part: Part, now: datetime) -> tuple[datetime, datetime] | None:
+def _period_of(part: TreePart, now: datetime) -> tuple[datetime, datetime] | None:
     """A part lasts from its send to its latest state, or until now while it is under way."""
     end = now if part.outcome is not None and part.outcome.level == "under way" else part.at
     return None if end is None else (min(part.began_at or end, end), end)

@@ -6,5 +6,5 @@ ended in each, and `tree.py` joins the parts.
 """
 
 from acemq.ops.explain.history import Explanation as Explanation
-from acemq.ops.explain.parts import Part as Part
+from acemq.ops.explain.parts import TreePart as TreePart
 from acemq.ops.explain.search import explain as explain

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from acemq.stores.sql.claim_rows import StoredClaim
 
 
-class Claims(msgspec.Struct, frozen=True):
+class FoundClaims(msgspec.Struct, frozen=True):
     by_key: Mapping[str, StoredClaim]
     read: tuple[object, ...]
     """The stores that have answered. Only in these does a missing claim mean anything."""
@@ -43,7 +43,7 @@ def _inbox_beside(outbox: object) -> list[DbIdempotencyStore]:
     return [DbIdempotencyStore(location.engine, schema=location.schema)]
 
 
-async def read_claims(sources: Sources, keys: Collection[str], within: timedelta) -> Claims:
+async def read_claims(sources: Sources, keys: Collection[str], within: timedelta) -> FoundClaims:
     seconds = within.total_seconds()
     used = [] if sources.program is None else [*sources.program.inboxes, *sources.program.once_inboxes]
     found = dict[str, "StoredClaim"]()
@@ -58,4 +58,4 @@ async def read_claims(sources: Sources, keys: Collection[str], within: timedelta
             if inbox in used:
                 unsearched.append(f"The claims in {inbox.name} were not read: {reason_of(error, seconds)}")
     looked = tuple(dict.fromkeys(f"claims in {each.name}" for each in read))
-    return Claims(found, tuple(read), Trace(source="outbox", looked=looked, unsearched=tuple(unsearched)))
+    return FoundClaims(found, tuple(read), Trace(source="outbox", looked=looked, unsearched=tuple(unsearched)))

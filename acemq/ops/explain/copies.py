@@ -10,7 +10,7 @@ import msgspec
 from acemq.core import headers as h
 from acemq.core.envelope import MAX_EPOCH_MS, from_millis
 from acemq.core.headers import Headers
-from acemq.ops.explain.parts import Outcome
+from acemq.ops.explain.parts import PartOutcome
 
 
 class Copy(msgspec.Struct, frozen=True, kw_only=True, eq=False):
@@ -28,7 +28,7 @@ class Copy(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     key: str | None = None
     written_at: datetime | None = None
     """When an outbox got it."""
-    outcome: Outcome
+    outcome: PartOutcome
 
     @property
     def is_published(self) -> bool:

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 
 from acemq.ops.base.wording import counted
 from acemq.ops.explain.history import Standing
-from acemq.ops.explain.parts import Outcome, Part, all_parts
+from acemq.ops.explain.parts import PartOutcome, TreePart, all_parts
 from acemq.ops.processes.broker_survey import SILENCE_NOTE
 
 _ORDER = ("stopped", "under way", "dropped", "unknown", "done", "not reached")
@@ -16,7 +16,7 @@ _MAX_NAMES = 3
 _NOUNS = ("dead letter", "duplicate")
 
 
-def heading_of(parts: Sequence[Part], unsearched: Collection[str]) -> Standing:
+def heading_of(parts: Sequence[TreePart], unsearched: Collection[str]) -> Standing:
     """Work that has stopped comes before work that is under way or has ended."""
     reached = [each for each in _outcomes(parts) if each.level != "not reached"]
     if not reached:
@@ -38,7 +38,7 @@ def heading_of(parts: Sequence[Part], unsearched: Collection[str]) -> Standing:
     return Standing("under way" if level == "under way" else "ended", text, latest.at)
 
 
-def tally_of(parts: Sequence[Part]) -> str:
+def tally_of(parts: Sequence[TreePart]) -> str:
     """Count the parts by their states, as in "6 parts: 1 dead letter, 5 handled". A single one needs no count."""
     outcomes = sorted(_outcomes(parts), key=lambda each: _ORDER.index(each.level))
     if len(outcomes) < 2:
@@ -48,7 +48,7 @@ def tally_of(parts: Sequence[Part]) -> str:
     return f"{counted(len(outcomes), 'part')}: {', '.join(counts)}"
 
 
-def _unknown_among(parts: Sequence[Part]) -> str:
+def _unknown_among(parts: Sequence[TreePart]) -> str:
     names = list(
         dict.fromkeys(each.name for each in all_parts(parts) if each.outcome and each.outcome.level == "unknown")
     )
@@ -56,10 +56,10 @@ def _unknown_among(parts: Sequence[Part]) -> str:
     return ", ".join(names[:_MAX_NAMES]) + (f" and {others:,} more" if others > 0 else "")
 
 
-def _outcomes(parts: Sequence[Part]) -> list[Outcome]:
+def _outcomes(parts: Sequence[TreePart]) -> list[PartOutcome]:
     return [each.outcome for each in all_parts(parts) if each.outcome is not None]
 
 
-def _recency(outcome: Outcome) -> tuple[bool, datetime]:
+def _recency(outcome: PartOutcome) -> tuple[bool, datetime]:
     """A held key or a halt lasts until now, so it counts as later than any dead letter."""
     return outcome.stop is not None, outcome.at or datetime.min.replace(tzinfo=UTC)

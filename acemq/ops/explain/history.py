@@ -12,10 +12,10 @@ from acemq.core.topology.names import DEAD_LETTER_SUFFIXES
 from acemq.ops.attention.entries import NextStep
 from acemq.ops.base.sources import SourceName, SourceStatus
 from acemq.ops.explain.copies import Copy
-from acemq.ops.explain.parts import Part
+from acemq.ops.explain.parts import TreePart
 
 if TYPE_CHECKING:
-    from acemq.ops.explain.tree import Branch
+    from acemq.ops.explain.tree import CausedWork
 
 MAX_MATCHES = 20
 """Most messages of a key, dead letters or jobs that are shown from one place."""
@@ -77,7 +77,7 @@ class Trace(msgspec.Struct, frozen=True, kw_only=True):
     """Notes on the parts of the history that cannot be known."""
     next_steps: tuple[NextStep, ...] = ()
     copies: tuple[Copy, ...] = ()
-    branches: tuple[Branch, ...] = ()
+    branches: tuple[CausedWork, ...] = ()
     """The jobs. A message becomes a branch only when all sources have given their copies."""
     unsearched: tuple[str, ...] = ()
     """Notes on the places that could have a match, and were not searched."""
@@ -88,7 +88,7 @@ class Explanation(msgspec.Struct, frozen=True):
     heading: Standing
     tally: str
     """The number of parts in each state. It is empty unless there are several."""
-    parts: tuple[Part, ...]
+    parts: tuple[TreePart, ...]
     """The roots of the tree, oldest first."""
     correlation_id: str | None
     """The id of the larger tree to which this one belongs."""

@@ -15,7 +15,7 @@ from acemq.ops.base.sources import NamedOutbox
 from acemq.ops.base.wording import counted, without_code
 from acemq.ops.explain.copies import Copy
 from acemq.ops.explain.history import DELETED_RECORDS_TEXT, Event, Trace
-from acemq.ops.explain.parts import Outcome
+from acemq.ops.explain.parts import PartOutcome
 from acemq.stores import OutboxFinding, OutboxRecord
 from acemq.stores.outbox import DISCARDED, describe_target, is_unconfirmed
 
@@ -50,7 +50,7 @@ def message_id_of(record: OutboxRecord) -> str:
     return h.text(record.headers.get(h.ID)) or record.id
 
 
-def _copy_of(record: OutboxRecord, outcome: Outcome) -> Copy:
+def _copy_of(record: OutboxRecord, outcome: PartOutcome) -> Copy:
     id = message_id_of(record)
     return Copy(
         source="outbox",
@@ -66,22 +66,24 @@ def _copy_of(record: OutboxRecord, outcome: Outcome) -> Copy:
     )
 
 
-def _outcome_of(record: OutboxRecord, ended_at: datetime | None, outbox: NamedOutbox, *, is_retired: bool) -> Outcome:
+def _outcome_of(
+    record: OutboxRecord, ended_at: datetime | None, outbox: NamedOutbox, *, is_retired: bool
+) -> PartOutcome:
     where = f"outbox {outbox.name}"
     error = without_code(without_secrets(record.last_error or ""))
     if ended_at is not None and error.startswith(DISCARDED):
-        return Outcome("discarded", "dropped", f"Discarded from {where}", ended_at, error.removeprefix(DISCARDED))
+        return PartOutcome("discarded", "dropped", f"Discarded from {where}", ended_at, error.removeprefix(DISCARDED))
     if ended_at is not None:
-        return Outcome("published", "unknown", f"Published from {where}", ended_at)
+        return PartOutcome("published", "unknown", f"Published from {where}", ended_at)
     if is_retired:
         step = NextStep("outbox retired", (record.id,), outbox.options)
-        return Outcome("retired", "stopped", f"Retired in {where}", record.created_at, error=error, next_step=step)
+        return PartOutcome("retired", "stopped", f"Retired in {where}", record.created_at, error=error, next_step=step)
     if record.due_at is not None:
-        return Outcome(
+        return PartOutcome(
             "delayed", "under way", f"Waiting in {where}", record.due_at, "it stays in the outbox until then"
         )
     note = "the broker has not confirmed it" if is_unconfirmed(record) else f"it {_wait_of(record)}"
-    return Outcome("in outbox", "under way", f"Waiting in {where}", record.created_at, note, error)
+    return PartOutcome("in outbox", "under way", f"Waiting in {where}", record.created_at, note, error)
 
 
 def _wait_of(record: OutboxRecord) -> str:

@@ -17,9 +17,9 @@ from acemq.codec.opaque import is_opaque
 from acemq.control.messages import plain
 from acemq.core.identity import Claimant, note_of
 from acemq.ops.attention.broker import step_for
-from acemq.ops.explain.claims import Claims
+from acemq.ops.explain.claims import FoundClaims
 from acemq.ops.explain.copies import Copy
-from acemq.ops.explain.parts import Outcome
+from acemq.ops.explain.parts import PartOutcome
 from acemq.ops.explain.receivers import Receivers
 from acemq.ops.explain.ways import Stop, Way
 from acemq.ops.processes.control import Processes
@@ -28,20 +28,20 @@ from acemq.patterns.base.partition_keys import queue_of
 if TYPE_CHECKING:
     from acemq.stores.sql.claim_rows import StoredClaim
 
-_NOT_REACHED = Outcome("not reached", "not reached", "Not reached")
+_NOT_REACHED = PartOutcome("not reached", "not reached", "Not reached")
 
 
 class Evidence(msgspec.Struct, frozen=True):
     """What is known beside the copies of the messages."""
 
     receivers: Receivers
-    claims: Claims
+    claims: FoundClaims
     processes: Processes
     now: datetime
     is_complete: bool
     """Whether every outbox was searched to its end, so that a missing record means something."""
 
-    def outcomes_of(self, way: Way) -> list[Outcome]:
+    def outcomes_of(self, way: Way) -> list[PartOutcome]:
         """Return the outcome of each stop."""
         proven = [self._proven(stop) for stop in way.stops]
         if way.kind == "run":
@@ -53,25 +53,25 @@ class Evidence(msgspec.Struct, frozen=True):
         claim = self._claim_of(Stop(name=queue, queue=queue, id=id))
         return claim is not None and claim.state != "expired"
 
-    def _of_steps(self, way: Way, proven: Sequence[Outcome | None]) -> list[Outcome]:
+    def _of_steps(self, way: Way, proven: Sequence[PartOutcome | None]) -> list[PartOutcome]:
         last = max(at for at, stop in enumerate(way.stops) if stop.copies or proven[at])
-        outcomes = list[Outcome]()
+        outcomes = list[PartOutcome]()
         for position, (stop, found) in enumerate(zip(way.stops, proven, strict=True)):
             if found is not None:
                 outcomes.append(found)
             elif position < last:
-                outcomes.append(Outcome("passed", "done", f"Passed {stop.queue}"))
+                outcomes.append(PartOutcome("passed", "done", f"Passed {stop.queue}"))
             elif position == last:
                 outcomes.append(self._unproven(stop))
             else:
                 outcomes.append(self._after(way, way.stops[position - 1], outcomes[-1], stop))
         return outcomes
 
-    def _after(self, way: Way, previous: Stop, before: Outcome, stop: Stop) -> Outcome:
+    def _after(self, way: Way, previous: Stop, before: PartOutcome, stop: Stop) -> PartOutcome:
         """Return the outcome of a step that no row shows the run to have reached."""
         if before.level not in ("done", "unknown"):
             return _NOT_REACHED
-        unknown = Outcome("no record", "unknown", f"No record of {stop.queue}")
+        unknown = PartOutcome("no record", "unknown", f"No record of {stop.queue}")
         # Under `once`, a result commits with the claim. The outbox keeps it for longer than any earlier record.
         has_records = self.is_complete and any(each.source == "outbox" for each in way.copies)
         has_once = self.receivers.claiming_of(previous.queue, previous.type) is not None
@@ -80,7 +80,7 @@ class Evidence(msgspec.Struct, frozen=True):
         reason = self._why_unknown(stop, way.copies[0].first_seen)
         return replace(unknown, note=reason or f"it has not run: {previous.name} may have ended the run, or it waits")
 
-    def _proven(self, stop: Stop) -> Outcome | None:
+    def _proven(self, stop: Stop) -> PartOutcome | None:
         """Return the outcome that a row of this stop shows. `None`: it has none, or is only published."""
         claim = self._claim_of(stop)
         if kept := [each for each in stop.copies if each.source != "outbox"]:
@@ -103,20 +103,20 @@ class Evidence(msgspec.Struct, frozen=True):
             return None  # The program's own key for another message may look like the default key of this one.
         return self.claims.by_key.get(stop.claim_key)
 
-    def _by_claim(self, stop: Stop, claim: StoredClaim, record: Copy | None) -> Outcome | None:
+    def _by_claim(self, stop: Stop, claim: StoredClaim, record: Copy | None) -> PartOutcome | None:
         match claim.state:
             case "expired":
                 return None
             case "running":
-                return Outcome("running", "under way", f"Running in {stop.queue}", claim.at)
+                return PartOutcome("running", "under way", f"Running in {stop.queue}", claim.at)
             case "refused":
                 return _refused(stop, claim, record)
             case "handled":
                 return self._handled(stop, claim, record)
 
-    def _handled(self, stop: Stop, claim: StoredClaim, record: Copy | None) -> Outcome:
+    def _handled(self, stop: Stop, claim: StoredClaim, record: Copy | None) -> PartOutcome:
         """The claim of an id may be that of another message with this id."""
-        handled = Outcome("handled", "done", f"Handled in {stop.queue}", claim.at)
+        handled = PartOutcome("handled", "done", f"Handled in {stop.queue}", claim.at)
         if self._was_skipped(stop):
             note = "a second message with this id and another body was skipped"
             handled = replace(handled, summary=f"{handled.summary}, where a second message was skipped", note=note)
@@ -128,9 +128,9 @@ class Evidence(msgspec.Struct, frozen=True):
                 return handled if is_later else replace(handled, note=handled.note or "by an earlier send of it")
             if not is_later:
                 note = "an earlier message with another body has taken this id; to run it, send it with a new id"
-                return Outcome("skipped", "dropped", f"Skipped as a duplicate in {stop.queue}", note=note)
+                return PartOutcome("skipped", "dropped", f"Skipped as a duplicate in {stop.queue}", note=note)
             note = "its claim is for this id with another body: a correction, or a message that came first"
-            return Outcome("other body", "unknown", f"Claimed with another body in {stop.queue}", claim.at, note)
+            return PartOutcome("other body", "unknown", f"Claimed with another body in {stop.queue}", claim.at, note)
         if is_later:
             return handled
         note = "its id was claimed before it was written, and the two bodies cannot be compared"
@@ -142,7 +142,7 @@ class Evidence(msgspec.Struct, frozen=True):
         skips = (each for each in consumers if each.mismatches and each.mismatches.last_id == plain(stop.id))
         return any(self.receivers.declared_name(each.queue) == stop.queue for each in skips)
 
-    def _unproven(self, stop: Stop) -> Outcome:
+    def _unproven(self, stop: Stop) -> PartOutcome:
         """Return the outcome of a published message that has left no other row."""
         record = _latest_record(stop)
         assert record is not None
@@ -152,11 +152,11 @@ class Evidence(msgspec.Struct, frozen=True):
                 state, waits = ("may wait", "may wait") if reason else ("held up", "waits")
                 summary = f"Published, but {waits} behind the halt in {halt.name}, partition {halt.partition}"
                 note = f"partition {halt.partition} is halted by message {halt.message_id}: {halt.error}"
-                return Outcome(state, "under way", summary, record.outcome.at, note, next_step=step_for(halt))
+                return PartOutcome(state, "under way", summary, record.outcome.at, note, next_step=step_for(halt))
         if reason is not None:
             return replace(record.outcome, note=reason)
         note = "it is in its queue, runs now, or waits for a retry"
-        return Outcome("waiting", "under way", f"Not yet handled in {stop.queue}", record.outcome.at, note)
+        return PartOutcome("waiting", "under way", f"Not yet handled in {stop.queue}", record.outcome.at, note)
 
     def _why_unknown(self, stop: Stop, sent_at: datetime | None) -> str | None:
         """Return why a missing claim proves nothing. `None`: it proves that the handler has not committed."""
@@ -191,7 +191,7 @@ def _is_later(claim: StoredClaim, record: Copy) -> bool:
     return record.written_at is None or claim.at >= record.written_at
 
 
-def _refused(stop: Stop, claim: StoredClaim, record: Copy | None) -> Outcome | None:
+def _refused(stop: Stop, claim: StoredClaim, record: Copy | None) -> PartOutcome | None:
     """`None`: the refusal is that of another message with this id, and does not hold for this one."""
     assert claim.refusal is not None
     if record is not None and record.body is not None:
@@ -202,4 +202,4 @@ def _refused(stop: Stop, claim: StoredClaim, record: Copy | None) -> Outcome | N
         f"it has failed ({claim.refusal.how}), and no dead letter was found; "
         "it was purged, unless a replay is just under way"
     )
-    return Outcome("refused", "stopped", f"Failed in {stop.queue}, and not handled since", claim.at, note)
+    return PartOutcome("refused", "stopped", f"Failed in {stop.queue}, and not handled since", claim.at, note)

@@ -14,7 +14,7 @@ Level: TypeAlias = Literal["stopped", "under way", "unknown", "dropped", "done",
 """`stopped`: it needs an operator. `unknown`: no row tells its end. `dropped`: it has ended without its work."""
 
 
-class Outcome(msgspec.Struct, frozen=True):
+class PartOutcome(msgspec.Struct, frozen=True):
     """The latest known state of a part."""
 
     state: str
@@ -41,7 +41,7 @@ class OrderedStop(msgspec.Struct, frozen=True):
     message_id: str
 
 
-class Part(msgspec.Struct, frozen=True, kw_only=True):
+class TreePart(msgspec.Struct, frozen=True, kw_only=True):
     """A message in one queue, a step or a job. An event and a run only group those of their subscribers or steps."""
 
     kind: Literal["message", "notice", "event", "subscriber", "run", "step", "job"]
@@ -54,9 +54,9 @@ class Part(msgspec.Struct, frozen=True, kw_only=True):
     body: str | None = None
     """The whole body of a held or halted message, which has no other page."""
     began_at: datetime | None = None
-    outcome: Outcome | None = None
+    outcome: PartOutcome | None = None
     """`None`: the part is a group."""
-    parts: tuple[Part, ...] = ()
+    parts: tuple[TreePart, ...] = ()
     """Its steps or subscribers, and then the work that it has caused, oldest first."""
 
     @property
@@ -65,7 +65,7 @@ class Part(msgspec.Struct, frozen=True, kw_only=True):
         return None if self.outcome is None else self.outcome.at
 
 
-def all_parts(parts: Iterable[Part]) -> Iterator[Part]:
+def all_parts(parts: Iterable[TreePart]) -> Iterator[TreePart]:
     """Yield each part, and then those below it."""
     for part in parts:
         yield part

@@ -15,7 +15,7 @@ from acemq.errors import ConfigurationError
 from acemq.jobs.stores.rules import storable
 from acemq.ops.base.sources import SOURCE_LIMIT, Sources, SourceStatus, read_each, read_outboxes
 from acemq.ops.explain.broker import records_of_halts, traces_in_broker
-from acemq.ops.explain.claims import Claims, read_claims
+from acemq.ops.explain.claims import FoundClaims, read_claims
 from acemq.ops.explain.copies import Copy
 from acemq.ops.explain.headings import heading_of, tally_of
 from acemq.ops.explain.held import traces_of_held_keys
@@ -69,7 +69,7 @@ async def _search(sources: Sources, id: str, within: timedelta) -> Explanation:
             of_job,
             await trace_of_enqueued_jobs(jobs, of_job, within),
         ]
-        claims = Claims({}, (), Trace(source="outbox", looked=()))
+        claims = FoundClaims({}, (), Trace(source="outbox", looked=()))
         return _explanation(id, traces, statuses, Evidence(receivers, claims, processes, _now(), is_complete=False))
 
     searches = [OutboxSearch(outbox, id, within) for outbox, reading in outboxes if reading.value is not None]

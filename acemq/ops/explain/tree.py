@@ -14,7 +14,7 @@ from acemq.core import headers as h
 from acemq.core.notices import noticed_failure
 from acemq.ops.explain.copies import Copy
 from acemq.ops.explain.outcomes import Evidence
-from acemq.ops.explain.parts import Outcome, Part, all_parts
+from acemq.ops.explain.parts import PartOutcome, TreePart, all_parts
 from acemq.ops.explain.ways import Stop, Way
 from acemq.ops.messages.excerpts import excerpt, whole_body
 
@@ -22,10 +22,10 @@ MAX_DEPTH = 20
 """Work below this depth begins a tree of its own. A message that sends itself again makes a chain without an end."""
 
 
-class Branch(msgspec.Struct, frozen=True, eq=False):
+class CausedWork(msgspec.Struct, frozen=True, eq=False):
     """A part, and the ids by which it finds its cause."""
 
-    part: Part
+    part: TreePart
     causes: tuple[str | None, ...]
     """Ids of what may have caused it, the nearest first."""
     correlation_id: str
@@ -39,7 +39,7 @@ class Branch(msgspec.Struct, frozen=True, eq=False):
     """The queue and the key of a message that an outbox has kept in order."""
 
 
-def branch_of(way: Way, evidence: Evidence) -> Branch:
+def branch_of(way: Way, evidence: Evidence) -> CausedWork:
     outcomes = evidence.outcomes_of(way)
     first = _with_headers(way.copies)
     failed_in = None if first is None else h.text(noticed_failure(first.headers).get(h.FAILED_QUEUE))
@@ -47,7 +47,7 @@ def branch_of(way: Way, evidence: Evidence) -> Branch:
         part = _part("message" if failed_in is None else "notice", way.stops[0], outcomes[0])
     else:
         part = _group(way, outcomes)
-    return Branch(
+    return CausedWork(
         part,
         causes=() if first is None else (first.causation_id, first.correlation_id),
         correlation_id=way.id if first is None else first.correlation_id,
@@ -62,12 +62,12 @@ def _with_headers(copies: Iterable[Copy]) -> Copy | None:
     return next((each for each in copies if each.headers), None)
 
 
-def _part(kind: Literal["message", "notice", "subscriber", "step"], stop: Stop, outcome: Outcome) -> Part:
+def _part(kind: Literal["message", "notice", "subscriber", "step"], stop: Stop, outcome: PartOutcome) -> TreePart:
     """Show the body of the copy that has failed, which may differ from that in the outbox."""
     with_body = [each for each in stop.copies if each.body is not None]
     shown = max(reversed(with_body), key=lambda each: each.source != "outbox", default=None)
     times = (each.written_at for each in stop.copies) if kind == "step" else map(_sent_at, stop.copies)
-    part = Part(
+    part = TreePart(
         kind=kind,
         name=stop.name,
         id=stop.id,
@@ -85,17 +85,19 @@ def _sent_at(copy: Copy) -> datetime | None:
     return copy.written_at or copy.first_seen
 
 
-def _group(way: Way, outcomes: Sequence[Outcome]) -> Part:
+def _group(way: Way, outcomes: Sequence[PartOutcome]) -> TreePart:
     kind: Literal["step", "subscriber"] = "step" if way.kind == "run" else "subscriber"
     members = [_part(kind, stop, outcome) for stop, outcome in zip(way.stops, outcomes, strict=True)]
     if way.kind == "run":
         began_at = members[0].began_at or way.copies[0].first_seen
         members[0] = replace(members[0], began_at=began_at)
-        whole = Part(kind="run", name=way.name, id=way.id, payload=members[0].payload, began_at=began_at)
+        whole = TreePart(kind="run", name=way.name, id=way.id, payload=members[0].payload, began_at=began_at)
     else:
         sent = next(each for each in way.copies if each.exchange)
         payload = None if sent.body is None else excerpt(sent.body, sent.content_type)
-        whole = Part(kind="event", name=way.name, id=way.id, key=sent.key, payload=payload, began_at=sent.written_at)
+        whole = TreePart(
+            kind="event", name=way.name, id=way.id, key=sent.key, payload=payload, began_at=sent.written_at
+        )
         if not members:
             note = "no subscriber is known here; ask their services, with the same id"
             return replace(whole, outcome=replace(sent.outcome, note=note) if sent.is_published else sent.outcome)
@@ -103,24 +105,24 @@ def _group(way: Way, outcomes: Sequence[Outcome]) -> Part:
     return replace(whole, parts=tuple(replace(each, key=None) if each.key == whole.key else each for each in shown))
 
 
-def joined(branches: Sequence[Branch], text: str) -> tuple[Part, ...]:
+def joined(branches: Sequence[CausedWork], text: str) -> tuple[TreePart, ...]:
     """Return the roots of what a search for `text` has found. `branches` has an outbox's messages in their order."""
     branches = _in_order(branches)
-    by_id = defaultdict[str, list[Branch]](list)
+    by_id = defaultdict[str, list[CausedWork]](list)
     for branch in branches:
         for id in branch.ids:
             by_id[id].append(branch)
     causes = {each: _cause_of(each, by_id) or _first_message(each, branches, text) for each in branches}
     parents = {each: parent for each, parent in causes.items() if parent is not None}
-    children = defaultdict[Branch, list[Branch]](list)
+    children = defaultdict[CausedWork, list[CausedWork]](list)
     for branch, parent in parents.items():
         children[parent].append(branch)
-    placed = set[Branch]()
+    placed = set[CausedWork]()
 
-    def grown(branch: Branch, depth: int) -> Part:
+    def grown(branch: CausedWork, depth: int) -> TreePart:
         placed.add(branch)
         members = list(branch.part.parts)
-        caused = list[Part]()
+        caused = list[TreePart]()
         for child in children[branch] if depth < MAX_DEPTH else ():
             if child in placed:
                 continue
@@ -139,23 +141,23 @@ def joined(branches: Sequence[Branch], text: str) -> tuple[Part, ...]:
     return (*(part for branch, part in roots if branch not in beside), *filter(None, jobs))
 
 
-def _in_order(branches: Sequence[Branch]) -> list[Branch]:
+def _in_order(branches: Sequence[CausedWork]) -> list[CausedWork]:
     """Sort by time. But a sender takes its time before it locks the key, so the outbox decides within a key."""
-    of_key = defaultdict[object, deque[Branch]](deque)
+    of_key = defaultdict[object, deque[CausedWork]](deque)
     for branch in branches:
         of_key[branch.outbox_key].append(branch)
     by_time = sorted(branches, key=lambda each: each.part.began_at or datetime.min.replace(tzinfo=UTC))
     return [each if each.outbox_key is None else of_key[each.outbox_key].popleft() for each in by_time]
 
 
-def _messages_beside(job: Branch, branches: Sequence[Branch]) -> list[Branch]:
+def _messages_beside(job: CausedWork, branches: Sequence[CausedWork]) -> list[CausedWork]:
     """Return the messages that have the correlation id of a job, which names no nearer cause."""
     if job.part.kind != "job":
         return []
     return [each for each in branches if each.correlation_id == job.correlation_id and each.part.kind != "job"]
 
 
-def _only_related(job: Part, correlation_id: str, messages: Sequence[Branch]) -> Part | None:
+def _only_related(job: TreePart, correlation_id: str, messages: Sequence[CausedWork]) -> TreePart | None:
     """Return a job that any message of its correlation may have enqueued. `None`: it is done, and none of these has."""
     assert job.outcome is not None
     assert job.began_at is not None
@@ -165,14 +167,14 @@ def _only_related(job: Part, correlation_id: str, messages: Sequence[Branch]) ->
     return replace(job, outcome=replace(job.outcome, note=f"it only shares the correlation id {correlation_id}"))
 
 
-def _earliest_run(part: Part) -> datetime | None:
+def _earliest_run(part: TreePart) -> datetime | None:
     """Return the time from which its handler may have committed something."""
     if part.outcome is None or part.outcome.level not in ("done", "unknown"):
         return None
     return (part.at if part.outcome.level == "done" else None) or part.began_at
 
 
-def _cause_of(branch: Branch, by_id: Mapping[str, list[Branch]]) -> Branch | None:
+def _cause_of(branch: CausedWork, by_id: Mapping[str, list[CausedWork]]) -> CausedWork | None:
     """An id that several parts have does not tell which of them was the cause."""
     for id in branch.causes:
         found = [] if id is None or id in branch.ids else by_id.get(id, [])
@@ -183,7 +185,7 @@ def _cause_of(branch: Branch, by_id: Mapping[str, list[Branch]]) -> Branch | Non
     return None
 
 
-def _first_message(job: Branch, branches: Sequence[Branch], text: str) -> Branch | None:
+def _first_message(job: CausedWork, branches: Sequence[CausedWork], text: str) -> CausedWork | None:
     """Return the message with which a job's correlation id has begun. Only a search for that id has all candidates."""
     if job.correlation_id != text:
         return None
@@ -191,5 +193,5 @@ def _first_message(job: Branch, branches: Sequence[Branch], text: str) -> Branch
     return firsts[0] if len(firsts) == 1 else None
 
 
-def without_bodies(parts: Iterable[Part]) -> tuple[Part, ...]:
+def without_bodies(parts: Iterable[TreePart]) -> tuple[TreePart, ...]:
     return tuple(replace(each, payload=None, body=None, parts=without_bodies(each.parts)) for each in parts)
