@@ -118,7 +118,7 @@ class Repaid:
 
 
 async def test_only_protobuf_classes_with_a_registry_need_no_names(registry):
-    with pytest.raises(HandlerTypeError, match=r"names=.*ProtobufCodec.registered"):
+    with pytest.raises(HandlerTypeError, match=r"ProtobufCodec.registered.*names="):
         Reader(Codecs(ProtobufCodec()), one_of(Placed, Refunded))
     for codec in (ProtobufCodec(), ProtobufCodec.registered(registry)):
         with pytest.raises(HandlerTypeError, match="tag the classes"):
