@@ -28,7 +28,7 @@ class _Row(NamedTuple):
     guide: str
     """The lines of the tree before its name."""
     below: str
-    """Those before its remarks."""
+    """The lines of the tree that stand before its remarks."""
     time: str
     is_like_previous: bool
     """Whether the part above it has the same note."""

@@ -118,7 +118,7 @@ class ConsumerStatus(msgspec.Struct, frozen=True, kw_only=True):
     mismatches: Mismatches | None = None
     """The messages that `once` has skipped since the start of the consumer, although their body differed."""
     declared: tuple[str, ...] = ()
-    """Those of its dead-letter and parked queues that its connection has created or verified."""
+    """The dead-letter and parked queues that its connection has created or verified."""
 
     @property
     def dead_lettered(self) -> int:
@@ -170,7 +170,7 @@ class ProcessStatus(msgspec.Struct, frozen=True, kw_only=True):
     halts: tuple[HaltStatus, ...]
     held_keys: tuple[HeldKeyStatus, ...] = ()
     room_waits: tuple[HaltStatus, ...] = ()
-    """Of each partition, the first message that waits for room in the database. An operator can skip it."""
+    """The first message of each partition that waits for room in the database. An operator can skip it."""
     stopped_readers: tuple[ReaderStop, ...] = ()
     pipelines: Mapping[str, tuple[str, ...]] = {}
     """The queues of the steps of each pipeline, in their order."""
