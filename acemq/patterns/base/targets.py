@@ -58,6 +58,7 @@ class RelayTargets:
         self._found: set[tuple[str, str]] = set()
         self._partitions: dict[str, CountCheck] = {}
         self._reported: set[tuple[str, int]] = set()
+        self._misplaced: set[str] = set()
 
     async def check(
         self, records: Sequence[OutboxRecord], within: float
@@ -91,6 +92,8 @@ class RelayTargets:
         if ordered := _ORDERED.fullmatch(target):
             name = record.routing_key.rpartition(".")[0]
             count = int(ordered[1])
+            if self._runtime.producer.encoder.hash_key is not None and port.PARTITION_KEY not in record.headers:
+                self._warn_of_other_placement(name)
             if await self._known_count(name, deadline) == count:
                 return record
             async with asyncio.timeout_at(deadline):
@@ -107,6 +110,16 @@ class RelayTargets:
             if target == BUS and not record.exchange:
                 self._runtime.unread_commands.watch(record.routing_key)
         return record
+
+    def _warn_of_other_placement(self, name: str) -> None:
+        """The record's writer did not know that this broker has topics, and a hash of its own for keys."""
+        if name not in self._misplaced:
+            self._misplaced.add(name)
+            log.warning(
+                "outbox records for ordered queue %r were not written for Kafka. They reach its handler, but can pass "
+                "other messages of their key, and miss the topic of reading(). Give each process that writes them "
+                "the URL of the broker and the extra 'kafka'", name,
+            )  # fmt: skip
 
     async def _to_step_or_queue(self, record: OutboxRecord, queue: str) -> OutboxRecord:
         of_step = f"{record.exchange}.{record.routing_key}" if record.exchange else record.routing_key

@@ -6,7 +6,7 @@ import pytest
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
 import acemq
-from acemq import App, ApplyMode, CapabilityError, ConfigurationError, PartitionCountError, Topology
+from acemq import App, ApplyMode, CapabilityError, PartitionCountError, Topology
 from acemq.testing import MessageHarness
 from tests.cli.conftest import run as run
 from tests.cli.expecting import expect
@@ -91,14 +91,16 @@ async def test_on_another_broker_its_number_of_partitions_is_checked(mode, acemq
             await mq.ordered("settle", str).reading("transfers").declare()
 
 
-async def test_an_outbox_that_does_not_know_the_broker_refuses_to_guess(engine, monkeypatch):
-    monkeypatch.delenv("ACEMQ_URL", raising=False)
+async def test_what_an_outbox_writes_before_the_harness_starts_is_handled_in_it(engine, caplog):
     bank = Bank(None, engine)
     await bank.app.create_tables()
-    with pytest.raises(ConfigurationError, match="set ACEMQ_URL"):
-        await bank.through_outbox("a1")
-    monkeypatch.setenv("ACEMQ_URL", "memory://")
     await bank.through_outbox("a1")
+    await bank.through_outbox("a2")
+    async with MessageHarness(bank.app) as harness:
+        await bank.through_outbox("a3")
+        await harness.run_until_idle()
+    assert bank.handled == ["a1", "a2", "a3"]
+    assert "Kafka" not in caplog.text
 
 
 @pytest.mark.parametrize("option", ["--app", "--topology"])

@@ -68,6 +68,18 @@ async def test_each_way_to_send_writes_to_the_partition_that_other_clients_choos
     assert (len(records), other.read("settle.retry")) == (16, [])
     assert sum("SE-471" in f"{each.key()} {each.headers()}" for each in records) == (0 if codec is ENCRYPTED else 16)
     assert "murmur2_random" not in caplog.text
+    assert "not written for Kafka" not in caplog.text
+
+
+async def test_the_relay_warns_of_a_writer_that_does_not_know_the_broker(url, engine, other, caplog):
+    topic = other.create("transfers", 6)
+    writer, bank = Bank(None, engine, topic), Bank(url, engine, topic)
+    await bank.app.create_tables()
+    for account in "abc":
+        await writer.through_outbox(Transfer(account))
+    async with bank.app.lifespan():
+        await bank.inbox.has(3)
+    assert caplog.text.count("outbox records for ordered queue 'settle' were not written for Kafka") == 1
 
 
 async def test_with_a_prefix_the_queue_may_have_the_name_of_its_topic(url, engine, other):
