@@ -1,16 +1,18 @@
 """The warning of an old snapshot: whom it sees and names, and which parts of a program give it."""
 
 import secrets
-from contextlib import AsyncExitStack, ExitStack
-from datetime import timedelta
+from contextlib import AsyncExitStack, ExitStack, asynccontextmanager
+from datetime import UTC, datetime, timedelta
 
 import pytest
 import sqlalchemy as sa
+from msgspec.structs import replace
 
 import acemq
-from acemq import DbOutboxStore, Jobs
-from acemq._drivers.sql import old_snapshots
+from acemq import DbJobStore, DbOutboxStore, Jobs
+from acemq._drivers.sql import looks, old_snapshots
 from acemq._drivers.sql.old_snapshots import SnapshotWatch
+from acemq.jobs.values import JobFetchRequest
 from acemq.transports.sql import cleanup
 from tests.services.databases import LocalPostgreSQL
 from tests.waiting import until
@@ -46,6 +48,14 @@ def said(caplog, monkeypatch):
     monkeypatch.setattr(old_snapshots, "OLD_SNAPSHOT_AGE", timedelta(seconds=0.3))
     monkeypatch.setattr(old_snapshots, "CHECK_SECONDS", 0.05)
     return lambda: [each.getMessage() for each in caplog.records if "its snapshot" in each.getMessage()]
+
+
+@asynccontextmanager
+async def closed_after(store):
+    try:
+        yield store
+    finally:
+        await store.close()
 
 
 async def warning_of(connect, said):
@@ -121,6 +131,51 @@ async def test_a_role_that_may_not_read_the_views_is_not_asked_again(connect, sa
     watch.check(connect("service"))
     watch._checked_at -= 60
     assert not watch.is_due
+
+
+async def test_a_report_with_a_snapshot_for_each_statement_is_named_once(connect, said, monkeypatch):
+    monkeypatch.setattr(old_snapshots, "OLD_SNAPSHOT_AGE", timedelta())
+    report, service = connect("service", "READ COMMITTED"), connect("service")
+    watch = SnapshotWatch(connect.url)
+    for _ in range(3):
+        report.exec_driver_sql("CLOSE ALL; DECLARE part CURSOR FOR SELECT * FROM pg_class")
+        service.exec_driver_sql(WRITE)
+        watch.check(service)
+    assert len(said()) == 1
+
+
+async def test_a_check_that_fails_does_not_stop_the_relay(connect, monkeypatch):
+    monkeypatch.setattr(old_snapshots, "CHECK_SECONDS", 0)
+    monkeypatch.setattr(old_snapshots, "_OLDEST", sa.text("SELECT * FROM pg_stat_missing"))
+    async with closed_after(DbOutboxStore(connect.url)) as store:
+        await store.create()
+        assert await store.release_due(datetime.now(UTC), 10) is None
+
+
+@pytest.mark.parametrize("part", ["queues", "outbox", "jobs"])
+async def test_work_goes_on_if_the_role_may_not_read_the_locks(connect, monkeypatch, part):
+    connect("test").exec_driver_sql("REVOKE SELECT ON pg_locks FROM PUBLIC")
+    for module in ("transports.sql.floors", "stores.sql.outbox.floors", "jobs.stores.sql.bookmarks"):
+        monkeypatch.setattr(f"acemq.{module}.SLOW_LOOK_SECONDS", -1)
+    monkeypatch.setattr(looks, "PAUSE_PER_LOOK_TIME", 10**9)
+    url = f"{connect.url}?create_schema=true"
+    if part == "queues":
+        async with acemq.connect(url) as mq:
+            await mq.declare(acemq.Topology().queue("q"))
+            await mq.send_many("q", range(3))
+            assert [(await mq.pull("q", int)).payload for _ in range(3)] == [0, 1, 2]
+    elif part == "outbox":
+        async with closed_after(DbOutboxStore(connect.url)) as store:
+            await store.create()
+            assert (await store.advance(1, [], 0)).status is not None
+    else:
+        async with closed_after(DbJobStore(connect.url, create_schema=True)) as store:
+            await store.open()
+            request = JobFetchRequest(
+                fetch_id="f", worker="w", queues=("q",), tasks=frozenset("a"), most=1, lease=timedelta(minutes=1)
+            )
+            for number in range(6):
+                assert not (await store.fetch(replace(request, queues=(f"q{number}",)))).jobs
 
 
 @pytest.mark.parametrize("part", ["queues", "outbox", "jobs"])

@@ -8,14 +8,20 @@ finds a *floor*. The fetches until the next look begin there.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Generator, Sequence
+from contextlib import contextmanager
 from typing import NamedTuple
 
+import sqlalchemy as sa
+from sqlalchemy.exc import DBAPIError
+
 from .dialects import POSTGRESQL
+from .errors import error_code
 
 SHORTEST_PAUSE_SECONDS = 1.0
 LONGEST_PAUSE_SECONDS = 5.0
 PAUSE_PER_LOOK_TIME = 40
+_INSUFFICIENT_PRIVILEGE = "42501"
 
 STATEMENT_SECONDS = "CAST(extract(epoch FROM clock_timestamp() - statement_timestamp()) AS float8)"
 """How long the statement has run so far. It leaves out the network, the pool, and waits for the lock of a table."""
@@ -68,14 +74,32 @@ class Horizon(NamedTuple):
 class OpenWriters:
     """Follows the transactions that write to a table, so that no floor passes a row that is committed late.
 
-    Such a transaction has locked the table before it drew its number, which `pg_locks` shows to every role.
+    Such a transaction has locked the table before it drew its number, which `pg_locks` shows. If an administrator has
+    revoked that view, the horizon stands still. Fetches then read the dead entries, but miss nothing.
     """
 
     def __init__(self) -> None:
         self.horizon = Horizon()
+        self.is_denied = False
         self._next_horizon = Horizon()
         self._awaited = frozenset[str | None]()
         """The transactions after whose end the next horizon holds."""
+
+    def read(self, connection: sa.Connection, query: sa.Executable, highest_seq: int) -> Horizon:
+        """Run the query of `find_writers`, and note its result."""
+        if not self.is_denied:
+            with self.noting_denial():
+                self.note(highest_seq, *connection.execute(query).one())
+        return self.horizon
+
+    @contextmanager
+    def noting_denial(self) -> Generator[None]:
+        try:
+            yield
+        except Exception as error:
+            if error_code(error.orig if isinstance(error, DBAPIError) else error) != _INSUFFICIENT_PRIVILEGE:
+                raise
+            self.is_denied = True
 
     def note(self, highest_seq: int, now: int, writers: Sequence[str | None]) -> Horizon:
         """Take the result of `find_writers`. `highest_seq` is a number that was seen before that query."""

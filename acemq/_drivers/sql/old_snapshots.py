@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import logging
 import time
+from collections import deque
 from datetime import timedelta
 
 import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 
 from .dialects import POSTGRESQL, ErrorKind
+from .errors import error_text
 
 log = logging.getLogger("acemq.sql")
 
@@ -34,12 +36,12 @@ WITH session AS (
     WHERE datname IS NULL OR datname = current_database()
   UNION ALL SELECT xmin, 2, concat('the replication slot ', slot_name), NULL, 'pg_replication_slots'
     FROM pg_replication_slots)
-SELECT CAST(xid AS text) AS xid, holder, source,
+SELECT CAST(xid AS text) AS xid, holder, source, CAST(extract(epoch FROM since) AS text) AS since,
   CAST(coalesce(extract(epoch FROM clock_timestamp() - since), 0) AS float8) AS seconds
-FROM held WHERE age(xid) > 0 AND xid IS NOT NULL ORDER BY age(xid) DESC, place, since LIMIT 1""")
+FROM held WHERE age(xid) > 0 AND xid IS NOT NULL ORDER BY age(held.xid) DESC, place, held.since LIMIT 1""")
 
-_warned_of: dict[str, str] = {}
-"""The last snapshot that was logged, by database. A program's outbox, jobs and queues share one warning."""
+_warned_of = deque[tuple[str, ...]](maxlen=1_000)
+"""The last snapshots and transactions that were logged. A program's outbox, jobs and queues share one warning."""
 
 
 class SnapshotWatch:
@@ -57,15 +59,16 @@ class SnapshotWatch:
         return not self._is_denied and time.monotonic() - self._checked_at >= CHECK_SECONDS
 
     def check(self, connection: sa.Connection) -> None:
-        """Log an old snapshot once. It needs a transaction to itself."""
+        """Log an old snapshot once. It needs a transaction to itself, and raises only if the connection is lost."""
         self._checked_at = now = time.monotonic()
         try:
             found = connection.execute(_OLDEST).first()
         except DBAPIError as error:
-            if POSTGRESQL.error_kind(error) is not ErrorKind.DENIED:
+            if (kind := POSTGRESQL.error_kind(error)) is ErrorKind.LOST:
                 raise
-            log.info("%s: old snapshots are not reported, as this role may not read the server's views", self._endpoint)
-            self._is_denied = True
+            self._is_denied = kind is ErrorKind.DENIED
+            level = logging.INFO if self._is_denied else logging.DEBUG
+            log.log(level, "%s: old snapshots cannot be reported: %s", self._endpoint, error_text(error))
             return
         if found is None:
             return
@@ -73,8 +76,10 @@ class SnapshotWatch:
             self._oldest = found.xid
             self._first_seen_at = now
         seconds = max(found.seconds, now - self._first_seen_at)
-        if seconds >= OLD_SNAPSHOT_AGE.total_seconds() and _warned_of.get(self._endpoint) != found.xid:
-            _warned_of[self._endpoint] = found.xid
+        # Several processes can share a snapshot. Under READ COMMITTED, one transaction has a new one in each statement.
+        names = {(self._endpoint, found.xid), (self._endpoint, found.holder, found.since or found.xid)}
+        if seconds >= OLD_SNAPSHOT_AGE.total_seconds() and names.isdisjoint(_warned_of):
+            _warned_of.extend(names)
             log.warning(
                 "%s: %s has held its snapshot for at least %d s. Until it ends, the rows of handled messages and jobs "
                 "are not removed, and their tables grow. If it is not a backup or a report that you expect, find it in "

@@ -87,7 +87,7 @@ class QueueLooks:
         """Find a new floor, or drop the floor if the indexes are quick to read. Each statement is a transaction."""
         seen = plan.seen
         last = _ENDED_FLOOR if plan.is_complete or self.floor is None else self.floor
-        horizon = self._writers.note(seen.highest_seq, *connection.execute(statements["find_writers"]).one())
+        horizon = self._writers.read(connection, statements["find_writers"], seen.highest_seq)
         given = {
             **last._asdict(),
             "queue": queue,

@@ -250,3 +250,21 @@ async def test_no_floor_outlasts_a_lost_connection(mq, engine, last_look):
     parts_of(mq).reconnector.report_loss("on purpose")
     await mq.send_many("q", "abcdefgh")
     assert await taken(mq) == list("abcdefgh")
+
+
+@pytest.mark.usefixtures("last_look")
+async def test_a_delay_is_found_after_the_clock_was_set_back_beside_an_open_writer(mq, engine):
+    async with engine.begin() as slow:
+        await pass_one(mq)
+        await pass_one(mq)
+        await mq.send("q", "far", delay=2 * HOUR, transaction=slow)
+        await pass_one(mq)
+        parts = parts_of(mq)
+        queue = parts.fetcher._floors.of(parts.topology.queue_id_of("q"))
+        horizon = queue._writers.horizon
+        queue._writers.horizon = looks.Horizon(horizon.seq, horizon.at + HOUR * 1_000_000)
+        queue.floor = None  # It has ended with the step of the clock.
+        await pass_one(mq)
+        await mq.send("q", "delayed", delay=0.01)
+        await asyncio.sleep(0.02)
+        assert await taken(mq) == ["delayed"]

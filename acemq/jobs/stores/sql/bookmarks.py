@@ -67,7 +67,7 @@ class Floors:
     @property
     def needs_writers(self) -> bool:
         """Whether the next floor may last so long that it must stay below the jobs of open transactions."""
-        return pause_after(self._looks.least) > BOOKMARK_SECONDS
+        return pause_after(self._looks.least) > BOOKMARK_SECONDS and not self.writers.is_denied
 
     def of(self, request: JobFetchRequest) -> Floor | None:
         if not self._floors:

@@ -174,8 +174,9 @@ class FastSteps:
         bookmarks = self._bookmarks.to_text()
         floor = self._floors.of(request)
         if not (bookmarks or floor) and self._floors.needs_writers:
-            ((at, writers),) = await self._fetching.fetch(self._find_writers)
-            self._floors.writers.note(0, at, writers)
+            with self._floors.writers.noting_denial():
+                ((at, writers),) = await self._fetching.fetch(self._find_writers)
+                self._floors.writers.note(0, at, writers)
         values = _fetch_values(request, bookmarks, floor.due_at if floor else 0)
         rows = await self._fetching.fetch(self._fetch[self._layout.has_groups], now, *values, has_passed_on)
         if (first := rows[0])["has_turns"]:

@@ -121,7 +121,7 @@ class OutboxFloors:
         """Return a number up to which no record can be committed any more."""
         highest_seq = self._highest_seq
         self._highest_seq = highest_seq = connection.scalar(sql.highest_seq, {"after": highest_seq}) or highest_seq
-        return self._writers.note(highest_seq, *connection.execute(sql.find_writers).one()).seq
+        return self._writers.read(connection, sql.find_writers, highest_seq).seq
 
     def _look_at_all(
         self, connection: Connection, sql: LookStatements, horizon_seq: int, max_attempts: int

@@ -146,7 +146,8 @@ SELECT coalesce(
 
 -- find_floor
 -- The look. It begins at the last floor while that holds, and otherwise at the first row. It then reads the leased and
--- delayed rows only if the way to the first row of each index was slow.
+-- delayed rows only if the way to the first row of each index was slow. The horizon lies in the future after
+-- the clock was set back.
 WITH clock AS MATERIALIZED (SELECT {now} AS now),
  floor AS MATERIALIZED (
   SELECT CAST(:floor_seq AS bigint) AS seq, CAST(:floor_visible_at AS bigint) AS visible_at,
@@ -175,7 +176,7 @@ WITH clock AS MATERIALIZED (SELECT {now} AS now),
       AND seq + 0 < least((SELECT seq FROM first), CAST(:horizon_seq AS bigint) + 1)
     ORDER BY seq + 0 LIMIT CAST(:most AS integer) + 1) AS seqs)
 SELECT least(first.seq, CAST(:horizon_seq AS bigint) + 1, seqs[CAST(:most AS integer) + 1]),
-       least(first.visible_at, CAST(:horizon_at AS bigint) - 1000000), seqs[1 : CAST(:most AS integer)],
+       least(first.visible_at, least(CAST(:horizon_at AS bigint), now) - 1000000), seqs[1 : CAST(:most AS integer)],
        now, now + :life, is_slow, NOT EXISTS (SELECT FROM floor), {statement_seconds}
 FROM first, passed
 
