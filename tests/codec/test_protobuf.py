@@ -25,6 +25,10 @@ from acemq import (
 )
 from acemq.app import program_of
 from acemq.app.asyncapi import describe
+from acemq.codec import Codecs, Reader
+from acemq.core import headers as h
+from acemq.core.notices import notice_headers
+from acemq.core.tombstones import RECORD_HEADER
 from tests.waiting import until
 
 CODEC = ProtobufCodec()
@@ -150,3 +154,14 @@ def test_a_task_is_told_that_it_can_take_only_the_bytes():
 
         @acemq.Jobs(acemq.MemoryJobStore()).task("note")
         async def note(field: Field) -> None: ...
+
+
+def test_a_tombstone_is_refused_and_its_notice_is_not():
+    tombstone = {h.ID: "1", h.FAILED_AT: 1, RECORD_HEADER: {"is_null": True}}
+    notice = notice_headers(tombstone, "2", key=None, is_skip=False)
+    reader = Reader(Codecs.of(CODEC), Field)
+    with pytest.raises(DecodeError, match="is a tombstone"):
+        reader.reads_as_none(tombstone)
+    assert not reader.reads_as_none(notice)
+    assert reader.read(b"", CODEC.content_type) == Field()
+    assert Reader(Codecs.of(CODEC), one_of(Field, None)).reads_as_none(notice)
