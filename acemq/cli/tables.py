@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable
 from datetime import timedelta
 from enum import StrEnum
+from types import FunctionType, MethodType
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -108,8 +109,12 @@ def _objects_of(where: str) -> list[object]:
 
 
 def _returns_none(function: Callable[[], object]) -> bool:
-    """Such a function is the program's `main`, and a call would start it. Its annotation may be a text."""
-    return signature_of(function).return_annotation in (None, "None")
+    """Such a function is the program's `main`, and a call would start it. Its annotation may be a text.
+
+    A `partial` or a cache may wrap a class, whose signature has the annotation of `__init__`.
+    """
+    is_plain = isinstance(function, FunctionType | MethodType)
+    return is_plain and signature_of(function).return_annotation in (None, "None")
 
 
 @command(tables, "create", example="acemq tables create --app shop.app:app")

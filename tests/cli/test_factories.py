@@ -122,3 +122,26 @@ def test_tables_create_calls_a_function_beside_a_store_unless_it_returns_none(tm
     tables = execute(f"sqlite:///{tmp_path}/shop.db", "SELECT name FROM sqlite_master")
     assert "acemq_idempotency" in tables
     assert (tmp_path / "called").exists() == ("acemq_outbox" in tables) == is_factory
+
+
+CLASS_AS_FACTORY = """
+import functools
+from sqlalchemy.ext.asyncio import create_async_engine
+from acemq import App
+
+class Shop(App):
+    def __init__(self, url: str = "memory://") -> None:
+        super().__init__(url, database=create_async_engine("sqlite+aiosqlite:///shop.db"))
+        self.outbox()
+
+create_app = {factory}
+"""
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("factory", ["functools.partial(Shop, 'memory://')", "functools.cache(Shop)"])
+def test_tables_create_calls_a_wrapped_class_although_its_constructor_returns_none(tmp_path, factory):
+    (tmp_path / "shop.py").write_text(CLASS_AS_FACTORY.format(factory=factory))
+    command = [sys.executable, "-m", "acemq.cli", "tables", "create", "--app", "shop:create_app"]
+    subprocess.run(command, cwd=tmp_path, capture_output=True, check=True)
+    assert "acemq_outbox" in execute(f"sqlite:///{tmp_path}/shop.db", "SELECT name FROM sqlite_master")
