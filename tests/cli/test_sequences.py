@@ -1,11 +1,14 @@
 """`acemq tables check` after a move by logical replication, which copies no sequences."""
 
 import pytest
+from sqlalchemy import make_url
 
 import acemq
-from acemq import DbOutboxStore, Topology
+from acemq import App, Credentials, DbOutboxStore, Topology
 from acemq.cli.exit_codes import ExitCode
+from acemq.ops.setup.tables import examine, parts_among
 from tests.jobs.databases import execute
+from tests.waiting import LIMIT
 
 pytestmark = pytest.mark.full
 
@@ -41,3 +44,16 @@ async def test_a_sequence_that_is_behind_its_table_is_named_with_its_repair(run,
     for repair in repairs:
         execute(postgres_url, repair)
     assert await check() == (ExitCode.DONE, {})
+
+
+async def test_the_sequences_of_the_transport_are_read_with_its_own_login(postgres_url):
+    """A second login by the URL alone would also send its password without the `tls=` of the program."""
+    given = make_url(postgres_url)
+    url = given.set(username="nobody", password="wrong").render_as_string(hide_password=False)
+    app = App(url, credentials=Credentials(given.username, given.password or "unused"))
+    (part,) = parts_among([app], None)
+    await examine(part, within=LIMIT, create=True)
+    async with acemq.connect(postgres_url) as mq:
+        await mq.declare(Topology().queue("orders"))
+    execute(postgres_url, "ALTER SEQUENCE acemq_queue_id_seq RESTART")
+    assert (await examine(part, within=LIMIT, create=False)).state == "behind"

@@ -5,17 +5,15 @@ That copies rows, but no sequences. New rows then get lower numbers than waiting
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from contextlib import nullcontext, suppress
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 from functools import partial
 
 import sqlalchemy as sa
 from sqlalchemy.exc import SQLAlchemyError
 
-from acemq._drivers.sql.database import run_transaction
-from acemq._drivers.sql.ddl import TableLocation
+from acemq._drivers.sql.database import Work
 from acemq.errors import AcemqError
-from acemq.stores.sql.source import EngineSource
 
 _SEQUENCES = sa.text(
     "SELECT attname::text, sequence "
@@ -25,16 +23,14 @@ _SEQUENCES = sa.text(
 )
 
 
-async def sequences_behind(location: TableLocation, tables: Sequence[sa.Table]) -> str:
-    """Return a sentence with the statements that move them on. It is empty if none is behind, or may be read."""
-    url = location.url.render_as_string(hide_password=False)
-    source = EngineSource(location.engine or url, None, None, lenient=True, listen=False)
+async def sequences_behind(read: Callable[[Work[list[str]]], Awaitable[list[str]]], tables: Sequence[sa.Table]) -> str:
+    """Return a sentence with the statements that move them on. It is empty if none is behind, or may be read.
+
+    `read` runs a function on a connection of the owner of the tables.
+    """
     repairs: list[str] = []
-    try:
-        with suppress(SQLAlchemyError, AcemqError, OSError):  # The URL may lack the TLS settings of its transport.
-            repairs = await run_transaction(source.engine, nullcontext, partial(_repairs_of, tables))
-    finally:
-        await source.close()
+    with suppress(SQLAlchemyError, AcemqError, OSError):
+        repairs = await read(partial(_repairs_of, tables))
     if not repairs:
         return ""
     return (

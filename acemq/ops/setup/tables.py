@@ -5,13 +5,15 @@ from __future__ import annotations
 import asyncio
 import os
 from collections.abc import Iterable
+from contextlib import nullcontext
+from functools import partial
 from typing import Any, Literal, Protocol, TypeAlias, cast
 
 import msgspec
 from sqlalchemy import MetaData
 
 from acemq._drivers.sql.address import endpoint_of
-from acemq._drivers.sql.database import drop_idle
+from acemq._drivers.sql.database import drop_idle, run_transaction
 from acemq._drivers.sql.ddl import TableLocation, creating_schema, script
 from acemq.app import App, program_of
 from acemq.app.tables import add_tables, message_tables
@@ -143,7 +145,10 @@ async def _problem_of(owner: TableOwner) -> str:
 async def _behind_in(owner: TableOwner) -> str:
     if owner.location.url.get_backend_name() != "postgresql":
         return ""
-    return await sequences_behind(owner.location, add_tables([owner], MetaData()))
+    engine = owner.location.engine
+    # Only the transport has no engine. Its URL alone would lack `tls=` and `credentials=`.
+    read = cast("Any", owner).read if engine is None else partial(run_transaction, engine, nullcontext)
+    return await sequences_behind(read, add_tables([owner], MetaData()))
 
 
 def _database_of(owner: TableOwner) -> str:

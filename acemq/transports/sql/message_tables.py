@@ -2,16 +2,23 @@
 
 from __future__ import annotations
 
+from collections.abc import AsyncGenerator
+from contextlib import asynccontextmanager
+from typing import TypeVar
+
 from msgspec.structs import replace
 from sqlalchemy import MetaData, Table
 
 from acemq._drivers.sql.address import Address
+from acemq._drivers.sql.database import Work
 from acemq._drivers.sql.ddl import TableLocation
 from acemq._drivers.sql.statements import TableNames
 
 from . import schema
-from .database import database_of
+from .database import Database, database_of
 from .options import DatabaseOptions
+
+T = TypeVar("T")
 
 
 class MessageTables:
@@ -28,17 +35,26 @@ class MessageTables:
         return schema.tables(metadata, self._address.dialect.name, prefix=options.prefix, schema=options.schema)
 
     async def create(self) -> None:
-        await self._connect(creates=True)
+        async with self._connected(creates=True):
+            pass
 
     async def check(self) -> None:
-        await self._connect(creates=False)
+        async with self._connected(creates=False):
+            pass
+
+    async def read(self, work: Work[T]) -> T:
+        """Run `work` on a connection with the login and the TLS settings of the transport."""
+        async with self._connected(creates=False) as database:
+            return await database.run(work, read_only=True)
 
     async def close(self) -> None:
         """Do nothing: each call closes its connection."""
 
-    async def _connect(self, *, creates: bool) -> None:
+    @asynccontextmanager
+    async def _connected(self, *, creates: bool) -> AsyncGenerator[Database]:
         database = database_of(self._address, replace(self._options, create_schema=creates))
         try:
             await database.connect()
+            yield database
         finally:
             await database.close()
