@@ -94,7 +94,7 @@ async def test_it_names_a_prepared_transaction(connect, said):
 
 @pytest.mark.timeout(120)
 @pytest.mark.parametrize(("slot", "name"), [("", "the standby"), ("replica", "the replication slot replica")])
-async def test_it_names_a_standby_with_a_report(server, connect, said, slot, name):
+async def test_it_names_a_standby_with_a_report(server, connect, said, caplog, slot, name):
     standby = server.make_standby()
     try:
         server.execute("ALTER SYSTEM RESET synchronous_standby_names")
@@ -108,8 +108,16 @@ async def test_it_names_a_standby_with_a_report(server, connect, said, slot, nam
         report.exec_driver_sql("SELECT 1")
         view = "pg_replication_slots WHERE xmin" if slot else "pg_stat_replication WHERE backend_xmin"
         await until(lambda: bool(server.execute(f"SELECT 1 FROM {view} IS NOT NULL")))
-        assert name in await warning_of(connect, said)
-        report.close()
+        warning = await warning_of(connect, said)
+        assert name in warning
+        assert "a query on that standby" in warning
+        if slot:
+            standby.discard()
+            await until(lambda: not server.execute("SELECT 1 FROM pg_replication_slots WHERE active"))
+            old_snapshots._warned_of.clear()
+            caplog.clear()
+            assert "Nothing is connected to this slot" in await warning_of(connect, said)
+        report.invalidate()
     finally:
         standby.discard()
         await until(lambda: not server.execute("SELECT 1 FROM pg_stat_replication"))

@@ -23,22 +23,30 @@ CHECK_SECONDS = 10.0
 # those of the same age. A vacuum keeps no dead rows, and only its workers have no role.
 _OLDEST = sa.text("""
 WITH session AS (
-  SELECT backend_xid, backend_xmin, datname, xact_start, concat(
+  SELECT backend_xid, backend_xmin, datname, xact_start,
+    CASE WHEN datname IS NULL THEN 'standby' ELSE 'session' END AS kind, concat(
       CASE WHEN datname IS NULL THEN 'the standby or replication client with ' END, 'process ', pid, ' of role ',
       quote_ident(usename), ' (' || nullif(application_name, '') || ')') AS holder
   FROM pg_stat_activity WHERE pid <> pg_backend_pid() AND usename IS NOT NULL
     AND pid NOT IN (SELECT pid FROM pg_stat_progress_vacuum)),
- held (xid, place, holder, since, source) AS (
-  SELECT backend_xid, 1, holder, xact_start, 'pg_stat_activity' FROM session
+ held (xid, place, holder, since, kind) AS (
+  SELECT backend_xid, 1, holder, xact_start, kind FROM session
   UNION ALL SELECT transaction, 1, concat('the prepared transaction ', quote_literal(gid), ' of role ',
-    quote_ident(owner)), prepared, 'pg_prepared_xacts' FROM pg_prepared_xacts
-  UNION ALL SELECT backend_xmin, 2, holder, xact_start, 'pg_stat_activity' FROM session
+    quote_ident(owner)), prepared, 'prepared' FROM pg_prepared_xacts
+  UNION ALL SELECT backend_xmin, 2, holder, xact_start, kind FROM session
     WHERE datname IS NULL OR datname = current_database()
-  UNION ALL SELECT xmin, 2, concat('the replication slot ', slot_name), NULL, 'pg_replication_slots'
-    FROM pg_replication_slots)
-SELECT CAST(xid AS text) AS xid, holder, source, CAST(extract(epoch FROM since) AS text) AS since,
+  UNION ALL SELECT xmin, 2, concat('the replication slot ', slot_name), NULL,
+    CASE WHEN active THEN 'standby' ELSE 'idle slot' END FROM pg_replication_slots)
+SELECT CAST(xid AS text) AS xid, holder, kind, CAST(extract(epoch FROM since) AS text) AS since,
   CAST(coalesce(extract(epoch FROM clock_timestamp() - since), 0) AS float8) AS seconds
 FROM held WHERE age(xid) > 0 AND xid IS NOT NULL ORDER BY age(held.xid) DESC, place, held.since LIMIT 1""")
+
+_ADVICE = {
+    "session": "If it is not a backup or a report that you expect, find it in pg_stat_activity and end it",
+    "standby": "The cause is probably a query on that standby; find it in pg_stat_activity there",
+    "idle slot": "Nothing is connected to this slot; start its standby, or drop the slot if that is gone for good",
+    "prepared": "Let its transaction manager commit it or roll it back",
+}
 
 _warned_of = deque[tuple[str, ...]](maxlen=1_000)
 """The last snapshots and transactions that were logged. A program's outbox, jobs and queues share one warning."""
@@ -82,10 +90,9 @@ class SnapshotWatch:
             _warned_of.extend(names)
             log.warning(
                 "%s: %s has held its snapshot for at least %d s. Until it ends, the rows of handled messages and jobs "
-                "are not removed, and their tables grow. If it is not a backup or a report that you expect, find it in "
-                "%s and end it",
+                "are not removed, and their tables grow. %s",
                 self._endpoint,
                 found.holder,
                 seconds,
-                found.source,
+                _ADVICE[found.kind],
             )
