@@ -18,17 +18,20 @@ IDLE_SECONDS = 15
 """How long a server waits for the client between two statements."""
 
 
-def idle_setting() -> dict[str, str]:
+def idle_setting(seconds: int | None = None) -> dict[str, str]:
     """The limit as a setting of PostgreSQL."""
-    return {"idle_in_transaction_session_timeout": f"{IDLE_SECONDS}s"}
+    return {"idle_in_transaction_session_timeout": f"{seconds or IDLE_SECONDS}s"}
 
 
 @contextmanager
-def begin_with_idle_limit(connection: sa.Connection, **on_postgresql: str) -> Generator[None]:
+def begin_with_idle_limit(
+    connection: sa.Connection, seconds: int | None = None, /, **on_postgresql: str
+) -> Generator[None]:
     """The limit and the settings end with the transaction, since the application may use the connection next."""
+    seconds = seconds or IDLE_SECONDS
     if connection.dialect.name == "postgresql":
         settings = (
-            f"set_config('{name}', '{value}', true)" for name, value in (idle_setting() | on_postgresql).items()
+            f"set_config('{name}', '{value}', true)" for name, value in (idle_setting(seconds) | on_postgresql).items()
         )
         with _transaction(connection):
             connection.exec_driver_sql(f"SELECT {', '.join(settings)}")
@@ -36,7 +39,7 @@ def begin_with_idle_limit(connection: sa.Connection, **on_postgresql: str) -> Ge
         return
     try:
         with _transaction(connection):
-            connection.exec_driver_sql(f"SET @acemq_wait_timeout = @@wait_timeout, wait_timeout = {IDLE_SECONDS}")
+            connection.exec_driver_sql(f"SET @acemq_wait_timeout = @@wait_timeout, wait_timeout = {seconds}")
             yield
     finally:
         if not connection.invalidated:
@@ -54,17 +57,17 @@ def _lift_limit(connection: sa.Connection) -> None:
         connection.rollback()
 
 
-def with_idle_limit(work: Work[R]) -> Work[R]:
+def with_idle_limit(work: Work[R], seconds: int | None = None) -> Work[R]:
     """Give work a transaction with the limit. A file has no such limit, and autocommit holds no lock while idle."""
-    return partial(_run_limited, work)
+    return partial(_run_limited, work, seconds)
 
 
-def _run_limited(work: Work[R], connection: sa.Connection) -> R:
+def _run_limited(work: Work[R], seconds: int | None, connection: sa.Connection) -> R:
     name = connection.dialect.name
     level = connection.get_execution_options().get("isolation_level")
     if name == "sqlite" or (name, level) == ("postgresql", "AUTOCOMMIT"):
         return work(connection)
-    with begin_with_idle_limit(connection):
+    with begin_with_idle_limit(connection, seconds):
         return work(connection)
 
 

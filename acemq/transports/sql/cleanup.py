@@ -26,7 +26,15 @@ from .declarations import SqlTopology
 from .exclusive import acquire_lease
 from .reconnector import Reconnector
 from .routes import RoutingTable, load_routes
-from .topology import MAX_ROWS_PER_DELETE, OWNER_LEASE, TopologyContext, remove_old_markers, remove_queues, renew_owner
+from .topology import (
+    MAX_ROWS_PER_DELETE,
+    OWNER_LEASE,
+    TopologyContext,
+    remove_old_markers,
+    remove_queues,
+    renew_owner,
+    with_lock_limit,
+)
 from .wake_ups import WakeUps
 
 log = logging.getLogger("acemq.sql")
@@ -189,9 +197,11 @@ class SqlCleaner:
         )
 
     async def _remove_ownerless_queues(self) -> None:
+        context = self._topology.context
         # After an outage of the database, every owner has had time to renew its queues.
         is_settled = self._database.options.clock.now() - self._reconnector.since >= OWNER_LEASE
-        if is_settled and await self._run(remove_ownerless_queues, self._topology.context):
+        removal = with_lock_limit(lambda each: remove_ownerless_queues(each, self._database.now(), context))
+        if is_settled and await self._reconnector.run_now(removal):
             self._wake_ups.notify_topology_changed()
             await self._topology.refresh()
 

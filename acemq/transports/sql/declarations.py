@@ -100,7 +100,9 @@ class SqlTopology:
     async def release_private_queues(self) -> None:
         self._marker = None  # the queues given up now are not to be declared again
         await self._reconnector.run_now(
-            lambda connection: topology.release_private_queues(connection, self._database.now(), self.context)
+            topology.with_lock_limit(
+                lambda each: topology.release_private_queues(each, self._database.now(), self.context)
+            )
         )
 
     # Following changes
@@ -237,7 +239,7 @@ class SqlTopology:
                 self._unconfirmed_markers.append(marker)
             return findings, routes, was_intact, marker
 
-        findings, routes, was_intact, self._marker = await self._reconnector.run_now(work)
+        findings, routes, was_intact, self._marker = await self._reconnector.run_now(topology.with_lock_limit(work))
         self._unconfirmed_markers = []
         return findings, routes, was_intact
 
@@ -260,7 +262,7 @@ class SqlTopology:
 
         await self._reconnector.wait_connected(self._loop.time() + ANSWER_TIMEOUT_SECONDS)
         async with self._lock:
-            deleted = await self._reconnector.run_now(work)
+            deleted = await self._reconnector.run_now(topology.with_lock_limit(work))
             if deleted:
                 self._applied = without(self._applied, kind, name)
         if deleted:
@@ -273,7 +275,7 @@ class SqlTopology:
         await self._reconnector.wait_connected(self._loop.time() + ANSWER_TIMEOUT_SECONDS)
         async with self._lock:
             was_bound = await self._reconnector.run_now(
-                lambda connection: topology.delete_binding(connection, self.context, self.routes, binding)
+                topology.with_lock_limit(lambda each: topology.delete_binding(each, self.context, self.routes, binding))
             )
             self._applied = without_binding(self._applied, binding)
         if was_bound:

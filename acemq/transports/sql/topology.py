@@ -5,10 +5,13 @@ from __future__ import annotations
 from collections.abc import Collection
 from datetime import timedelta
 from random import randrange
+from typing import TypeVar
 
 import msgspec
 import sqlalchemy as sa
 
+from acemq._drivers.sql.database import Work
+from acemq._drivers.sql.idle_limit import with_idle_limit
 from acemq._drivers.sql.statements import Statements, decode_text
 from acemq.core.envelope import new_id
 from acemq.core.topology import Binding, Finding, Queue, Topology, check_drift
@@ -17,6 +20,10 @@ from acemq.transports.base.topology import as_created, check_bindings, encode_qu
 
 from .routes import NO_TOPOLOGY, QueueRow, RoutingTable, load_routes
 
+R = TypeVar("R")
+
+LOCK_IDLE_SECONDS = 120
+"""How long a frozen process can keep the topology locked. A healthy one may block its loop while it starts."""
 OWNER_LEASE = timedelta(seconds=60)
 """How long a private queue stays after its owner has stopped renewing it."""
 MAX_EXACT_DEPTH = 100_000
@@ -101,6 +108,11 @@ def _add_queue(connection: sa.Connection, statements: Statements, queue: Queue) 
         if used is None:
             return
         connection.execute(statements["delete_queue"], {"queue": used})
+
+
+def with_lock_limit(work: Work[R]) -> Work[R]:
+    """Wrap work that may lock the topology. No other process can declare anything while it keeps that lock."""
+    return with_idle_limit(work, LOCK_IDLE_SECONDS)
 
 
 def _lock(connection: sa.Connection, context: TopologyContext) -> str:
