@@ -137,7 +137,7 @@ async def test_a_role_that_may_not_read_the_views_is_not_asked_again(connect, sa
     connect("test").exec_driver_sql("REVOKE SELECT ON pg_replication_slots FROM PUBLIC")
     watch = SnapshotWatch(connect.url)
     watch.check(connect("service"))
-    watch._checked_at -= 60
+    watch._checked_at -= 600
     assert not watch.is_due
 
 

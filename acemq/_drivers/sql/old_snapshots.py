@@ -16,7 +16,7 @@ from .errors import error_text
 log = logging.getLogger("acemq.sql")
 
 OLD_SNAPSHOT_AGE = timedelta(minutes=10)
-CHECK_SECONDS = 10.0
+CHECK_SECONDS = 60.0
 """Shortest time between two checks."""
 
 # A transaction that has written holds back the snapshots of all others, in every database. So it comes first among
