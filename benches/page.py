@@ -278,8 +278,20 @@ def service(folder: Path = PUBLISHED) -> str:
             shown(fast["cpu_per_10k"].median / 10),
         )
         for name, fast in measures.get(distant.RATE, {}).items()
+        if name not in (distant.UNPREFETCHED, distant.PREFETCHING)  # The faster of them has a row of its own.
     )
     return table(("", "orders a second", "median latency, ms", "the client's processor ms for an order"), rows)
+
+
+def during_backup(folder: Path = PUBLISHED) -> str:
+    """Return the database's time for each quiet service, as its snapshot ages."""
+    measures = read(folder / "backup.json").measures
+    ages = {"at first": "first", "after 90,000 messages": "aged", "after 900,000": "old"}
+    rows = (
+        (name, *(_cell(f"statement_ms_{age}", figures.get(f"statement_ms_{age}")) for age in ages.values()))
+        for name, figures in (measures[backup.QUIET] | measures[backup.PEERS]).items()
+    )
+    return table(("ms of the database in a second", *ages), rows)
 
 
 def machines(folder: Path = PUBLISHED) -> str:
