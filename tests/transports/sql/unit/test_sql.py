@@ -19,13 +19,13 @@ from acemq._drivers.sql.dialects import DIALECTS, MARIADB, MYSQL, POSTGRESQL, SQ
 from acemq._drivers.sql.errors import error_text
 from acemq._drivers.sql.server import ServerInfo, check_mysql_server
 from acemq._drivers.sql.sqlite_file import SqliteFile
-from acemq._drivers.sql.statements import Statements, TableNames
+from acemq._drivers.sql.statements import TableNames
 from acemq.core.topology import Queue
 from acemq.core.transport import ServerTooOld
 from acemq.core.transport_registry import transport_for
 from acemq.transports.base.topology import decode_queue, encode_queue
 from acemq.transports.sql import schema, transport
-from acemq.transports.sql.database import check_flavour
+from acemq.transports.sql.database import _statements, check_flavour
 
 PG = "postgresql://user:secret@host/db"
 
@@ -159,7 +159,7 @@ def test_an_unknown_database_has_no_tables() -> None:
 
 @pytest.mark.parametrize("database", sorted(DIALECTS))
 def test_every_statement_is_filled_in(database: str) -> None:
-    statements = Statements("acemq.transports.sql", DIALECTS[database], TableNames("mq_", ""))
+    statements = _statements(DIALECTS[database], TableNames("mq_", ""))
     for name in ("fetch", "peek", "topology", "insert") if database != "mariadb" else ("candidates", "chosen"):
         if name != "fetch" or database in ("postgresql", "sqlite"):
             assert isinstance(statements[name], sa.TextClause)
