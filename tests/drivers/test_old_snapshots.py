@@ -14,6 +14,7 @@ from acemq._drivers.sql import looks, old_snapshots
 from acemq._drivers.sql.old_snapshots import SnapshotWatch
 from acemq.jobs.values import JobFetchRequest
 from acemq.transports.sql import cleanup
+from tests.docs.markdown import ROOT
 from tests.services.databases import LocalPostgreSQL
 from tests.waiting import until
 
@@ -75,6 +76,12 @@ async def warning_of(connect, said):
 async def test_it_names_the_process_of_another_role(connect, said):
     pid = connect("analyst", "REPEATABLE READ").scalar(sa.text("SELECT pg_backend_pid()"))
     assert f"process {pid} of role analyst (report) has held" in await warning_of(connect, said)
+
+
+def test_the_query_of_the_manual_shows_an_ordinary_role_the_holder(connect):
+    pid = connect("analyst", "REPEATABLE READ").scalar(sa.text("SELECT pg_backend_pid()"))
+    query = (ROOT / "docs/snippets/operating/snapshot_holders.sql").read_text()
+    assert (f"process {pid}", "analyst") in [row[:2] for row in connect("service").exec_driver_sql(query)]
 
 
 async def test_it_names_an_open_writer_in_another_database_and_not_the_readers_behind_it(connect, said):
