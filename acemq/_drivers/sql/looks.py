@@ -82,7 +82,7 @@ class OpenWriters:
         self.horizon = Horizon()
         self.is_denied = False
         self._next_horizon = Horizon()
-        self._awaited = frozenset[str | None]()
+        self._awaited: frozenset[str | None] = frozenset()
         """The transactions after whose end the next horizon holds."""
 
     def read(self, connection: sa.Connection, query: sa.Executable, highest_seq: int) -> Horizon:
