@@ -84,12 +84,21 @@ class OpenWriters:
         self._next_horizon = Horizon()
         self._awaited: frozenset[str | None] = frozenset()
         """The transactions after whose end the next horizon holds."""
+        self._is_reading = False
 
     def read(self, connection: sa.Connection, query: sa.Executable, highest_seq: int) -> Horizon:
-        """Run the query of `find_writers`, and note its result."""
-        if not self.is_denied:
+        """Run the query of `find_writers`, and note its result.
+
+        Only one runs at a time: an older result that came second would lack writers which are still open.
+        """
+        if self.is_denied or self._is_reading:
+            return self.horizon
+        self._is_reading = True
+        try:
             with self.noting_denial():
                 self.note(highest_seq, *connection.execute(query).one())
+        finally:
+            self._is_reading = False
         return self.horizon
 
     @contextmanager

@@ -67,13 +67,13 @@ class LookPlan(NamedTuple):
 class QueueLooks:
     """The floor of one queue, and what its looks have found."""
 
-    def __init__(self) -> None:
+    def __init__(self, writers: OpenWriters) -> None:
         self.floor: QueueFloor | None = None
         self.durations = Durations()
         self.complete_durations = Durations(assumed=inf)
         self.looked_at = -inf
         self.looked_at_all_at = -inf
-        self._writers = OpenWriters()
+        self._writers = writers
         self._fetches = Durations()
 
     def note_complete_fetch(self, seconds: float, rows: int) -> None:
@@ -116,10 +116,12 @@ class TableFloors:
     def __init__(self) -> None:
         self.seen = Seen()
         self._queues: dict[int, QueueLooks] = {}
+        self._writers = OpenWriters()
+        """One for all queues, so that a partition which this process takes over has a horizon at its first look."""
 
     def of(self, queue: int) -> QueueLooks:
         if queue not in self._queues:
-            self._queues[queue] = QueueLooks()
+            self._queues[queue] = QueueLooks(self._writers)
         return self._queues[queue]
 
     def begin_look(self, looks: QueueLooks) -> LookPlan | None:
@@ -138,6 +140,7 @@ class TableFloors:
     def note_fetch(self, table_version: int, rows: Sequence[Row]) -> None:
         if table_version != self.seen.table_version:
             self._queues.clear()
+            self._writers = OpenWriters()
             self.seen = Seen(table_version)
         if rows:
             self.seen = Seen(table_version, max(self.seen.highest_seq, rows[-1][0]))

@@ -146,6 +146,22 @@ async def test_a_late_commit_is_not_overtaken_within_its_key(mq, engine, last_lo
     assert handled[-2:] == ["a opened", "a closed"]
 
 
+@pytest.mark.usefixtures("backup", "last_look")
+async def test_a_queue_that_is_first_read_beside_an_open_writer_skips_its_dead_rows(mq, engine):
+    await mq.declare(Topology().queue("taken-over"))
+    await leave_dead_rows(mq, engine, 20_000, "taken-over")
+    for _ in range(3):
+        await pass_one(mq)
+    async with engine.begin() as slow:
+        await mq.send("taken-over", "late", transaction=slow)
+        await pass_one(mq, "taken-over")
+        with noting_statements("acemq_message") as statements:
+            await pass_one(mq, "taken-over")
+    await mq.send("taken-over", "new")
+    assert await taken(mq, "taken-over") == ["late", "new"]
+    assert await most_entries_read(engine, "acemq_message", statements) < 500
+
+
 async def test_a_delay_that_has_ended_before_its_commit_is_found(mq, engine, last_look):
     async with engine.begin() as slow:
         await mq.send("q", "late", delay=0.01, transaction=slow)
