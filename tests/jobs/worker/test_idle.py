@@ -15,7 +15,7 @@ LISTENERS = "FROM pg_stat_activity WHERE datname = current_database() AND query 
 
 
 @pytest.mark.full
-async def test_an_idle_worker_sends_at_most_one_query_a_second(start_postgresql, tmp_path):
+async def test_an_idle_worker_sends_at_most_one_query_a_second_besides_the_watch(start_postgresql, tmp_path):
     """JC-50"""
     server = start_postgresql(shared_preload_libraries="pg_stat_statements")
     async with Cluster(server.create_database("jobs"), tmp_path) as cluster:
@@ -28,8 +28,10 @@ async def test_an_idle_worker_sends_at_most_one_query_a_second(start_postgresql,
             sent = await cluster.sql("SELECT calls, query FROM pg_stat_statements")
 
     queries = [each for each in sent if not re.search("^BEGIN|^COMMIT|^ROLLBACK|pg_stat_statements", each[1])]
-    print(sum(calls for calls, _ in queries), "queries in 30 s")
-    assert 0 < sum(calls for calls, _ in queries) <= 30, [(calls, query[:60]) for calls, query in queries]
+    of_watch = sum(calls for calls, query in queries if "pg_locks" in query)
+    others = sum(calls for calls, _ in queries) - of_watch
+    assert 0 < of_watch <= 7, "the watch of the connections asks every five seconds"
+    assert 0 < others <= 30, [(calls, query[:60]) for calls, query in queries]
 
 
 @on(full=["postgresql"])

@@ -114,6 +114,8 @@ def _renew(tx: JobTransaction, heartbeat: Heartbeat) -> HeartbeatResult:
     j = tx.tables.jobs
     wanted = set(heartbeat.jobs)
     ids = sorted_ids([job.id for job in (*wanted, *heartbeat.progress)])
+    if not ids:
+        return HeartbeatResult(kept=frozenset(), cancels={}, now=to_time(tx.now))
     running = sa.select(j.c.id, j.c.fence, j.c.cancel_by).where(tx.by_id(j, ids), j.c.state == RUNNING)
     # To wait for one locked job would cost all others their leases.
     locked = _cancelled_by(tx.lock(tx.through_key(running), skip=True))
