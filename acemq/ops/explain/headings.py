@@ -25,16 +25,16 @@ def heading_of(parts: Sequence[TreePart], unsearched: Collection[str]) -> Standi
     latest = max((each for each in reached if each.level == level), key=_recency)
     if level == "stopped":
         return Standing("stopped", latest.summary, latest.at)
-    text = latest.summary
+    text, link = latest.summary, "but"
     done = sum(each.level == "done" for each in reached)
     if level == "done" and len(reached) > 1:
         root = parts[0]
         text = root.outcome.summary if len(parts) == 1 and root.kind == "job" and root.outcome else "Handled"
     elif level == "unknown" and done:
-        text = f"Done, except that no end is recorded for {_unknown_among(parts)}"
+        text, link = f"Done, except that no end is recorded for {_unknown_among(parts)}", "and"
     # Processes could only tell of a halt, and work that is done has none.
     if any(level != "done" or each != SILENCE_NOTE for each in unsearched):
-        return Standing("unknown", f"{text}, but a part was not searched")
+        return Standing("unknown", f"{text}, {link} a part was not searched")
     return Standing("under way" if level == "under way" else "ended", text, latest.at)
 
 

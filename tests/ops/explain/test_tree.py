@@ -21,6 +21,7 @@ from acemq import (
 from acemq.jobs import JobContext
 from acemq.ops.base.sources import Sources
 from acemq.ops.explain import explain, outbox_search
+from acemq.ops.explain.headings import heading_of
 from acemq.ops.explain.parts import all_parts
 from acemq.stores import OutboxRecord
 from acemq.stores.memory import MemoryOutboxStore
@@ -51,6 +52,7 @@ async def test_an_order_stops_at_its_third_step_and_is_handled_after_the_replay(
     await shop.app.mq.replay("review.ship.dlq").run()
     found = await shop.until("order-42", *tree_of_order("handled"))
     assert found.heading.text == "Done, except that no end is recorded for mails"
+    assert heading_of(found.parts, ["a source"]).text.endswith("for mails, and a part was not searched")
     assert {"written", "published", "handled", "succeeded"} <= {each.kind for each in found.events}
 
 
