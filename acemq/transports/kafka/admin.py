@@ -42,7 +42,7 @@ If the client reaches the coordinator after this limit, it aborts the process (l
 first, and replaces the client.
 """
 _FINAL_ERRORS = ("INVALID_", "TOPIC_EXCEPTION", "POLICY_VIOLATION", "TOPIC_DELETION_DISABLED", "_INVALID_ARG")
-_WRONG_NODE = ("NOT_COORDINATOR", "_TIMED_OUT", "REQUEST_TIMED_OUT")
+_WRONG_NODE = ("NOT_COORDINATOR", "NOT_LEADER_FOR_PARTITION", "FENCED_LEADER_EPOCH", "_TIMED_OUT", "REQUEST_TIMED_OUT")
 """After these errors, the client may go on asking a node that is dead, or no longer in charge."""
 _NO_TOPIC = ("UNKNOWN_TOPIC_OR_PART", "UNKNOWN_TOPIC_ID", "TOPIC_EXCEPTION")
 

@@ -6,11 +6,12 @@ import re
 import signal
 
 import pytest
-from confluent_kafka import ElectionType
+from confluent_kafka import ElectionType, TopicPartition
 from confluent_kafka.admin import NewTopic
 
 import acemq
 from acemq import Topology
+from acemq.engine.connection import runtime_of
 from acemq.ops.setup.doctor import run_checks
 from tests.crash.conftest import workers as workers
 from tests.crash.journey import EXPECTED, FLIGHTS, PATIENCE_SECONDS, journey_on
@@ -57,6 +58,34 @@ async def test_a_queue_is_read_while_the_coordinator_of_its_group_dies_and_retur
         await until_async(has_returned, within=120)
         assert (await mq.depth("orders")).ready == 0  # This first asks the node that is no longer in charge.
     assert sorted(inbox.payloads) == [*range(1, 30)]
+
+
+@pytest.mark.full
+@pytest.mark.timeout(600)
+async def test_offsets_are_known_after_a_leader_has_moved_between_live_nodes(kafka_cluster):
+    def leaders():
+        topic = OtherProgram(kafka_cluster.address, "").admin.list_topics("moving", timeout=SECONDS).topics["moving"]
+        return {each.leader for each in topic.partitions.values()}
+
+    async def has_returned():
+        other.admin.elect_leaders(ElectionType.PREFERRED, [TopicPartition(*each) for each in moving]).result(SECONDS)
+        return leaders() == {0, 1, 2}
+
+    moving = [("moving", number) for number in range(3)]
+    async with acemq.connect(kafka_cluster.url) as mq:
+        await mq.declare(Topology().queue("moving", partitions=3))
+        await mq.send_many("moving", range(9))
+    kafka_cluster.nodes[0].kill()
+    try:
+        await until(lambda: leaders() == {1, 2}, within=120)
+    finally:
+        await asyncio.to_thread(kafka_cluster.start)
+    other = OtherProgram(kafka_cluster.address, "")
+    async with acemq.connect(kafka_cluster.url) as mq:
+        admin = runtime_of(mq).transport._parts.admin
+        assert sum((await admin.ends(moving)).values()) == 9
+        await until_async(has_returned, within=120)
+        assert sum((await admin.ends(moving)).values()) == 9  # The client still has the epoch of the last leader.
 
 
 @pytest.mark.full
