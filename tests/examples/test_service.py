@@ -107,7 +107,7 @@ class Shop:
     async def web(self) -> AsyncIterator[httpx.AsyncClient]:
         (port,) = free_ports(1)
         server = self.start("web", "--host", "127.0.0.1", "--port", str(port))
-        await server.shows("Application startup complete")
+        await server.shows("Uvicorn running on")
         async with httpx.AsyncClient(base_url=f"http://127.0.0.1:{port}", timeout=30) as client:
             yield client
         await server.ends_on()
