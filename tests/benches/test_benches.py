@@ -417,11 +417,12 @@ def test_the_pages_show_the_distant_service(distant_measures, tmp_path):
         for measure in distant_measures
         for name in measure.candidates
     ]
-    write(conclude("distant", distant.TARGETS, done, rounds=5, quick=False), tmp_path)
+    write(conclude("distant", distant.TARGETS, distant.with_faster_faststream(done), rounds=5, quick=False), tmp_path)
 
     assert "| acemq with its defaults | 300 | 9 | 2.5 |" in page.service(tmp_path)
     assert "| A whole service, 1 ms away: rate | DBOS | 1.5 | 1.5 – 1.5 |" in page.summary(tmp_path)
     assert "| A whole service | DBOS | 1.5 × |" in page.headline(tmp_path)
+    assert "| A whole service | FastStream with faststream-outbox | 1.5 × |" in page.headline(tmp_path)
     assert "| A whole service | SQLAlchemy and aio-pika | 1.5 × |" in page.headline(tmp_path)
 
 
