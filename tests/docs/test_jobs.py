@@ -161,6 +161,19 @@ async def test_an_order_without_approval_is_released(snippet, clients):
     assert [call[0] for call in clients.calls] == ["reserve", "mail", "mail", "mail", "release"]
 
 
+async def test_a_status_outlasts_the_failure_of_the_next_step(snippet):
+    shop = snippet("jobs/upgraded.py")
+    shop.warehouse.reserve = AsyncMock(side_effect=[ConnectionError, None])
+    async with shop.engine.begin() as connection:
+        await connection.run_sync(shop.Base.metadata.create_all)
+    async with JobsHarness(shop.jobs) as h:
+        job = await h.run(await shop.pack.enqueue(7))
+    async with shop.sessions() as session:
+        statuses = list(await session.scalars(select(shop.Order.status)))
+    await shop.engine.dispose()
+    assert (job.state, statuses) == ("succeeded", ["packing"])
+
+
 async def test_a_refused_transfer_is_refunded(snippet, clients):
     module = snippet("jobs/transfer.py")
     async with JobsHarness(module.jobs) as h:
