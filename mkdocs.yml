@@ -10,11 +10,7 @@ exclude_docs: |
   /reports/
   /screens/
 
-# Earlier releases name the first three pages, which point to their new place.
 not_in_nav: |
-  /jobs/stuck.md
-  /operations/outbox.md
-  /reference/same-messages.md
   /listings/
 
 nav:
@@ -95,15 +91,13 @@ nav:
           - operations/monitoring.md
           - operations/security.md
           - operations/changing.md
+          - operations/upgrading.md
       - Tools:
           - operations/command-line.md
           - operations/deck.md
       - On call:
           - operations/troubleshooting.md
           - operations/dead-letters.md
-      - Upgrade:
-          - operations/upgrading.md
-          - Older releases: UPGRADING.md
   - Moving from:
       - moving/celery.md
       - moving/job-queues.md
@@ -164,8 +158,8 @@ nav:
           - reference/errors.md
           - reference/metrics.md
           - reference/message-format.md
+          - reference/old-data.md
           - reference/extending.md
-          - reference/moved.md
       - Evidence:
           - reference/versions.md
           - reference/benchmarks.md

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import re
-from pathlib import Path
 from typing import Any
 
 from mkdocs.config.defaults import MkDocsConfig
@@ -17,17 +16,16 @@ from mkdocs.structure.pages import Page
 
 from docs.api import ROOT, import_path
 from docs.api_pages import NAMES, alphabet, page_of, with_pages_of_names
-from docs.redirects import redirects
 from docs.repository_links import added_pages, with_links_of_the_site
 from docs.tables import TABLES
 
 INTERNAL = {
     "Batch": "settle end",
     "Codecs": "is_async are_builtin names_records names_protobuf encrypts write write_async reader_of unwrapper_of",
-    "Consumer": "halts stage handler queues fetched_at stuck settler idempotency_guard handler_task_name set_lanes "
-    "halted orphaned_handlers running_tasks is_prefetch_exhausted start report_failed_start deliver lost changed "
-    "within workers_ended exclude_current_task excuse_caller wait_for_others waits hold_handlers_until "
-    "held_reading registry_problem",
+    "Connection": "make_transport",
+    "Consumer": "halts stage handler queues fetched_at stuck settler idempotency_guard handler_task_name "
+    "halted orphaned_handlers running_tasks is_prefetch_exhausted start within workers_ended exclude_current_task "
+    "wait_for_others waits hold_handlers_until held_reading registry_problem",
     "DbIdempotencyStore": "read_claims check_same",
     "DbOutboxStore": "check_same add_through add_on position_of position_after position_before find_linked",
     "Draft": "given delay written_headers differs_from complete options options_without_envelope",
@@ -40,7 +38,7 @@ INTERNAL = {
     "Outbox": "encode_hop",
     "Pipeline": "check_steps",
     "PulledMessage": "fetch",
-    "MessageStream": "halts halted stage fetched_at start deliver lost changed within",
+    "MessageStream": "halts halted stage fetched_at start within",
     "Replay": "connection queue target filters hold keep_attempts rate deadline progress progress_every together",
     "Responder": "stage",
     "RunningPipeline": "open_steps",
@@ -86,14 +84,6 @@ def on_page_content(html: str, **_: Any) -> str:
     return re.sub(r" \(fixtures/wire/CONTRACT\.md[^)]*\)", "", html)
 
 
-def on_post_build(config: MkDocsConfig) -> None:
-    for name, html in redirects():
-        file = Path(config.site_dir, name)
-        if not file.exists():  # `guarantees.md` had the address that `guarantees/index.md` has now.
-            file.parent.mkdir(parents=True, exist_ok=True)
-            file.write_text(html)
-
-
 def _table(mark: re.Match[str]) -> str:
     if mark[1] == "alphabet":
         return alphabet()
@@ -106,8 +96,6 @@ def _table(mark: re.Match[str]) -> str:
 def _details(name: str, *, has_own_page: bool = False) -> str:
     """The directive of mkdocstrings that shows a name."""
     members = INTERNAL.get(name, "").split()
-    if name != "WorkerOptions":  # Everywhere else, `drain` is the former name of `close`.
-        members.append("drain")
     options: dict[str, object] = {"filters": ["!^_", *(f"!^{member}$" for member in members)]}
     if name in WITH_BASES:
         options["inherited_members"] = True

@@ -1,6 +1,6 @@
 """Links from the pages to other files of the repository, as the site shows them.
 
-`UPGRADING.md` and the programs of `docs/snippets` become pages of the site. Other files are named by their path.
+The programs of `docs/snippets` become pages of the site. Other files are named by their path.
 """
 
 from __future__ import annotations
@@ -9,15 +9,13 @@ import posixpath
 import re
 from collections.abc import Iterator
 
-from docs.update import DOCS, ROOT, listing
+from docs.update import DOCS, listing
 
 LINK = re.compile(r"\[([^]]+)\]\((?!\w+:)([^)\s#]+)(#[^)\s]*)?\)")
-UPGRADING = "UPGRADING.md"
 
 
 def added_pages() -> Iterator[tuple[str, str]]:
     """Yield the name and the text of each page that the site makes from another file."""
-    yield UPGRADING, (ROOT / UPGRADING).read_text()
     for file in sorted(linked_snippets()):
         text = listing(file.removeprefix("docs/"))
         yield str(_page_of(file)), f"# {posixpath.basename(file)}\n\nThis is the file `{file}`.\n\n{text}\n"
@@ -44,11 +42,10 @@ def with_links_of_the_site(markdown: str, page: str) -> str:
 
 def _target(page: str, link: str) -> str:
     """The path in the repository to which a link on this page of the site leads."""
-    folder = "" if page == UPGRADING else posixpath.join("docs", posixpath.dirname(page))
-    return posixpath.normpath(posixpath.join(folder, link))
+    return posixpath.normpath(posixpath.join("docs", posixpath.dirname(page), link))
 
 
 def _page_of(file: str) -> str | None:
     if file.startswith("docs/snippets/"):
         return f"listings/{posixpath.splitext(file.removeprefix('docs/snippets/'))[0]}.md"
-    return file.removeprefix("docs/") if file.startswith("docs/") or file == UPGRADING else None
+    return file.removeprefix("docs/") if file.startswith("docs/") else None

@@ -5,7 +5,7 @@ const SMALL = /(?<![\w.+-])(?:a|an|and|are|can|do|does|for|from|how|i|in|is|it|m
 const withoutSmall = (query) => query.replace(SMALL, " ").trim() || query;
 
 /** Pages that explain a subject come before those that list names, texts and figures. */
-const LISTS = /^(reference|guarantees|UPGRADING|listings|operations\/command-line|start\/comparison)\//;
+const LISTS = /^(reference|guarantees|listings|operations\/command-line|start\/comparison)\//;
 const weighed = (doc) => (LISTS.test(doc.location) ? { ...doc, boost: 0.3 } : doc);
 
 const SETUP = 0;

@@ -10,7 +10,8 @@ from functools import partial
 import sentry_sdk
 import structlog
 
-from acemq import Jobs, MemoryJobStore, RetryPolicy
+from acemq import MemoryJobStore, RetryPolicy
+from acemq.jobs import Jobs
 from acemq.testing import JobsHarness
 from tests.docs.job_recipes import HOUR, RECIPES, lose_a_job
 

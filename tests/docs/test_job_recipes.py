@@ -10,7 +10,8 @@ from datetime import timedelta
 import pytest
 import yaml
 
-from acemq import JobContext, Jobs, MovableClock
+from acemq import MovableClock
+from acemq.jobs import JobContext, Jobs
 from tests.docs.job_recipes import HOUR, RECIPES, ROOT, lose_a_job
 from tests.jobs.databases import async_engine, execute, job_store
 from tests.waiting import until_async

@@ -6,6 +6,7 @@ from datetime import timedelta
 import pytest
 
 from acemq import FatalError, JsonCodec, Topology
+from acemq.connection import runtime_of
 from acemq.testing import MessageHarness
 from tests.jobs.databases import execute, new_database
 from tests.waiting import until_async
@@ -121,7 +122,7 @@ async def test_an_order_has_one_outcome_whatever_follows_its_failure(load, url, 
 
     monkeypatch.setattr(module.credit, "check", check)
     async with MessageHarness(module.app) as h:
-        (declining,) = (each for each in h.mq.consumers if each.queue == "orders.failed")
+        (declining,) = (each for each in runtime_of(h.mq).consumers if each.queue == "orders.failed")
         if then == "replay before the notice":
             declining.pause()
         await h.mq.send("orders", module.Order("o-1", 500), message_id="o-1")
