@@ -18,7 +18,7 @@ PARTS = {
     "sql": ("tests/transports/sql/", "tests/drivers/"),
     "transports": ("tests/transports/",),
     "programs": ("tests/app/", "tests/contrib/", "tests/docs/", "tests/examples/"),
-    "released": ("tests/released/",),
+    "released": ("tests/released/", "tests/stored/"),
     "windows": ("tests/windows/",),
     "others": ("tests/",),
 }

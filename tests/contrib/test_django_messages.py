@@ -16,18 +16,6 @@ from tests.waiting import until
 pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
 
 CLIENT = "from django.test import Client; client = Client()\n"
-BY_RELEASED_GUIDE = """
-import os, django; django.setup()
-from django.db import connection, migrations, transaction
-from acemq import App, DbOutboxStore
-store = DbOutboxStore(os.environ["DEPOT_URL"])
-with connection.schema_editor() as editor:
-    migrations.RunSQL(store.create_table_sql()).database_forwards("bank", editor, None, None)
-app = App(name="bank")
-ledger = app.ordered("ledger", dict).keyed_by(lambda entry: entry["account"])
-with transaction.atomic():
-    app.outbox(store).bind_sync(connection).send(ledger, {"account": "ada", "cents": 7})
-"""
 
 
 class Bank:
@@ -153,15 +141,6 @@ def test_a_claim_and_a_handler_give_up_a_silent_connection(bank):
 def test_a_stuck_query_and_a_stuck_commit_are_ended_but_no_pause(bank):
     bank.manage("migrate", "--run-syncdb")
     assert "rows: 1" in bank.manage("shell", "-c", "from branch.stalls import main; main()", BROKER_URL="memory://")
-
-
-@pytest.mark.parametrize("database", DATABASES)
-async def test_an_outbox_of_the_released_guide_keeps_its_records(bank, releases):
-    released = os.pathsep.join((str(releases["97a44fb"]), bank.environment["PYTHONPATH"]))
-    bank.python("-c", BY_RELEASED_GUIDE, PYTHONPATH=released)
-    assert "tables for the messages" in bank.manage("migrate", "--run-syncdb")
-    with bank.worker():
-        await until(lambda: bank.count("bank_booking WHERE cents = 7 AND confirmed") == 1)
 
 
 @pytest.mark.parametrize("database", ["sqlite"])

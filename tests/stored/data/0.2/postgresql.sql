@@ -1,0 +1,710 @@
+SELECT pg_catalog.set_config('search_path', '', false);
+CREATE TABLE public.acemq_binding (
+    exchange text NOT NULL COLLATE pg_catalog."C",
+    pattern text NOT NULL COLLATE pg_catalog."C",
+    queue_id integer NOT NULL
+);
+CREATE TABLE public.acemq_exchange (
+    name text NOT NULL COLLATE pg_catalog."C",
+    kind text NOT NULL
+);
+CREATE TABLE public.acemq_exclusive (
+    queue_id integer NOT NULL,
+    holder text NOT NULL,
+    token bigint NOT NULL,
+    until_at bigint NOT NULL
+);
+CREATE TABLE public.acemq_idempotency (
+    message_id character varying(255) NOT NULL,
+    state character varying(16) NOT NULL,
+    token bigint NOT NULL,
+    fingerprint bytea,
+    recorded_at bigint NOT NULL,
+    expires_at bigint NOT NULL
+);
+CREATE TABLE public.acemq_job_attempts (
+    job_id character varying(36) NOT NULL COLLATE pg_catalog."C",
+    fence bigint NOT NULL,
+    attempt integer NOT NULL,
+    counted smallint NOT NULL,
+    worker text,
+    started_at bigint,
+    ended_at bigint NOT NULL,
+    outcome character varying(16) NOT NULL COLLATE pg_catalog."C",
+    reason character varying(32) COLLATE pg_catalog."C",
+    error_type text,
+    error text,
+    traceback text,
+    retry_at bigint
+);
+CREATE TABLE public.acemq_job_audit (
+    id character varying(36) NOT NULL COLLATE pg_catalog."C",
+    at bigint NOT NULL,
+    by text NOT NULL,
+    via character varying(16) NOT NULL COLLATE pg_catalog."C",
+    request text,
+    action character varying(40) NOT NULL COLLATE pg_catalog."C",
+    target text NOT NULL,
+    filter text,
+    affected integer NOT NULL,
+    skipped integer NOT NULL,
+    sample text,
+    detail text
+);
+CREATE TABLE public.acemq_job_breakers (
+    task character varying(128) NOT NULL COLLATE pg_catalog."C",
+    state smallint DEFAULT 0 NOT NULL,
+    generation integer DEFAULT 0 NOT NULL,
+    forced_by text,
+    window_at bigint DEFAULT 0 NOT NULL,
+    failures integer DEFAULT 0 NOT NULL,
+    ended integer DEFAULT 0 NOT NULL,
+    until bigint,
+    probes integer DEFAULT 1 NOT NULL,
+    good integer DEFAULT 0 NOT NULL
+);
+CREATE TABLE public.acemq_job_claims (
+    task character varying(128) NOT NULL COLLATE pg_catalog."C",
+    idempotency_key character varying(255) NOT NULL COLLATE pg_catalog."C",
+    job_id character varying(36) NOT NULL COLLATE pg_catalog."C",
+    fence bigint NOT NULL,
+    state smallint NOT NULL,
+    expires_at bigint
+);
+CREATE TABLE public.acemq_job_dedupe_keys (
+    task character varying(128) NOT NULL COLLATE pg_catalog."C",
+    dedupe_key character varying(255) NOT NULL COLLATE pg_catalog."C",
+    job_id character varying(36) NOT NULL COLLATE pg_catalog."C",
+    until smallint NOT NULL,
+    expires_at bigint
+);
+CREATE TABLE public.acemq_job_followups (
+    at bigint NOT NULL,
+    nonce bigint NOT NULL,
+    kind character varying(16) NOT NULL COLLATE pg_catalog."C",
+    name character varying(255) NOT NULL COLLATE pg_catalog."C"
+);
+CREATE TABLE public.acemq_job_locks (
+    lock_key character varying(255) NOT NULL COLLATE pg_catalog."C",
+    head character varying(36) COLLATE pg_catalog."C"
+);
+CREATE TABLE public.acemq_job_maintenance (
+    name character varying(128) NOT NULL COLLATE pg_catalog."C",
+    worker text NOT NULL,
+    lease_until bigint NOT NULL
+);
+CREATE TABLE public.acemq_job_meta (
+    name character varying(128) NOT NULL COLLATE pg_catalog."C",
+    value text NOT NULL
+);
+CREATE TABLE public.acemq_job_occurrences (
+    id character varying(220) NOT NULL COLLATE pg_catalog."C",
+    name character varying(128) NOT NULL COLLATE pg_catalog."C",
+    scope character varying(70) NOT NULL COLLATE pg_catalog."C",
+    due_at bigint NOT NULL,
+    outcome character varying(16) NOT NULL COLLATE pg_catalog."C",
+    job_id character varying(36) COLLATE pg_catalog."C",
+    count integer NOT NULL,
+    made_at bigint NOT NULL,
+    triggered_by text
+);
+CREATE TABLE public.acemq_job_queues (
+    name character varying(128) NOT NULL COLLATE pg_catalog."C",
+    cap integer,
+    rate_starts integer,
+    rate_per bigint,
+    paused_at bigint,
+    paused_by text,
+    note text,
+    keep_done bigint,
+    keep_dead bigint,
+    revision integer DEFAULT 1 NOT NULL
+);
+CREATE TABLE public.acemq_job_rates (
+    rate_key character varying(140) NOT NULL COLLATE pg_catalog."C",
+    started bigint DEFAULT 0 NOT NULL,
+    held_until bigint
+);
+CREATE TABLE public.acemq_job_results (
+    job_id character varying(36) NOT NULL COLLATE pg_catalog."C",
+    task character varying(128) NOT NULL COLLATE pg_catalog."C",
+    payload text NOT NULL,
+    content_type text NOT NULL,
+    expires_at bigint NOT NULL
+);
+CREATE TABLE public.acemq_job_schedules (
+    name character varying(128) NOT NULL COLLATE pg_catalog."C",
+    cron character varying(200) NOT NULL COLLATE pg_catalog."C",
+    zone character varying(64) NOT NULL COLLATE pg_catalog."C",
+    task character varying(128) NOT NULL COLLATE pg_catalog."C",
+    queue character varying(128) NOT NULL COLLATE pg_catalog."C",
+    rank_key smallint NOT NULL,
+    payload text NOT NULL,
+    content_type text NOT NULL,
+    misfire character varying(16) NOT NULL COLLATE pg_catalog."C",
+    "window" bigint NOT NULL,
+    tolerance bigint NOT NULL,
+    overlap character varying(16) NOT NULL COLLATE pg_catalog."C",
+    scope character varying(16) NOT NULL COLLATE pg_catalog."C",
+    node_timeout bigint NOT NULL,
+    enabled smallint NOT NULL,
+    version integer NOT NULL,
+    declared character varying(64) NOT NULL COLLATE pg_catalog."C",
+    revision integer NOT NULL,
+    edited_by text,
+    edited_at bigint,
+    job_options text
+);
+CREATE TABLE public.acemq_job_series (
+    minute bigint NOT NULL,
+    queue character varying(128) NOT NULL COLLATE pg_catalog."C",
+    task character varying(128) NOT NULL COLLATE pg_catalog."C",
+    outcome character varying(16) NOT NULL COLLATE pg_catalog."C",
+    stripe smallint NOT NULL,
+    n bigint NOT NULL,
+    total_us bigint NOT NULL,
+    max_us bigint NOT NULL
+);
+CREATE TABLE public.acemq_job_starts (
+    rate_key character varying(140) NOT NULL COLLATE pg_catalog."C",
+    number bigint NOT NULL,
+    at bigint NOT NULL,
+    expires_at bigint NOT NULL
+);
+CREATE TABLE public.acemq_job_steps (
+    job_id character varying(36) NOT NULL COLLATE pg_catalog."C",
+    name character varying(128) NOT NULL COLLATE pg_catalog."C",
+    payload text NOT NULL,
+    content_type text NOT NULL
+);
+CREATE TABLE public.acemq_job_subqueues (
+    queue character varying(128) NOT NULL COLLATE pg_catalog."C",
+    task character varying(128) NOT NULL COLLATE pg_catalog."C",
+    node character varying(64) NOT NULL COLLATE pg_catalog."C",
+    rank_key smallint NOT NULL,
+    nonce bigint NOT NULL
+);
+CREATE TABLE public.acemq_job_tags (
+    tag character varying(64) NOT NULL COLLATE pg_catalog."C",
+    job_id character varying(36) NOT NULL COLLATE pg_catalog."C"
+);
+CREATE TABLE public.acemq_job_ticks (
+    name character varying(128) NOT NULL COLLATE pg_catalog."C",
+    scope character varying(70) NOT NULL COLLATE pg_catalog."C",
+    checked_until bigint NOT NULL
+);
+CREATE TABLE public.acemq_job_waits (
+    job_id character varying(36) NOT NULL COLLATE pg_catalog."C",
+    parent character varying(36) NOT NULL COLLATE pg_catalog."C",
+    failed smallint NOT NULL
+);
+CREATE TABLE public.acemq_job_workers (
+    id character varying(255) NOT NULL COLLATE pg_catalog."C",
+    node character varying(64) NOT NULL COLLATE pg_catalog."C",
+    host text NOT NULL,
+    pid bigint NOT NULL,
+    version text NOT NULL,
+    queues text NOT NULL,
+    tasks text NOT NULL,
+    concurrency integer NOT NULL,
+    in_flight integer NOT NULL,
+    state character varying(16) NOT NULL COLLATE pg_catalog."C",
+    started_at bigint NOT NULL,
+    heartbeat_at bigint NOT NULL,
+    alive_until bigint NOT NULL,
+    longest_block bigint DEFAULT 0 NOT NULL
+);
+CREATE TABLE public.acemq_jobs (
+    id character varying(36) NOT NULL COLLATE pg_catalog."C",
+    queue character varying(128) NOT NULL COLLATE pg_catalog."C",
+    task character varying(128) NOT NULL COLLATE pg_catalog."C",
+    node character varying(64) DEFAULT ''::character varying NOT NULL COLLATE pg_catalog."C",
+    rank_key smallint DEFAULT 0 NOT NULL,
+    due_at bigint NOT NULL,
+    created_at bigint NOT NULL,
+    eligible_since bigint NOT NULL,
+    fence bigint DEFAULT 0 NOT NULL,
+    attempt integer DEFAULT 0 NOT NULL,
+    interruptions integer DEFAULT 0 NOT NULL,
+    worker text,
+    started_at bigint,
+    cancel_at bigint,
+    cancel_by text,
+    cancel_note text,
+    requeued_by text,
+    max_attempts integer,
+    max_age bigint,
+    retry_after_crash smallint DEFAULT 0 NOT NULL,
+    progress smallint,
+    progress_note text,
+    last_reason character varying(32) COLLATE pg_catalog."C",
+    last_error text,
+    schedule character varying(128) COLLATE pg_catalog."C",
+    scope character varying(70) COLLATE pg_catalog."C",
+    scheduled_for bigint,
+    occurrence character varying(220) COLLATE pg_catalog."C",
+    dedupe_key character varying(255) COLLATE pg_catalog."C",
+    dedupe_until smallint,
+    lock_key character varying(255) COLLATE pg_catalog."C",
+    after_ids text,
+    after_end smallint,
+    awaited smallint,
+    created_by text,
+    tags text,
+    payload text NOT NULL,
+    content_type text NOT NULL,
+    headers text,
+    revision integer DEFAULT 1 NOT NULL,
+    state smallint NOT NULL,
+    waiting smallint DEFAULT 0 NOT NULL,
+    fetch_id character varying(36) COLLATE pg_catalog."C",
+    lease_until bigint
+)
+WITH (fillfactor='70', autovacuum_vacuum_scale_factor='0.02');
+CREATE TABLE public.acemq_jobs_dead (
+    id character varying(36) NOT NULL COLLATE pg_catalog."C",
+    queue character varying(128) NOT NULL COLLATE pg_catalog."C",
+    task character varying(128) NOT NULL COLLATE pg_catalog."C",
+    node character varying(64) DEFAULT ''::character varying NOT NULL COLLATE pg_catalog."C",
+    rank_key smallint DEFAULT 0 NOT NULL,
+    due_at bigint NOT NULL,
+    created_at bigint NOT NULL,
+    eligible_since bigint NOT NULL,
+    fence bigint DEFAULT 0 NOT NULL,
+    attempt integer DEFAULT 0 NOT NULL,
+    interruptions integer DEFAULT 0 NOT NULL,
+    worker text,
+    started_at bigint,
+    cancel_at bigint,
+    cancel_by text,
+    cancel_note text,
+    requeued_by text,
+    max_attempts integer,
+    max_age bigint,
+    retry_after_crash smallint DEFAULT 0 NOT NULL,
+    progress smallint,
+    progress_note text,
+    last_reason character varying(32) COLLATE pg_catalog."C",
+    last_error text,
+    schedule character varying(128) COLLATE pg_catalog."C",
+    scope character varying(70) COLLATE pg_catalog."C",
+    scheduled_for bigint,
+    occurrence character varying(220) COLLATE pg_catalog."C",
+    dedupe_key character varying(255) COLLATE pg_catalog."C",
+    dedupe_until smallint,
+    lock_key character varying(255) COLLATE pg_catalog."C",
+    after_ids text,
+    after_end smallint,
+    awaited smallint,
+    created_by text,
+    tags text,
+    payload text NOT NULL,
+    content_type text NOT NULL,
+    headers text,
+    revision integer DEFAULT 1 NOT NULL,
+    dead_at bigint NOT NULL,
+    reason character varying(32) NOT NULL COLLATE pg_catalog."C",
+    error_type text,
+    error text,
+    traceback text,
+    fault character varying(16) COLLATE pg_catalog."C",
+    abandoned smallint DEFAULT 0 NOT NULL,
+    original_payload text,
+    edited_by text
+);
+CREATE TABLE public.acemq_jobs_done (
+    id character varying(36) NOT NULL COLLATE pg_catalog."C",
+    queue character varying(128) NOT NULL COLLATE pg_catalog."C",
+    task character varying(128) NOT NULL COLLATE pg_catalog."C",
+    node character varying(64) DEFAULT ''::character varying NOT NULL COLLATE pg_catalog."C",
+    rank_key smallint DEFAULT 0 NOT NULL,
+    due_at bigint NOT NULL,
+    created_at bigint NOT NULL,
+    eligible_since bigint NOT NULL,
+    fence bigint DEFAULT 0 NOT NULL,
+    attempt integer DEFAULT 0 NOT NULL,
+    interruptions integer DEFAULT 0 NOT NULL,
+    worker text,
+    started_at bigint,
+    cancel_at bigint,
+    cancel_by text,
+    cancel_note text,
+    requeued_by text,
+    max_attempts integer,
+    max_age bigint,
+    retry_after_crash smallint DEFAULT 0 NOT NULL,
+    progress smallint,
+    progress_note text,
+    last_reason character varying(32) COLLATE pg_catalog."C",
+    last_error text,
+    schedule character varying(128) COLLATE pg_catalog."C",
+    scope character varying(70) COLLATE pg_catalog."C",
+    scheduled_for bigint,
+    occurrence character varying(220) COLLATE pg_catalog."C",
+    dedupe_key character varying(255) COLLATE pg_catalog."C",
+    dedupe_until smallint,
+    lock_key character varying(255) COLLATE pg_catalog."C",
+    after_ids text,
+    after_end smallint,
+    awaited smallint,
+    created_by text,
+    tags text,
+    payload text NOT NULL,
+    content_type text NOT NULL,
+    headers text,
+    revision integer DEFAULT 1 NOT NULL,
+    finished_at bigint NOT NULL,
+    duration bigint NOT NULL,
+    outcome character varying(16) NOT NULL COLLATE pg_catalog."C",
+    note text
+);
+CREATE TABLE public.acemq_message (
+    seq bigint NOT NULL,
+    queue_id integer NOT NULL,
+    state smallint NOT NULL,
+    rank_key smallint NOT NULL,
+    visible_at bigint NOT NULL,
+    token bigint DEFAULT 0 NOT NULL,
+    expires_at bigint,
+    enqueued_at bigint NOT NULL,
+    holder text,
+    exchange text NOT NULL,
+    routing_key text NOT NULL,
+    headers text NOT NULL,
+    properties text NOT NULL,
+    body bytea NOT NULL
+)
+WITH (fillfactor='85', autovacuum_vacuum_scale_factor='0.02');
+ALTER TABLE public.acemq_message ALTER COLUMN seq ADD GENERATED ALWAYS AS IDENTITY (
+    SEQUENCE NAME public.acemq_message_seq_seq
+    START WITH 1
+    INCREMENT BY 1
+    NO MINVALUE
+    NO MAXVALUE
+    CACHE 1
+);
+CREATE TABLE public.acemq_meta (
+    name text NOT NULL COLLATE pg_catalog."C",
+    value text NOT NULL
+);
+CREATE TABLE public.acemq_outbox (
+    seq bigint NOT NULL,
+    id character varying(64) NOT NULL,
+    order_key character varying(255),
+    exchange_name character varying(255) NOT NULL,
+    routing_key character varying(255) NOT NULL,
+    body bytea NOT NULL,
+    content_type character varying(255),
+    headers text NOT NULL,
+    created_at bigint NOT NULL,
+    attempts integer DEFAULT 0 NOT NULL,
+    last_error character varying(1000),
+    not_before bigint,
+    leased_until bigint,
+    lease_token bigint DEFAULT '0'::bigint NOT NULL,
+    published_at bigint
+)
+WITH (fillfactor='70');
+ALTER TABLE public.acemq_outbox ALTER COLUMN seq ADD GENERATED BY DEFAULT AS IDENTITY (
+    SEQUENCE NAME public.acemq_outbox_seq_seq
+    START WITH 1
+    INCREMENT BY 1
+    NO MINVALUE
+    NO MAXVALUE
+    CACHE 1
+);
+CREATE TABLE public.acemq_owner (
+    queue_id integer NOT NULL,
+    holder text NOT NULL,
+    until_at bigint NOT NULL
+);
+CREATE TABLE public.acemq_queue (
+    id integer NOT NULL,
+    name text NOT NULL COLLATE pg_catalog."C",
+    spec text NOT NULL
+);
+ALTER TABLE public.acemq_queue ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY (
+    SEQUENCE NAME public.acemq_queue_id_seq
+    START WITH 1
+    INCREMENT BY 1
+    NO MINVALUE
+    NO MAXVALUE
+    CACHE 1
+);
+CREATE TABLE public.acemq_schema_registry (
+    id bigint NOT NULL,
+    subject character varying(255) NOT NULL,
+    version integer NOT NULL,
+    kind character varying(255) NOT NULL,
+    definition text NOT NULL,
+    fingerprint character varying(64) NOT NULL
+);
+CREATE TABLE public.acemq_stream_offsets (
+    reader character varying(255) NOT NULL,
+    stream character varying(255) NOT NULL,
+    last_offset bigint NOT NULL,
+    saved_at bigint NOT NULL
+);
+INSERT INTO public.acemq_binding VALUES ('events', 'order.*', 1);
+INSERT INTO public.acemq_binding VALUES ('sums', 'a', 10);
+INSERT INTO public.acemq_binding VALUES ('sums', 'b', 11);
+INSERT INTO public.acemq_binding VALUES ('secrets', '', 14);
+INSERT INTO public.acemq_binding VALUES ('secrets', '', 15);
+INSERT INTO public.acemq_exchange VALUES ('events', 'topic');
+INSERT INTO public.acemq_exchange VALUES ('sums', 'direct');
+INSERT INTO public.acemq_exchange VALUES ('secrets', 'fanout');
+INSERT INTO public.acemq_idempotency VALUES ('acemq: claims by message id alone', 'CONFIRMED', 0, NULL, 1799139224555, 9007199254740992);
+INSERT INTO public.acemq_idempotency VALUES ('mails:mail-1', 'CONFIRMED', 1799139224556, NULL, 1799139224556, 4952739224558);
+INSERT INTO public.acemq_idempotency VALUES ('running', 'CLAIMED', 1799139224562, NULL, 1799139224562, 4952739224562);
+INSERT INTO public.acemq_idempotency VALUES ('acemq: claims by step alone', 'CONFIRMED', 0, NULL, 4953344024563, 9007199254740992);
+INSERT INTO public.acemq_idempotency VALUES ('billing.check:bill-1', 'CONFIRMED', 1799139224600, NULL, 1799139224600, 4952739224603);
+INSERT INTO public.acemq_idempotency VALUES ('check:bill-1', 'CONFIRMED', -1799139224600, NULL, 1799139224601, 4952739224603);
+INSERT INTO public.acemq_idempotency VALUES ('billing.check:bill-2', 'CONFIRMED', 1799139224602, NULL, 1799139224602, 4952739224604);
+INSERT INTO public.acemq_idempotency VALUES ('check:bill-2', 'CONFIRMED', -1799139224602, NULL, 1799139224603, 4952739224606);
+INSERT INTO public.acemq_idempotency VALUES ('changes:change-1', 'CONFIRMED', 1799139224663, '\x5dc8b1a896057e2e023be534a9ba157f78ef07b290c10f0fd7a8624a6d9d020b', 1799139224663, 4952739224664);
+INSERT INTO public.acemq_idempotency VALUES ('secret-1', 'CONFIRMED', 1799139224717, '\x73a4c324bf68a323f3bba0ec260d6d7eb2910e00a690773b3412a0adfad0d5f8', 1799139224717, 4952739224719);
+INSERT INTO public.acemq_idempotency VALUES ('pay:accepted', 'CONFIRMED', 1799139225444, NULL, 1799139225444, 4952739225444);
+INSERT INTO public.acemq_job_attempts VALUES ('01a2e50d-ed81-7166-84e0-472a7b610224', 127654500, 1, 1, 'vm:11724:79818b56', 1799139225043633, 1799139225071531, 'retried', 'transient', 'ConnectionError', 'the carrier is away', '  Traceback (most recent call last):
+    File "/tmp/acemq-d8ddb2f/tests/stored/programs/jobs.py", line 29, in pay
+      await self.do("ship")
+    File "/tmp/acemq-d8ddb2f/tests/stored/programs/jobs.py", line 37, in do
+      raise FatalError("the bank refuses") if what == "refund" else ConnectionError("the carrier is away")
+  ConnectionError: the carrier is away', 1799139225071531);
+INSERT INTO public.acemq_job_attempts VALUES ('01a2e50d-ed81-7166-84e0-472a7b610224', 127654501, 2, 1, 'vm:11724:79818b56', 1799139225079228, 1799139225084151, 'dead', 'transient', 'ConnectionError', 'the carrier is away', '  Traceback (most recent call last):
+    File "/tmp/acemq-d8ddb2f/tests/stored/programs/jobs.py", line 29, in pay
+      await self.do("ship")
+    File "/tmp/acemq-d8ddb2f/tests/stored/programs/jobs.py", line 37, in do
+      raise FatalError("the bank refuses") if what == "refund" else ConnectionError("the carrier is away")
+  ConnectionError: the carrier is away', NULL);
+INSERT INTO public.acemq_job_attempts VALUES ('01a2e50d-ee69-7e4a-a652-64db82d69e63', 127654501, 1, 1, 'vm:11724:bd6ea3ae', 1799139225251285, 1799139225286673, 'dead', 'cancelled', 'compensated: FatalError', 'step ''book'' failed: no courier', '  Traceback (most recent call last):
+    File "/tmp/acemq-d8ddb2f/tests/stored/programs/jobs.py", line 66, in refuse
+      raise FatalError("no courier")
+  acemq.errors.FatalError: no courier', NULL);
+INSERT INTO public.acemq_job_attempts VALUES ('01a2e50d-ee71-7349-b7cb-0e8ec2bdc70f', 127654501, 1, 1, 'vm:11724:bd6ea3ae', 1799139225251285, 1799139225286673, 'dead', 'fatal', 'unresolved: FatalError', '''reserve'' could not be undone: the bank refuses (the saga ended with FatalError: step ''book'' failed: no courier)', '  Traceback (most recent call last):
+    File "/tmp/acemq-d8ddb2f/tests/stored/programs/jobs.py", line 63, in undo
+      await self.do(undoing)
+    File "/tmp/acemq-d8ddb2f/tests/stored/programs/jobs.py", line 37, in do
+      raise FatalError("the bank refuses") if what == "refund" else ConnectionError("the carrier is away")
+  acemq.errors.FatalError: the bank refuses', NULL);
+INSERT INTO public.acemq_job_audit VALUES ('01799139225159029022-30eb5bde97be1f', 1799139225154602, 'code', 'code', NULL, 'limit', 'words', NULL, 1, 0, NULL, '1000 per 60 s');
+INSERT INTO public.acemq_job_dedupe_keys VALUES ('echo', 'key', '01a2e50d-ee14-7fa6-a5bc-cde61fa31510', 0, NULL);
+INSERT INTO public.acemq_job_locks VALUES ('account', '01a2e50d-ee1d-73b6-a3d3-db0d940f942b');
+INSERT INTO public.acemq_job_maintenance VALUES ('retention', 'vm:11724:bd6ea3ae', 1799139705347114);
+INSERT INTO public.acemq_job_meta VALUES ('installation', '5699cac2-2479-4be2-9046-604a284a7e64');
+INSERT INTO public.acemq_job_meta VALUES ('version', '2');
+INSERT INTO public.acemq_job_queues VALUES ('results', NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, 1);
+INSERT INTO public.acemq_job_queues VALUES ('payments', NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, 1);
+INSERT INTO public.acemq_job_queues VALUES ('words', NULL, 1000, 60000000, NULL, NULL, NULL, NULL, NULL, 1);
+INSERT INTO public.acemq_job_queues VALUES ('sagas', NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, 1);
+INSERT INTO public.acemq_job_results VALUES ('01a2e50d-ed24-715c-b2d3-94a2d9982143', 'echo', '{"result":"Zoë €"}', 'application/json', 4952825624742878);
+INSERT INTO public.acemq_job_results VALUES ('01a2e50d-ed7c-7b48-a861-fd47745a687a', 'echo', '{"result":"done"}', 'application/json', 1799225625048972);
+INSERT INTO public.acemq_job_schedules VALUES ('yearly', '0 0 1 1 *', 'Europe/Paris', 'echo', 'reports', 0, '{"word":"report"}', 'application/json', 'latest', 86400000000, 60000000, 'skip', 'cluster', 86400000000, 1, 1, 'a9af636ea9371667e9a4e548282ccc8fc2f47e8a6dbff9eb45db0e60d625c36a', 1, NULL, NULL, '{"headers":{},"tags":[],"created_by":null,"max_attempts":2,"max_age":null,"retry_after_crash":false,"lock":null}');
+INSERT INTO public.acemq_job_series VALUES (82545653, 'results', 'echo', 'succeeded', 0, 1, 0, 0);
+INSERT INTO public.acemq_job_series VALUES (29985653, 'words', 'echo', 'succeeded', 3, 1, 6264, 6264);
+INSERT INTO public.acemq_job_series VALUES (29985653, 'payments', 'pay', 'retried', 3, 1, 27898, 27898);
+INSERT INTO public.acemq_job_series VALUES (29985653, 'payments', 'pay', 'dead', 3, 1, 4923, 4923);
+INSERT INTO public.acemq_job_series VALUES (29985653, 'sagas', 'saga.place', 'dead', 12, 2, 70776, 35388);
+INSERT INTO public.acemq_job_steps VALUES ('01a2e50d-ed81-7166-84e0-472a7b610224', 'charge', '{"result":"charge"}', 'application/json');
+INSERT INTO public.acemq_job_steps VALUES ('01a2e50d-ee69-7e4a-a652-64db82d69e63', '1. done reserve (attempt 1)', '{"result":null}', 'application/json');
+INSERT INTO public.acemq_job_steps VALUES ('01a2e50d-ee71-7349-b7cb-0e8ec2bdc70f', '1. done reserve (attempt 1)', '{"result":null}', 'application/json');
+INSERT INTO public.acemq_job_steps VALUES ('01a2e50d-ee69-7e4a-a652-64db82d69e63', '2. failed book (attempt 1)', '{"result":{"error_type":"FatalError","text":"step ''book'' failed: no courier","fault":"6bce080989912023"}}', 'application/json');
+INSERT INTO public.acemq_job_steps VALUES ('01a2e50d-ee71-7349-b7cb-0e8ec2bdc70f', '2. failed book (attempt 1)', '{"result":{"error_type":"FatalError","text":"step ''book'' failed: no courier","fault":"6bce080989912023"}}', 'application/json');
+INSERT INTO public.acemq_job_steps VALUES ('01a2e50d-ee69-7e4a-a652-64db82d69e63', '3. undone reserve (attempt 1)', '{"result":null}', 'application/json');
+INSERT INTO public.acemq_job_steps VALUES ('01a2e50d-ee71-7349-b7cb-0e8ec2bdc70f', '3. unresolved reserve (attempt 1)', '{"result":null}', 'application/json');
+INSERT INTO public.acemq_job_subqueues VALUES ('words', 'echo', '', 0, 1678940145157262336);
+INSERT INTO public.acemq_job_subqueues VALUES ('payments', 'pay', '', 0, -1799139225343589);
+INSERT INTO public.acemq_job_subqueues VALUES ('results', 'echo', '', 0, -1799139225343589);
+INSERT INTO public.acemq_job_subqueues VALUES ('sagas', 'saga.place', '', 0, -1799139225343589);
+INSERT INTO public.acemq_job_subqueues VALUES ('confirmations', 'confirm', '', 0, 141230522451058340);
+INSERT INTO public.acemq_job_ticks VALUES ('yearly', 'cluster', 1799139224978976);
+INSERT INTO public.acemq_job_waits VALUES ('01a2e50d-ee30-724e-bf87-11da192aaccb', '01a2e50d-ee27-709a-b052-6b31a2b6eb83', 0);
+INSERT INTO public.acemq_job_waits VALUES ('01a2e50d-ee30-724e-bf87-11da192aaccb', '01a2e50d-ee14-7fa6-a5bc-cde61fa31510', 0);
+INSERT INTO public.acemq_jobs VALUES ('01a2e50d-ed62-727b-87bd-e697d9d19f43', 'words', 'echo', '', 0, 4952825624742878, 4952739224742878, 4952825624742878, 0, 0, 0, NULL, NULL, NULL, NULL, NULL, NULL, 2, NULL, 0, NULL, NULL, NULL, NULL, NULL, NULL, 4952825624742878, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, '{"word":"never"}', 'application/json', NULL, 1, 0, 1, NULL, NULL);
+INSERT INTO public.acemq_jobs VALUES ('01a2e50d-ee1d-73b6-a3d3-db0d940f942b', 'words', 'echo', '', 0, 1799139225118116, 1799139225118116, 1799139225118116, 0, 0, 0, NULL, NULL, NULL, NULL, NULL, NULL, 2, NULL, 0, NULL, NULL, NULL, NULL, NULL, NULL, 1799139225118116, NULL, NULL, NULL, 'account', NULL, NULL, NULL, NULL, NULL, '{"word":"first"}', 'application/json', NULL, 1, 0, 0, NULL, NULL);
+INSERT INTO public.acemq_jobs VALUES ('01a2e50d-ee30-724e-bf87-11da192aaccb', 'words', 'echo', '', 0, 1799139225139693, 1799139225139693, 1799139225139693, 0, 0, 0, NULL, NULL, NULL, NULL, NULL, NULL, 2, NULL, 0, NULL, NULL, NULL, NULL, NULL, NULL, 1799139225139693, NULL, NULL, NULL, NULL, '["01a2e50d-ee27-709a-b052-6b31a2b6eb83","01a2e50d-ee14-7fa6-a5bc-cde61fa31510"]', 0, NULL, NULL, NULL, '{"word":"last"}', 'application/json', NULL, 1, -2, 0, NULL, NULL);
+INSERT INTO public.acemq_jobs VALUES ('01a2e50d-ee14-7fa6-a5bc-cde61fa31510', 'words', 'echo', '', 0, 1799139225109480, 1799139225109480, 1799139225109480, 0, 0, 0, NULL, NULL, NULL, NULL, NULL, NULL, 2, NULL, 0, NULL, NULL, NULL, NULL, NULL, NULL, 1799139225109480, NULL, 'key', 0, NULL, NULL, NULL, 1, NULL, NULL, '{"word":"once"}', 'application/json', NULL, 1, 0, 0, NULL, NULL);
+INSERT INTO public.acemq_jobs VALUES ('01a2e50d-ee27-709a-b052-6b31a2b6eb83', 'words', 'echo', '', 0, 1799139225129154, 1799139225129154, 1799139225129154, 0, 0, 0, NULL, NULL, NULL, NULL, NULL, NULL, 2, NULL, 0, NULL, NULL, NULL, NULL, NULL, NULL, 1799139225129154, NULL, NULL, NULL, 'account', NULL, NULL, 1, NULL, NULL, '{"word":"second"}', 'application/json', NULL, 1, -1, 0, NULL, NULL);
+INSERT INTO public.acemq_jobs VALUES ('01a2e50d-f34a-7141-8539-bf306ecde6a9', 'confirmations', 'confirm', '', 0, 1799139226442363, 1799139226442363, 1799139226442363, 0, 0, 0, NULL, NULL, NULL, NULL, NULL, NULL, 5, NULL, 0, NULL, NULL, NULL, NULL, NULL, NULL, 1799139226442363, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, '{"name":"confirmation"}', 'application/json', NULL, 1, 0, 0, NULL, NULL);
+INSERT INTO public.acemq_jobs_dead VALUES ('01a2e50d-ed81-7166-84e0-472a7b610224', 'payments', 'pay', '', 0, 1799139225071531, 1799139224961294, 1799139224961294, 127654501, 2, 0, 'vm:11724:79818b56', 1799139225079228, NULL, NULL, NULL, NULL, 2, NULL, 0, NULL, NULL, 'transient', 'the carrier is away', NULL, NULL, 1799139224961294, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, '{}', 'application/json', NULL, 1, 1799139225084151, 'transient', 'ConnectionError', 'the carrier is away', '  Traceback (most recent call last):
+    File "/tmp/acemq-d8ddb2f/tests/stored/programs/jobs.py", line 29, in pay
+      await self.do("ship")
+    File "/tmp/acemq-d8ddb2f/tests/stored/programs/jobs.py", line 37, in do
+      raise FatalError("the bank refuses") if what == "refund" else ConnectionError("the carrier is away")
+  ConnectionError: the carrier is away', '7079c33b19b3da32', 0, NULL, NULL);
+INSERT INTO public.acemq_jobs_dead VALUES ('01a2e50d-ee69-7e4a-a652-64db82d69e63', 'sagas', 'saga.place', '', 0, 1799139225199382, 1799139225199382, 1799139225199382, 127654501, 1, 0, 'vm:11724:bd6ea3ae', 1799139225251285, NULL, NULL, NULL, NULL, NULL, NULL, 1, NULL, NULL, NULL, NULL, NULL, NULL, 1799139225199382, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, '{"subject":"release"}', 'application/json', '{"acemq-saga":"1"}', 1, 1799139225286673, 'cancelled', 'compensated: FatalError', 'step ''book'' failed: no courier', '  Traceback (most recent call last):
+    File "/tmp/acemq-d8ddb2f/tests/stored/programs/jobs.py", line 66, in refuse
+      raise FatalError("no courier")
+  acemq.errors.FatalError: no courier', '6bce080989912023', 0, NULL, NULL);
+INSERT INTO public.acemq_jobs_dead VALUES ('01a2e50d-ee71-7349-b7cb-0e8ec2bdc70f', 'sagas', 'saga.place', '', 0, 1799139225201355, 1799139225201355, 1799139225201355, 127654501, 1, 0, 'vm:11724:bd6ea3ae', 1799139225251285, NULL, NULL, NULL, NULL, NULL, NULL, 1, NULL, NULL, NULL, NULL, NULL, NULL, 1799139225201355, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, '{"subject":"refund"}', 'application/json', '{"acemq-saga":"1"}', 1, 1799139225286673, 'fatal', 'unresolved: FatalError', '''reserve'' could not be undone: the bank refuses (the saga ended with FatalError: step ''book'' failed: no courier)', '  Traceback (most recent call last):
+    File "/tmp/acemq-d8ddb2f/tests/stored/programs/jobs.py", line 63, in undo
+      await self.do(undoing)
+    File "/tmp/acemq-d8ddb2f/tests/stored/programs/jobs.py", line 37, in do
+      raise FatalError("the bank refuses") if what == "refund" else ConnectionError("the carrier is away")
+  acemq.errors.FatalError: the bank refuses', 'half-done', 0, NULL, NULL);
+INSERT INTO public.acemq_jobs_done VALUES ('01a2e50d-ed24-715c-b2d3-94a2d9982143', 'results', 'echo', '', 0, 4952739224742878, 4952739224742878, 4952739224742878, 1, 1, 0, 'vm:11724:c2086d0b', 4952739224742878, NULL, NULL, NULL, NULL, 2, NULL, 0, NULL, NULL, NULL, NULL, NULL, NULL, 4952739224742878, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, '{"word":"Zoë €"}', 'application/json', NULL, 1, 4952739224742878, 0, 'succeeded', NULL);
+INSERT INTO public.acemq_jobs_done VALUES ('01a2e50d-ed7c-7b48-a861-fd47745a687a', 'words', 'echo', '', 0, 1799139224959087, 1799139224959087, 1799139224959087, 127654500, 1, 0, 'vm:11724:c4850fd5', 1799139225042708, NULL, NULL, NULL, NULL, 2, NULL, 0, NULL, NULL, NULL, NULL, NULL, NULL, 1799139224959087, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, '{"word":"done"}', 'application/json', NULL, 1, 1799139225048972, 6264, 'succeeded', NULL);
+INSERT INTO public.acemq_message OVERRIDING SYSTEM VALUE VALUES (1, 1, 0, 0, 1799139224031652, 0, NULL, 1799139224031652, NULL, 'events', 'order.placed', '{"x-acemq-id":"o-1","x-acemq-type":"order.placed","x-acemq-version":1,"x-acemq-correlation":"o-1","x-acemq-attempt":1,"x-acemq-first-seen":1799139224020,"x-acemq-origin":"acemq@vm","client":"Zo\u00eb \u20ac \ud83d\ude00","number":1}', '{"type":"application/json","ordering_key":"f\u00fcr"}', '\xac010022626f756e6422');
+INSERT INTO public.acemq_message OVERRIDING SYSTEM VALUE VALUES (2, 1, 0, 0, 1799139224045151, 0, NULL, 1799139224045151, NULL, '', 'orders', '{"x-acemq-id":"o-large","x-acemq-type":"orders","x-acemq-version":1,"x-acemq-correlation":"o-large","x-acemq-attempt":1,"x-acemq-first-seen":1799139224033,"x-acemq-origin":"acemq@vm"}', '{"type":"application/json"}', '\xac010131666130653566322d363066632d343637362d616433392d376431353439616361663139');
+INSERT INTO public.acemq_message OVERRIDING SYSTEM VALUE VALUES (3, 4, 0, 0, 1799139224046620, 0, NULL, 1799139224046620, NULL, '', 'urgent', '{"x-acemq-id":"99f2f1c0-1139-4610-bfac-315d7aa0c8bf","x-acemq-type":"urgent","x-acemq-version":1,"x-acemq-correlation":"99f2f1c0-1139-4610-bfac-315d7aa0c8bf","x-acemq-attempt":1,"x-acemq-first-seen":1799139224046,"x-acemq-origin":"acemq@vm"}', '{"type":"application/json"}', '\xac0100226e6f726d616c22');
+INSERT INTO public.acemq_message OVERRIDING SYSTEM VALUE VALUES (4, 3, 0, 0, 1799139224047511, 0, NULL, 1799139224047511, NULL, '', 'urgent.high', '{"x-acemq-id":"b439c5fc-f036-4c3a-8d17-872f0a8080dd","x-acemq-type":"urgent","x-acemq-version":1,"x-acemq-correlation":"b439c5fc-f036-4c3a-8d17-872f0a8080dd","x-acemq-attempt":1,"x-acemq-first-seen":1799139224047,"x-acemq-origin":"acemq@vm"}', '{"type":"application/json"}', '\xac0100226869676822');
+INSERT INTO public.acemq_message OVERRIDING SYSTEM VALUE VALUES (5, 5, 2, 0, 1799139225050308, 0, NULL, 1799139224050308, NULL, '', 'later', '{"x-acemq-id":"f19094f8-57d4-4c0a-8d2a-dfdaade2e1d2","x-acemq-type":"later","x-acemq-version":1,"x-acemq-correlation":"f19094f8-57d4-4c0a-8d2a-dfdaade2e1d2","x-acemq-attempt":1,"x-acemq-first-seen":1799139224049,"x-acemq-origin":"acemq@vm"}', '{"type":"application/json"}', '\xac01002264756522');
+INSERT INTO public.acemq_message OVERRIDING SYSTEM VALUE VALUES (6, 5, 2, 0, 4952739224053218, 0, NULL, 1799139224053218, NULL, '', 'later', '{"x-acemq-id":"e28a339c-e8f1-4884-a2a3-96aca1791c0b","x-acemq-type":"later","x-acemq-version":1,"x-acemq-correlation":"e28a339c-e8f1-4884-a2a3-96aca1791c0b","x-acemq-attempt":1,"x-acemq-first-seen":1799139224052,"x-acemq-origin":"acemq@vm"}', '{"type":"application/json"}', '\xac0100226e6576657222');
+INSERT INTO public.acemq_message OVERRIDING SYSTEM VALUE VALUES (8, 6, 2, 0, 1799139225205052, 1, NULL, 1799139224152773, NULL, '', 'failing', '{"x-acemq-id":"d12aa83f-0cfe-4ead-9912-4af85f268482","x-acemq-type":"failing","x-acemq-version":1,"x-acemq-correlation":"d12aa83f-0cfe-4ead-9912-4af85f268482","x-acemq-attempt":2,"x-acemq-first-seen":1799139224136,"x-acemq-origin":"acemq@vm"}', '{"type":"application/json"}', '\x227265747269656422');
+INSERT INTO public.acemq_message OVERRIDING SYSTEM VALUE VALUES (11, 7, 0, 0, 1799139224226259, 0, NULL, 1799139224226259, NULL, '', 'failing.dlq', '{"x-acemq-id":"83dbdd0c-9686-4d81-b67e-11d91c0ae5ce","x-acemq-type":"failing","x-acemq-version":1,"x-acemq-correlation":"83dbdd0c-9686-4d81-b67e-11d91c0ae5ce","x-acemq-attempt":1,"x-acemq-first-seen":1799139224156,"x-acemq-origin":"acemq@vm","x-acemq-error":"the handler rejected it: no such customer","x-acemq-failed-queue":"failing","x-acemq-failed-at":1799139224195,"x-acemq-failed-as":"rejected","x-acemq-failed-by":"acemq@vm"}', '{"type":"application/json"}', '\x2272656a656374656422');
+INSERT INTO public.acemq_message OVERRIDING SYSTEM VALUE VALUES (12, 8, 0, 0, 1799139224226259, 0, NULL, 1799139224226259, NULL, '', 'failing.parked', '{"x-acemq-id":"2778feb5-59ad-4858-a1b2-d815699484e3","x-acemq-type":"failing","x-acemq-version":1,"x-acemq-correlation":"2778feb5-59ad-4858-a1b2-d815699484e3","x-acemq-attempt":1,"x-acemq-first-seen":1799139224160,"x-acemq-origin":"acemq@vm","x-acemq-error":"the handler parked it: look at it","x-acemq-failed-queue":"failing","x-acemq-failed-at":1799139224195,"x-acemq-failed-as":"parked","x-acemq-failed-by":"acemq@vm"}', '{"type":"application/json"}', '\x227061726b656422');
+INSERT INTO public.acemq_message OVERRIDING SYSTEM VALUE VALUES (13, 9, 0, 0, 1799139224345470, 0, NULL, 1799139224345470, NULL, '', 'ledger.0', '{"x-acemq-id":"81249a2e-5671-4669-a731-ac97d07a4369","x-acemq-type":"ledger.0","x-acemq-version":1,"x-acemq-correlation":"81249a2e-5671-4669-a731-ac97d07a4369","x-acemq-attempt":1,"x-acemq-first-seen":1799139224337,"x-acemq-origin":"acemq@vm"}', '{"type":"application/vnd.acemq.encrypted"}', '\xae01016b1ce69a67e09db46e1efc30e680bcf1e2d851076777852a51ab5171ecf6');
+INSERT INTO public.acemq_message OVERRIDING SYSTEM VALUE VALUES (14, 9, 0, 0, 1799139224360188, 0, NULL, 1799139224360188, NULL, '', 'ledger.0', '{"x-acemq-id":"316fac85-c7e3-4028-9649-b27295c6eac2","x-acemq-type":"ledger.0","x-acemq-version":1,"x-acemq-correlation":"316fac85-c7e3-4028-9649-b27295c6eac2","x-acemq-attempt":1,"x-acemq-first-seen":1799139224348,"x-acemq-origin":"acemq@vm"}', '{"type":"application/vnd.acemq.encrypted"}', '\xae01016bb0b752c8a9aacc91e6300c1536edf1b2df09aace1d6e37de6908598eb2');
+INSERT INTO public.acemq_message OVERRIDING SYSTEM VALUE VALUES (16, 11, 0, 0, 1799139224480326, 0, NULL, 1799139224480326, NULL, '', 'sums.b', '{"x-acemq-id":"e6527c71-7a27-4cc4-8d2c-e176963248a9","x-acemq-type":"sums","x-acemq-version":1,"x-acemq-correlation":"e6527c71-7a27-4cc4-8d2c-e176963248a9","x-acemq-attempt":1,"x-acemq-first-seen":1799139224451,"x-acemq-origin":"acemq@vm","x-acemq-route":"a,b","x-acemq-route-position":1,"x-acemq-route-id":"e37b7f03-06f6-423e-b52d-1c87012ee44d"}', '{"type":"application/json"}', '\x32');
+INSERT INTO public.acemq_message OVERRIDING SYSTEM VALUE VALUES (18, 15, 0, 0, 1799139224705196, 0, NULL, 1799139224705196, NULL, 'secrets', 'any', '{"x-acemq-id":"secret-1","x-acemq-type":"any","x-acemq-version":1,"x-acemq-correlation":"secret-1","x-acemq-attempt":1,"x-acemq-first-seen":1799139224690,"x-acemq-origin":"acemq@vm"}', '{"type":"application/vnd.acemq.encrypted"}', '\xae01016b2929f27fda121cf3ed296232155a7648c9314a09bde884ed8f766d3b94661c964d812b0753fd');
+INSERT INTO public.acemq_message OVERRIDING SYSTEM VALUE VALUES (23, 21, 0, 0, 1799139225448204, 0, NULL, 1799139225448204, NULL, '', 'pay.dlq', '{"x-acemq-id":"rejected","x-acemq-type":"pay","x-acemq-version":1,"x-acemq-correlation":"rejected","x-acemq-attempt":1,"x-acemq-first-seen":1767225600000,"x-acemq-origin":"acemq@vm","x-acemq-error":"the handler rejected it: no credit","x-acemq-failed-queue":"pay","x-acemq-failed-at":1799139225447,"x-acemq-failed-as":"rejected","x-acemq-failed-by":"acemq@vm"}', '{"type":"application/json"}', '\x35');
+INSERT INTO public.acemq_message OVERRIDING SYSTEM VALUE VALUES (24, 21, 0, 0, 1799139225451463, 0, NULL, 1799139225451463, NULL, '', 'pay.dlq', '{"x-acemq-id":"failed","x-acemq-type":"pay","x-acemq-version":1,"x-acemq-correlation":"failed","x-acemq-attempt":1,"x-acemq-first-seen":1767225600000,"x-acemq-origin":"acemq@vm","x-acemq-error":"exhausted 1 attempt: no reason given","x-acemq-failed-queue":"pay","x-acemq-failed-at":1799139225450,"x-acemq-failed-as":"exhausted","x-acemq-failed-by":"acemq@vm"}', '{"type":"application/json"}', '\x35');
+INSERT INTO public.acemq_message OVERRIDING SYSTEM VALUE VALUES (25, 22, 0, 0, 1799139225467587, 0, NULL, 1799139225467587, NULL, '', 'pay.parked', '{"x-acemq-id":"parked","x-acemq-type":"pay","x-acemq-version":1,"x-acemq-correlation":"parked","x-acemq-attempt":1,"x-acemq-first-seen":1767225600000,"x-acemq-origin":"acemq@vm","x-acemq-error":"the handler parked it: odd","x-acemq-failed-queue":"pay","x-acemq-failed-at":1799139225448,"x-acemq-failed-as":"parked","x-acemq-failed-by":"acemq@vm"}', '{"type":"application/json"}', '\x35');
+INSERT INTO public.acemq_meta VALUES ('schema', '1');
+INSERT INTO public.acemq_meta VALUES ('topology', 'fbce0006:13264061773');
+INSERT INTO public.acemq_outbox VALUES (2, 'r-1', 'ada', '', 'records', '\x31', 'application/json', '{"x-acemq-id":"r-1","x-acemq-type":"order.placed","x-acemq-version":1,"x-acemq-correlation":"r-1","x-acemq-attempt":1,"x-acemq-first-seen":1799139225560}', 1799139225560, 0, NULL, NULL, NULL, 0, NULL);
+INSERT INTO public.acemq_outbox VALUES (3, 'r-2', 'ada', '', 'records', '\x32', 'application/json', '{"x-acemq-id":"r-2","x-acemq-type":"order.placed","x-acemq-version":1,"x-acemq-correlation":"r-2","x-acemq-attempt":1,"x-acemq-first-seen":1799139225560}', 1799139225560, 0, NULL, NULL, NULL, 0, NULL);
+INSERT INTO public.acemq_outbox VALUES (1, 'r-0', 'ada', '', 'records', '\x30', 'application/json', '{"x-acemq-id":"r-0","x-acemq-type":"order.placed","x-acemq-version":1,"x-acemq-correlation":"r-0","x-acemq-attempt":1,"x-acemq-first-seen":1799139225558}', 1799139225558, 0, NULL, NULL, NULL, 1, 1799139225565);
+INSERT INTO public.acemq_outbox VALUES (4, 'f020302e-163c-42f6-b896-6661df85a2a7', 'bob', '', 'entries', '\x22656e74727922', 'application/json', '{"x-acemq-id":"f020302e-163c-42f6-b896-6661df85a2a7","x-acemq-type":"entries","x-acemq-version":1,"x-acemq-correlation":"f020302e-163c-42f6-b896-6661df85a2a7","x-acemq-attempt":1,"x-acemq-first-seen":1799139226439}', 1799139226439, 0, NULL, NULL, NULL, 0, NULL);
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (1, 'orders', '{}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (2, 'urgent.low', '{}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (3, 'urgent.high', '{}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (4, 'urgent', '{}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (5, 'later', '{}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (6, 'failing', '{"dead_letter":true}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (7, 'failing.dlq', '{"type":"classic"}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (8, 'failing.parked', '{"type":"classic"}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (9, 'ledger.0', '{"ordered":true}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (10, 'sums.a', '{}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (11, 'sums.b', '{}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (12, 'sums.a.dlq', '{"type":"classic"}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (13, 'sums.a.parked', '{"type":"classic"}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (14, 'secret', '{"dead_letter":true}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (15, 'secret-copy', '{"dead_letter":true}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (16, 'secret.dlq', '{"type":"classic"}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (17, 'secret.parked', '{"type":"classic"}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (18, 'secret-copy.dlq', '{"type":"classic"}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (19, 'secret-copy.parked', '{"type":"classic"}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (20, 'pay', '{"dead_letter":true}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (21, 'pay.dlq', '{"type":"classic"}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (22, 'pay.parked', '{"type":"classic"}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (23, 'records', '{}');
+INSERT INTO public.acemq_queue OVERRIDING SYSTEM VALUE VALUES (24, 'entries', '{}');
+INSERT INTO public.acemq_schema_registry VALUES (1, 'orders', 1, 'avro', '{"type": "string"}', '38a346cadbd3820527bdd4c8fa746275ff6b6435dcb4a7c22e0b2c68bcfed961');
+INSERT INTO public.acemq_stream_offsets VALUES ('search', 'audit', 41, 1799139225591);
+SELECT pg_catalog.setval('public.acemq_message_seq_seq', 25, true);
+SELECT pg_catalog.setval('public.acemq_outbox_seq_seq', 4, true);
+SELECT pg_catalog.setval('public.acemq_queue_id_seq', 24, true);
+ALTER TABLE ONLY public.acemq_binding
+    ADD CONSTRAINT acemq_binding_pkey PRIMARY KEY (exchange, queue_id, pattern);
+ALTER TABLE ONLY public.acemq_exchange
+    ADD CONSTRAINT acemq_exchange_pkey PRIMARY KEY (name);
+ALTER TABLE ONLY public.acemq_exclusive
+    ADD CONSTRAINT acemq_exclusive_pkey PRIMARY KEY (queue_id);
+ALTER TABLE ONLY public.acemq_idempotency
+    ADD CONSTRAINT acemq_idempotency_pkey PRIMARY KEY (message_id);
+ALTER TABLE ONLY public.acemq_job_attempts
+    ADD CONSTRAINT acemq_job_attempts_pkey PRIMARY KEY (job_id, fence);
+ALTER TABLE ONLY public.acemq_job_audit
+    ADD CONSTRAINT acemq_job_audit_pkey PRIMARY KEY (id);
+ALTER TABLE ONLY public.acemq_job_breakers
+    ADD CONSTRAINT acemq_job_breakers_pkey PRIMARY KEY (task);
+ALTER TABLE ONLY public.acemq_job_claims
+    ADD CONSTRAINT acemq_job_claims_pkey PRIMARY KEY (task, idempotency_key);
+ALTER TABLE ONLY public.acemq_job_dedupe_keys
+    ADD CONSTRAINT acemq_job_dedupe_keys_pkey PRIMARY KEY (task, dedupe_key);
+ALTER TABLE ONLY public.acemq_job_followups
+    ADD CONSTRAINT acemq_job_followups_pkey PRIMARY KEY (at, nonce);
+ALTER TABLE ONLY public.acemq_job_locks
+    ADD CONSTRAINT acemq_job_locks_pkey PRIMARY KEY (lock_key);
+ALTER TABLE ONLY public.acemq_job_maintenance
+    ADD CONSTRAINT acemq_job_maintenance_pkey PRIMARY KEY (name);
+ALTER TABLE ONLY public.acemq_job_meta
+    ADD CONSTRAINT acemq_job_meta_pkey PRIMARY KEY (name);
+ALTER TABLE ONLY public.acemq_job_occurrences
+    ADD CONSTRAINT acemq_job_occurrences_pkey PRIMARY KEY (id);
+ALTER TABLE ONLY public.acemq_job_queues
+    ADD CONSTRAINT acemq_job_queues_pkey PRIMARY KEY (name);
+ALTER TABLE ONLY public.acemq_job_rates
+    ADD CONSTRAINT acemq_job_rates_pkey PRIMARY KEY (rate_key);
+ALTER TABLE ONLY public.acemq_job_results
+    ADD CONSTRAINT acemq_job_results_pkey PRIMARY KEY (job_id);
+ALTER TABLE ONLY public.acemq_job_schedules
+    ADD CONSTRAINT acemq_job_schedules_pkey PRIMARY KEY (name);
+ALTER TABLE ONLY public.acemq_job_series
+    ADD CONSTRAINT acemq_job_series_pkey PRIMARY KEY (minute, queue, task, outcome, stripe);
+ALTER TABLE ONLY public.acemq_job_starts
+    ADD CONSTRAINT acemq_job_starts_pkey PRIMARY KEY (rate_key, number);
+ALTER TABLE ONLY public.acemq_job_steps
+    ADD CONSTRAINT acemq_job_steps_pkey PRIMARY KEY (job_id, name);
+ALTER TABLE ONLY public.acemq_job_subqueues
+    ADD CONSTRAINT acemq_job_subqueues_pkey PRIMARY KEY (queue, task, node, rank_key, nonce);
+ALTER TABLE ONLY public.acemq_job_tags
+    ADD CONSTRAINT acemq_job_tags_pkey PRIMARY KEY (tag, job_id);
+ALTER TABLE ONLY public.acemq_job_ticks
+    ADD CONSTRAINT acemq_job_ticks_pkey PRIMARY KEY (name, scope);
+ALTER TABLE ONLY public.acemq_job_waits
+    ADD CONSTRAINT acemq_job_waits_pkey PRIMARY KEY (job_id, parent);
+ALTER TABLE ONLY public.acemq_job_workers
+    ADD CONSTRAINT acemq_job_workers_pkey PRIMARY KEY (id);
+ALTER TABLE ONLY public.acemq_jobs_dead
+    ADD CONSTRAINT acemq_jobs_dead_pkey PRIMARY KEY (id);
+ALTER TABLE ONLY public.acemq_jobs_done
+    ADD CONSTRAINT acemq_jobs_done_pkey PRIMARY KEY (id);
+ALTER TABLE ONLY public.acemq_jobs
+    ADD CONSTRAINT acemq_jobs_pkey PRIMARY KEY (id);
+ALTER TABLE ONLY public.acemq_message
+    ADD CONSTRAINT acemq_message_pkey PRIMARY KEY (seq);
+ALTER TABLE ONLY public.acemq_meta
+    ADD CONSTRAINT acemq_meta_pkey PRIMARY KEY (name);
+ALTER TABLE ONLY public.acemq_outbox
+    ADD CONSTRAINT acemq_outbox_id_key UNIQUE (id);
+ALTER TABLE ONLY public.acemq_outbox
+    ADD CONSTRAINT acemq_outbox_pkey PRIMARY KEY (seq);
+ALTER TABLE ONLY public.acemq_owner
+    ADD CONSTRAINT acemq_owner_pkey PRIMARY KEY (queue_id, holder);
+ALTER TABLE ONLY public.acemq_queue
+    ADD CONSTRAINT acemq_queue_name_key UNIQUE (name);
+ALTER TABLE ONLY public.acemq_queue
+    ADD CONSTRAINT acemq_queue_pkey PRIMARY KEY (id);
+ALTER TABLE ONLY public.acemq_schema_registry
+    ADD CONSTRAINT acemq_schema_registry_fingerprint UNIQUE (subject, fingerprint);
+ALTER TABLE ONLY public.acemq_schema_registry
+    ADD CONSTRAINT acemq_schema_registry_pkey PRIMARY KEY (id);
+ALTER TABLE ONLY public.acemq_schema_registry
+    ADD CONSTRAINT acemq_schema_registry_version UNIQUE (subject, version);
+ALTER TABLE ONLY public.acemq_stream_offsets
+    ADD CONSTRAINT acemq_stream_offsets_pkey PRIMARY KEY (reader, stream);
+CREATE INDEX acemq_idempotency_expiry ON public.acemq_idempotency USING btree (expires_at);
+CREATE INDEX acemq_job_audit_at ON public.acemq_job_audit USING btree (at, id);
+CREATE INDEX acemq_job_audit_target_at ON public.acemq_job_audit USING btree (target, at);
+CREATE INDEX acemq_job_claims_expires_at ON public.acemq_job_claims USING btree (expires_at);
+CREATE INDEX acemq_job_claims_job ON public.acemq_job_claims USING btree (job_id);
+CREATE INDEX acemq_job_dedupe_keys_expires_at ON public.acemq_job_dedupe_keys USING btree (expires_at);
+CREATE INDEX acemq_job_dedupe_keys_job ON public.acemq_job_dedupe_keys USING btree (job_id);
+CREATE INDEX acemq_job_occurrences_made_at ON public.acemq_job_occurrences USING btree (made_at);
+CREATE INDEX acemq_job_occurrences_name_due_at ON public.acemq_job_occurrences USING btree (name, due_at);
+CREATE INDEX acemq_job_results_expires_at ON public.acemq_job_results USING btree (expires_at);
+CREATE INDEX acemq_job_starts_expires_at ON public.acemq_job_starts USING btree (expires_at);
+CREATE INDEX acemq_job_tags_job ON public.acemq_job_tags USING btree (job_id);
+CREATE INDEX acemq_job_waits_job_id_failed_parent ON public.acemq_job_waits USING btree (job_id, failed, parent);
+CREATE INDEX acemq_job_waits_parent_failed_job ON public.acemq_job_waits USING btree (parent, failed, job_id);
+CREATE INDEX acemq_jobs_blocked ON public.acemq_jobs USING btree (lock_key, created_at, id) WHERE (state < 0);
+CREATE INDEX acemq_jobs_blocked_in ON public.acemq_jobs USING btree (queue, state, task) WHERE (state < 0);
+CREATE INDEX acemq_jobs_cancelled ON public.acemq_jobs USING btree (worker) WHERE (cancel_at IS NOT NULL);
+CREATE INDEX acemq_jobs_dead_dead_at ON public.acemq_jobs_dead USING btree (dead_at, id);
+CREATE INDEX acemq_jobs_dead_fault_dead_at ON public.acemq_jobs_dead USING btree (fault, dead_at, id);
+CREATE INDEX acemq_jobs_dead_queue_dead_at ON public.acemq_jobs_dead USING btree (queue, dead_at, id);
+CREATE INDEX acemq_jobs_dead_reason_dead_at ON public.acemq_jobs_dead USING btree (reason, dead_at, id);
+CREATE INDEX acemq_jobs_dead_task_dead_at ON public.acemq_jobs_dead USING btree (task, dead_at, id);
+CREATE INDEX acemq_jobs_done_finished_at ON public.acemq_jobs_done USING btree (finished_at, id);
+CREATE INDEX acemq_jobs_done_queue_finished_at ON public.acemq_jobs_done USING btree (queue, finished_at, id);
+CREATE INDEX acemq_jobs_done_task_finished_at ON public.acemq_jobs_done USING btree (task, finished_at, id);
+CREATE INDEX acemq_jobs_leased ON public.acemq_jobs USING btree (queue, task) WHERE (state > 0);
+CREATE INDEX acemq_jobs_pending ON public.acemq_jobs USING btree (queue, task, node, rank_key, due_at, created_at, id) WHERE (state = 0);
+CREATE INDEX acemq_jobs_scheduled ON public.acemq_jobs USING btree (schedule, scope) WHERE (schedule IS NOT NULL);
+CREATE INDEX acemq_message_expiry ON public.acemq_message USING btree (expires_at) WHERE (expires_at IS NOT NULL);
+CREATE INDEX acemq_message_ready ON public.acemq_message USING btree (queue_id, rank_key, seq) WHERE (state = 0);
+CREATE INDEX acemq_message_waiting ON public.acemq_message USING btree (queue_id, visible_at, seq) WHERE (state <> 0);
+CREATE INDEX acemq_outbox_order ON public.acemq_outbox USING btree (order_key, seq) WHERE (COALESCE(published_at, (0)::bigint) = 0);
+CREATE INDEX acemq_outbox_pending ON public.acemq_outbox USING btree (created_at, id) WHERE (published_at IS NULL);
+CREATE INDEX acemq_outbox_published ON public.acemq_outbox USING btree (published_at) WHERE (published_at IS NOT NULL);
