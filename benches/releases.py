@@ -1,4 +1,4 @@
-"""Measures this checkout in turns with earlier releases, because figures of different days cannot be compared."""
+"""Measures this checkout in turns with the last release, because figures of different days cannot be compared."""
 
 from __future__ import annotations
 
@@ -7,19 +7,18 @@ from contextlib import contextmanager
 from functools import cache, partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from zipfile import ZipFile
 
 from msgspec.structs import replace
 
 from benches import ordered, rabbitmq
 from benches.forwarder import at_a_distance
 from benches.rounds import Measure
-from benches.running import ROOT, Figures, Task, python_client, run_client
+from benches.running import Figures, Task, python_client, run_client
 from benches.targets import Target
+from tests.released import unpack
+from tests.stored import LAST_RELEASE
 
 OURS = "this commit"
-COMMITS = {"0.4.0": "80a10149", "0.5.0": "74db69c8"}
-"""Each has an archive in `tests/released`."""
 
 SAGA = "a saga of three steps in a process"
 CONSUME = "consume and acknowledge on RabbitMQ"
@@ -27,12 +26,9 @@ KEYS = "128 keys at once on RabbitMQ, a handler of 20 ms"
 RESTART = "restart with 100 queues and 40 partitions, 1 ms away"
 WRITES = "an ordered queue on SQLite with prefetch=32"
 
-_BESIDE = {SAGA: "0.4.0", CONSUME: "0.4.0", KEYS: "0.4.0", RESTART: "0.5.0", WRITES: "0.5.0"}
-"""The release that each measure runs beside."""
-
 TARGETS = (
     *(
-        Target(name=f"{name}, {what}, of {_BESIDE[name]}", measure=name, ours=OURS, peer=_BESIDE[name], figure=figure)
+        Target(name=f"{name}, {what}, of {LAST_RELEASE}", measure=name, ours=OURS, peer=LAST_RELEASE, figure=figure)
         for name, what, figure in (
             (SAGA, "rate", "rate"),
             (CONSUME, "rate", "rate"),
@@ -48,10 +44,10 @@ _PATIENCE_SECONDS = 300
 
 @contextmanager
 def measures(url: str, *, quick: bool = False) -> Generator[Sequence[Measure]]:
-    """Give the measures, and remove the unpacked releases afterwards."""
+    """Give the measures, and remove the unpacked release afterwards."""
 
     def measure(name: str, run: Callable[[Task], Figures], task: Task, most_rounds: int | None = None) -> Measure:
-        tasks = {OURS: task, _BESIDE[name]: replace(task, release=str(Path(folder, _BESIDE[name])))}
+        tasks = {OURS: task, LAST_RELEASE: replace(task, release=folder)}
         candidates = {candidate: partial(run, each) for candidate, each in tasks.items()}
         return Measure(name=name, candidates=candidates, most_rounds=most_rounds)
 
@@ -69,8 +65,7 @@ def measures(url: str, *, quick: bool = False) -> Generator[Sequence[Measure]]:
     keys = Task(job="concurrent", url=url, queue="bench-ordered", count=8_000 // share, keys=1_000)
     writing = Task(job="writes", queue="bench", count=1_000 // share, keys=100, prefetch=32)
     with TemporaryDirectory(prefix="acemq-") as folder, at_a_distance(url) as distant_url:
-        for version in COMMITS:
-            unpack(version, Path(folder, version))
+        unpack(Path(folder))
         starting = Task(job="start", url=distant_url, queue="bench-restart")
         yield (
             measure(SAGA, partial(_run, "patterns"), saga),
@@ -79,11 +74,6 @@ def measures(url: str, *, quick: bool = False) -> Generator[Sequence[Measure]]:
             measure(WRITES, partial(_run, "acemq_releases"), writing, most_rounds=3),
             measure(RESTART, restart, starting, most_rounds=3),
         )
-
-
-def unpack(version: str, folder: Path) -> None:
-    with ZipFile(ROOT / "tests" / "released" / f"{COMMITS[version]}.zip") as archive:
-        archive.extractall(folder)
 
 
 def _run(client: str, task: Task) -> Figures:

@@ -311,9 +311,8 @@ def test_the_forwarder_passes_on_all_bytes_and_their_end_after_its_delay():
                 assert server.recv(257, socket.MSG_WAITALL) == bytes(range(256))
 
 
-@pytest.mark.parametrize("version", releases.COMMITS)
-def test_a_client_runs_on_the_release_that_its_task_names(version, tmp_path):
-    releases.unpack(version, tmp_path)
+def test_a_client_runs_on_the_release_that_its_task_names(tmp_path):
+    releases.unpack(tmp_path)
     command = python_client("patterns", Task(job="saga", count=10, release=str(tmp_path)))
     assert run_client(command, 120)["messages"] == 10
 

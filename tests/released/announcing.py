@@ -75,8 +75,7 @@ class Commands:
         told = []
         while pulled := await self.mq.pull("failed", dict):
             failure = pulled.failure
-            newer = [str(getattr(failure, name)) for name in ("is_final", "key") if hasattr(failure, name)]
-            told.append(":".join((pulled.envelope.causation_id, failure.how, *newer)))
+            told.append(f"{pulled.envelope.causation_id}:{failure.how}:{failure.is_final}:{failure.key}")
             await pulled.accept()
         return " ".join(sorted(told)) or "nothing"
 

@@ -1,4 +1,4 @@
-"""A service that 97a44fb runs with stores made by hand, and this version with `database=`.
+"""A service with `database=`, which both versions run.
 
 Argument: URL of the database. Each line that it reads has a command and message ids, and gets a line of what has run.
 """
@@ -6,22 +6,14 @@ Argument: URL of the database. Each line that it reads has a command and message
 import asyncio
 import sys
 
-from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+from sqlalchemy.ext.asyncio import create_async_engine
 
 import acemq
 from acemq.testing import MessageHarness
 
 engine, seen = create_async_engine(sys.argv[1]), []
-if hasattr(acemq.App, "jobs"):
-    app = acemq.App("memory://", database=engine)
-    outbox, jobs, once = app.outbox(relay=False), app.jobs(work=False), app.once()
-    stores = []
-else:
-    app = acemq.App("memory://")
-    acemq.with_savepoints(engine)
-    stores = [acemq.DbOutboxStore(engine), acemq.DbJobStore(engine), acemq.DbIdempotencyStore(engine)]
-    outbox, jobs = app.outbox(stores[0], relay=False), acemq.Jobs(stores[1])
-    once = app.once(session=async_sessionmaker(engine), inbox=stores[2], outbox=outbox)
+app = acemq.App("memory://", database=engine)
+outbox, jobs, once = app.outbox(relay=False), app.jobs(work=False), app.once()
 app.declare(acemq.Topology().queue("debits").queue("receipts"))
 
 
@@ -71,8 +63,7 @@ async def read(names, *ids):
 
 
 async def main():
-    for store in stores:
-        await store.create()
+    await app.create_tables()
     async with app.lifespan(), jobs:
         while line := await asyncio.to_thread(sys.stdin.readline):
             command, *arguments = line.split()

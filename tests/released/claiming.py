@@ -18,8 +18,7 @@ async def main(url):
     print("ready", flush=True)
     sys.stdin.readline()
     while await store.pending_count():
-        if hasattr(store, "release_due"):  # as the relay of a version with delayed records does
-            await store.release_due(datetime.now(UTC), 5)
+        await store.release_due(datetime.now(UTC), 5)  # as a relay does
         batch = await store.claim(5)
         ids = [record.id for record in batch.records]
         assert await store.published(ids, batch.token) == len(ids)

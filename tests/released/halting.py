@@ -1,4 +1,4 @@
-"""A program of the first release that halts a partition and resumes it, or only sends or forwards a message."""
+"""A program that halts a partition and resumes it, or only sends or forwards a message."""
 
 import asyncio
 import sys

@@ -1,4 +1,4 @@
-"""Runs a handler with `once` on this version or a released one."""
+"""Runs a handler with `once` on this version or the last release."""
 
 import subprocess
 import sys
@@ -6,7 +6,6 @@ from contextlib import contextmanager
 from pathlib import Path
 
 PROGRAM = Path(__file__).with_name("handling.py").read_text()
-THIS_VERSION = Path(__file__).parents[2]
 
 
 @contextmanager

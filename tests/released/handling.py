@@ -6,15 +6,11 @@ Argument: URL of the database. Each line that it reads has `beside`, `once` or `
 
 import asyncio
 import sys
-import warnings
 
-from sqlalchemy import event
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 
 import acemq
 from acemq import DbIdempotencyStore, Topology
-
-warnings.simplefilter("ignore")
 
 
 async def handled(store, how, queues, ids):
@@ -57,10 +53,7 @@ async def stepped(store, pipelines, ids):
 
 
 async def main(url):
-    engine = create_async_engine(url)
-    if engine.dialect.name == "sqlite":
-        event.listen(engine.sync_engine, "connect", lambda made, _: setattr(made, "isolation_level", None))
-        event.listen(engine.sync_engine, "begin", lambda made: made.exec_driver_sql("BEGIN"))
+    engine = acemq.with_savepoints(create_async_engine(url))
     store = DbIdempotencyStore(engine)
     store.engine_given = engine
     await store.create()

@@ -1,4 +1,4 @@
-"""Runs a program with an outbox on this version or a released one."""
+"""Runs a program with an outbox on this version or the last release."""
 
 import subprocess
 import sys

@@ -21,7 +21,7 @@ async def write(engine, outbox, key, name):
         entries = [f"{key}-{name}-{number}-{part}" for part in range(2)]
         async with engine.begin() as connection:
             bound = outbox.bind(connection)
-            if number % 2 and hasattr(bound, "send_many"):
+            if number % 2:
                 await bound.send_many("entries", entries, key=key)
             else:
                 for entry in entries:

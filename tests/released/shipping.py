@@ -1,10 +1,11 @@
-"""A workflow that reports a failed step. Both this version and 0.4.0 run it."""
+"""A workflow that reports a failed step. Both this version and the last release run it."""
 
 import asyncio
 import json
 import sys
 
-from acemq import JobContext, Jobs, RetryPolicy
+from acemq import RetryPolicy
+from acemq.jobs import JobContext, Jobs
 
 
 async def work(url, *, is_new):

@@ -1,10 +1,11 @@
-"""The released version keys a claim by message id, this one by queue and id. Both share a table in a rolling deploy."""
+"""The last release and this version share a table of claims, as they do in a rolling deploy."""
 
 from pathlib import Path
 
 import pytest
 
-from tests.released.handler_process import THIS_VERSION, program
+from tests.released import THIS_VERSION
+from tests.released.handler_process import program
 from tests.stores.places import DATABASES, url_for
 
 
@@ -20,21 +21,19 @@ def test_a_message_is_handled_once_by_whichever_version_comes_first(released, re
             assert new("once", "orders", "a,A,b,B") == "orders B"
             assert old("beside", "orders", "a,b,B,c") == "orders c"
             assert old("once", "orders", "b,B,c") == "nothing"
-            # An event for two queues is lost in neither, although the released version still runs.
-            assert new("beside", "mails,orders", "c,d,d") == "mails d,orders d"
+            # An event for two queues is lost in neither, whichever version has handled it in one.
+            assert new("beside", "mails,orders", "c,d,d") == "mails c,mails d,orders d"
             assert new("once", "mails,orders", "d,e") == "mails e,orders e"
             assert old("once", "orders", "d,e,f") == "orders f"
 
 
 @pytest.mark.full
-@pytest.mark.parametrize(
-    "kind", ["sqlite", *(pytest.param(kind, marks=pytest.mark.full) for kind in DATABASES if kind != "sqlite")]
-)
-def test_a_step_runs_once_in_whichever_version_comes_first(each_release, request, tmp_path, kind):
+@pytest.mark.parametrize("kind", DATABASES)
+def test_a_step_runs_once_in_whichever_version_comes_first(released, request, tmp_path, kind):
     url = url_for(kind, request, tmp_path)
     with program(THIS_VERSION, url) as new:
         assert new("step", "billing", "a") == "billing.check a"
-        with program(each_release, url) as old:
+        with program(released, url) as old:
             assert old("step", "billing", "a,b") == "billing.check b"
         assert new("step", "billing", "a,b") == "nothing"
         assert new("step", "billing,shipping", "c") == "billing.check c,shipping.check c"
@@ -42,11 +41,9 @@ def test_a_step_runs_once_in_whichever_version_comes_first(each_release, request
 
 @pytest.mark.full
 @pytest.mark.parametrize("kind", DATABASES)
-def test_an_app_with_a_database_shares_claims_records_and_jobs_with_stores_made_by_hand(
-    releases, request, tmp_path, kind
-):
+def test_apps_share_claims_records_and_jobs(released, request, tmp_path, kind):
     url, source = url_for(kind, request, tmp_path), Path(__file__).with_name("banking.py").read_text()
-    with program(releases["97a44fb"], url, source) as old:
+    with program(released, url, source) as old:
         assert old("debit a") == "a"
         assert old("read search 1") == "search-1"
         with program(THIS_VERSION, url, source) as new:
@@ -54,6 +51,6 @@ def test_an_app_with_a_database_shares_claims_records_and_jobs_with_stores_made_
             assert new("debit a b") == "b"
             assert old("debit a b") == "nothing"
             assert old("finish") == "job-b record-b"
-            assert new("read search,billing 1 2 2") == "billing-2 search-2"
+            assert new("read search,billing 1 2 2") == "billing-1 billing-2 search-2"
             assert old("read search 1 2 3") == "search-3"
             assert new("read search 2 3") == "nothing"

@@ -6,7 +6,6 @@ import sys
 
 import pytest
 
-from tests.conftest import RELEASES
 from tests.stores.shop import shop as shop
 from tests.waiting import LIMIT_SECONDS
 
@@ -25,7 +24,7 @@ asyncio.run(main(*sys.argv[1:]))
 
 
 @pytest.mark.full
-async def test_a_hop_keeps_its_id_through_the_relay_of_the_last_release(shop, releases, tmp_path):
+async def test_a_hop_keeps_its_id_through_the_relay_of_the_last_release(shop, released, tmp_path):
     broker = f"sqlite:///{tmp_path}/broker.db"
     app = shop.app(url=broker)
     app.outbox(relay=False)
@@ -39,6 +38,6 @@ async def test_a_hop_keeps_its_id_through_the_relay_of_the_last_release(shop, re
     async with app.lifespan():
         await pipeline.send(4, message_id="o-1")
         command = [sys.executable, "-c", RELAY, broker, str(shop.url)]
-        await asyncio.to_thread(subprocess.run, command, cwd=releases[RELEASES[-1]], check=True, timeout=LIMIT_SECONDS)
+        await asyncio.to_thread(subprocess.run, command, cwd=released, check=True, timeout=LIMIT_SECONDS)
         hop = await app.mq.pull("orders.b", int)
         assert (hop.id, hop.payload) == ("o-1", 8)

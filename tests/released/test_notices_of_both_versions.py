@@ -1,11 +1,12 @@
-"""Workers of 0.6.0 and of this version serve one queue and one inbox. Each failure has one notice that both read."""
+"""Workers of the last release and of this version serve one queue and one inbox. Both read each notice."""
 
 from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
 
-from tests.released.handler_process import THIS_VERSION, program
+from tests.released import THIS_VERSION
+from tests.released.handler_process import program
 from tests.stores.places import DATABASES, url_for
 
 pytestmark = [pytest.mark.full, pytest.mark.parametrize("kind", DATABASES)]
@@ -14,34 +15,26 @@ SOURCE = Path(__file__).with_name("announcing.py").read_text()
 
 
 @pytest.fixture
-def workers(releases, request, tmp_path, monkeypatch, kind):
-    """The worker of 0.6.0 and that of this version. They consume only when they are told to."""
+def workers(released, request, tmp_path, monkeypatch, kind):
+    """The worker of the last release and that of this version. They consume only when they are told to."""
     monkeypatch.setenv("BROKER_URL", f"sqlite:///{tmp_path}/broker.db")
     url, started = url_for(kind, request, tmp_path), []
     with ExitStack() as running:
-        for version in (releases["5d4755be"], THIS_VERSION):
+        for version in (released, THIS_VERSION):
             started.append(running.enter_context(program(version, url, SOURCE)))
             assert started[-1]("noted") == "nothing"
         yield started
 
 
-def test_the_previous_release_respects_the_refusals_of_this_version_and_reads_its_notices(workers):
-    old, new = workers
-    assert (new("send a:accept r:reject p:park x:fail"), new("work")) == ("sent", "a p r x")
-    assert old("notices") == "p:parked r:rejected x:exhausted"
-    assert (old("credit"), old("send a:accept r:reject p:park x:fail"), old("work")) == ("given", "sent", "x")
-    assert (new("credit"), new("send r:reject:turned"), new("work")) == ("given", "sent", "nothing")
-    assert (old("replay"), old("work"), old("notices")) == ("6", "p r", "nothing")
-    assert new("noted") == "a:paid p:paid r:paid x:paid"
-
-
-def test_this_version_respects_the_refusals_of_the_previous_release_and_reads_its_notices(workers):
-    old, new = workers
-    assert (old("send a:accept r:reject p:park x:fail"), old("work")) == ("sent", "a p r x")
-    assert new("notices") == "p:parked:False:None r:rejected:True:None x:exhausted:True:None"
-    assert (new("credit"), new("send a:accept r:reject p:park x:fail"), new("work")) == ("given", "sent", "x")
-    assert (new("replay"), new("work"), new("notices")) == ("5", "p r", "nothing")
-    assert old("noted") == "a:paid p:paid r:paid x:paid"
+@pytest.mark.parametrize("is_old_first", [True, False], ids=["upgrade", "rollback"])
+def test_each_version_respects_the_refusals_of_the_other_and_reads_its_notices(workers, is_old_first):
+    first, second = workers if is_old_first else workers[::-1]
+    assert (first("send a:accept r:reject p:park x:fail"), first("work")) == ("sent", "a p r x")
+    assert second("notices") == "p:parked:False:of-p r:rejected:True:of-r x:exhausted:True:of-x"
+    assert (second("credit"), second("send a:accept r:reject p:park x:fail"), second("work")) == ("given", "sent", "x")
+    assert (first("credit"), first("send r:reject:turned"), first("work")) == ("given", "sent", "nothing")
+    assert (second("replay"), second("work"), second("notices")) == ("6", "p r", "nothing")
+    assert first("noted") == "a:paid p:paid r:paid x:paid"
 
 
 def test_together_they_do_each_work_once_and_give_each_failure_one_notice(workers):

@@ -1,4 +1,4 @@
-"""Released versions write no key into the headers, and share an ordered queue with this one."""
+"""The last release shares an ordered queue with this one."""
 
 import asyncio
 import subprocess
@@ -8,12 +8,12 @@ from pathlib import Path
 import pytest
 
 import acemq
+from tests.released import THIS_VERSION
 from tests.waiting import until
 
 pytestmark = pytest.mark.full
 
 PROGRAM = Path(__file__).with_name("halting.py").read_text()
-THIS_VERSION = Path(__file__).parents[2]
 
 
 async def run(version, *arguments, program=PROGRAM):
@@ -27,14 +27,14 @@ async def ledger(rabbit_url, name):
         yield ledger
 
 
-async def test_a_released_program_halts_and_resumes_as_before(each_release, ledger, rabbit_url, name):
-    for version in (each_release, THIS_VERSION):
+async def test_a_released_program_halts_and_resumes_as_before(released, ledger, rabbit_url, name):
+    for version in (released, THIS_VERSION):
         await ledger.send(1, key="a")
         assert await run(version, rabbit_url, name, "consume") == "[1, 1, 1, 1, 2] 1 1\n"
 
 
 @pytest.mark.parametrize("role", ["send", "forward"])
-async def test_a_message_of_a_released_sender_keeps_its_place(each_release, ledger, rabbit_url, name, role):
+async def test_a_message_of_a_released_sender_keeps_its_place(released, ledger, rabbit_url, name, role):
     steps = []
 
     async def apply(number: int):
@@ -45,17 +45,16 @@ async def test_a_message_of_a_released_sender_keeps_its_place(each_release, ledg
     if role == "forward":
         await ledger.send(2, key="b")
     await ledger.send(1, key="a")
-    await run(each_release, rabbit_url, name, role)
+    await run(released, rabbit_url, name, role)
     await ledger.send(3, key="a")
     async with ledger.consume(apply, concurrency=8):
         await until(lambda: len(steps) == 6)
     assert steps == [1, 1, 2, 2, 3, 3]
 
 
-async def test_encrypted_keys_keep_their_order_beside_plain_hashes(releases, rabbit_url, name):
+async def test_encrypted_keys_keep_their_order_in_both_versions(released, rabbit_url, name):
     program = Path(__file__).with_name("encrypting.py").read_text()
-    old = releases["80a10149"]
-    for consumer in (old, THIS_VERSION):
-        for sender, numbers in ((old, "1"), (THIS_VERSION, "23"), (old, "4")):
+    for consumer in (released, THIS_VERSION):
+        for sender, numbers in ((released, "1"), (THIS_VERSION, "23"), (released, "4")):
             await run(sender, rabbit_url, name, *numbers, program=program)
         assert await run(consumer, rabbit_url, name, program=program) == "[1, 1, 2, 2, 3, 3, 4, 4]\n"

@@ -1,19 +1,18 @@
-"""Programs of a released version and of this one share an outbox, as they do during a deploy."""
+"""Programs of the last release and of this one share an outbox, as they do during a deploy."""
 
 import asyncio
 from datetime import UTC, datetime, timedelta
-from pathlib import Path
 
 import pytest
 from msgspec.structs import replace
 
 import acemq
 from acemq import Envelope, OutboxRecord
+from tests.released import THIS_VERSION
 from tests.released.outbox_process import CLAIMING, RELAYING, program
 from tests.stores.places import place_at, url_for
 from tests.waiting import until_async
 
-THIS_VERSION = Path(__file__).parents[2]
 WAITING = {
     "postgresql": "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'advisory' AND datname = current_database()",
     "mariadb": "SELECT 1 FROM information_schema.innodb_trx WHERE trx_state = 'LOCK WAIT'",
@@ -22,10 +21,10 @@ WAITING = {
 
 @pytest.mark.full
 @pytest.mark.parametrize("kind", WAITING)
-@pytest.mark.parametrize("first", ["old", pytest.param("new", marks=pytest.mark.full)])
-async def test_records_of_a_key_leave_in_the_order_of_their_commits(kind, first, each_release, request, tmp_path):
+@pytest.mark.parametrize("first", ["old", "new"])
+async def test_records_of_a_key_leave_in_the_order_of_their_commits(kind, first, released, request, tmp_path):
     url = url_for(kind, request, tmp_path)
-    versions = [each_release, THIS_VERSION] if first == "old" else [THIS_VERSION, each_release]
+    versions = [released, THIS_VERSION] if first == "old" else [THIS_VERSION, released]
 
     async with place_at(kind, url) as place:
 
@@ -48,7 +47,7 @@ async def test_records_of_a_key_leave_in_the_order_of_their_commits(kind, first,
 
 @pytest.mark.full
 @pytest.mark.parametrize("kind", WAITING)
-async def test_each_record_is_claimed_by_one_of_both_versions(kind, each_release, request, tmp_path):
+async def test_each_record_is_claimed_by_one_of_both_versions(kind, released, request, tmp_path):
     url = url_for(kind, request, tmp_path)
     ids = [f"m-{number}" for number in range(300)]
     async with place_at(kind, url) as place:
@@ -56,7 +55,7 @@ async def test_each_record_is_claimed_by_one_of_both_versions(kind, each_release
         records = (OutboxRecord.of("", "q", 1, envelope=Envelope.of("t", id=id), key=id[:3]) for id in ids)
         await place.add(store, *records)
         with (
-            program(each_release, url, CLAIMING) as (tell, said),
+            program(released, url, CLAIMING) as (tell, said),
             program(THIS_VERSION, url, CLAIMING) as (tell_new, new),
         ):
             tell("")
@@ -69,14 +68,14 @@ async def test_each_record_is_claimed_by_one_of_both_versions(kind, each_release
 
 @pytest.mark.full
 @pytest.mark.parametrize("kind", ["sqlite", *WAITING])
-async def test_a_released_relay_fetches_a_delayed_record_only_when_it_is_due(kind, each_release, request, tmp_path):
+async def test_a_released_relay_fetches_a_delayed_record_only_when_it_is_due(kind, released, request, tmp_path):
     url, now = url_for(kind, request, tmp_path), datetime.now(UTC)
     async with place_at(kind, url) as place:
         store = await place.outbox()
         for id, hours in (("waits", 1), ("due", -1)):
             record = OutboxRecord.of("", "q", 1, envelope=Envelope.of("t", id=id))
             await place.add(store, replace(record, due_at=now + timedelta(hours=hours)))
-        with program(each_release, url, CLAIMING) as (tell, said):
+        with program(released, url, CLAIMING) as (tell, said):
             tell("")
             first = said()  # both would be in one batch
             await place.execute("DELETE FROM acemq_outbox")
@@ -86,7 +85,7 @@ async def test_a_released_relay_fetches_a_delayed_record_only_when_it_is_due(kin
 @pytest.mark.full
 @pytest.mark.parametrize("kind", ["sqlite", *WAITING])
 async def test_both_versions_write_and_relay_at_once_and_keep_the_order_of_each_key(
-    kind, releases, request, tmp_path, redis_url, monkeypatch
+    kind, released, request, tmp_path, redis_url, monkeypatch
 ):
     url = url_for(kind, request, tmp_path)
     monkeypatch.setenv("ACEMQ_URL", redis_url)
@@ -95,7 +94,7 @@ async def test_both_versions_write_and_relay_at_once_and_keep_the_order_of_each_
         await place.execute("CREATE TABLE turns (name VARCHAR(8) PRIMARY KEY, taken TEXT)")
         await place.execute("INSERT INTO turns VALUES ('a', ''), ('b', ''), ('c', '')")
         with (
-            program(releases["97a44fb"], url, RELAYING) as (tell, said),
+            program(released, url, RELAYING) as (tell, said),
             program(THIS_VERSION, url, RELAYING) as (tell_new, new),
         ):
             tell("old")

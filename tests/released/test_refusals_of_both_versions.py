@@ -1,16 +1,15 @@
-"""Earlier releases can replay a message that this version has refused, and can handle that replay."""
+"""The last release can replay a message that this version has refused, and can handle that replay."""
 
 import pytest
 
-from tests.conftest import RELEASES
-from tests.released.handler_process import THIS_VERSION, program
+from tests.released import THIS_VERSION
+from tests.released.handler_process import program
 
 PROGRAM = """
-import asyncio, logging, sys, warnings
+import asyncio, logging, sys
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 import acemq
 
-warnings.simplefilter("ignore")
 logging.disable()
 
 async def handle(mq, engine, inbox, verdict):
@@ -46,9 +45,8 @@ asyncio.run(main(sys.argv[1]))
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("commit", RELEASES)
-def test_a_replay_runs_once_whichever_version_makes_or_handles_it(commit, releases, tmp_path):
-    with program(releases[commit], str(tmp_path), PROGRAM) as old:
+def test_a_replay_runs_once_whichever_version_makes_or_handles_it(released, tmp_path):
+    with program(released, str(tmp_path), PROGRAM) as old:
         assert (old("send", "first"), old("accept")) == ("first", "first")
         with program(THIS_VERSION, str(tmp_path), PROGRAM) as new:
             for id, replayer, handler in (("a", old, new), ("b", new, old)):

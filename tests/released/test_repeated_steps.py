@@ -1,4 +1,4 @@
-"""The records of 0.4.0 have a timeline and can be repaired, and 0.4.0 reads those of this version."""
+"""The last release and this version can repair each other's workflows."""
 
 import asyncio
 import json
@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from acemq import Jobs
+from acemq.jobs import Jobs
 from tests.jobs.databases import new_database
 from tests.released import shipping
 
@@ -18,10 +18,10 @@ SOURCE = Path(shipping.__file__).read_text()
 @pytest.mark.full
 @pytest.mark.parametrize("is_old_first", [True, False])
 @pytest.mark.parametrize("kind", ["sqlite", "redis"])
-async def test_each_version_repeats_a_step_that_has_failed_in_the_other(request, releases, kind, is_old_first):
+async def test_each_version_repeats_a_step_that_has_failed_in_the_other(request, released, kind, is_old_first):
     async def old(url, *, is_new):
         command = [sys.executable, "-c", SOURCE, url, json.dumps(is_new)]
-        return json.loads(await asyncio.to_thread(subprocess.check_output, command, cwd=releases["80a10149"]))
+        return json.loads(await asyncio.to_thread(subprocess.check_output, command, cwd=released))
 
     url = new_database(request, kind)
     first, second = (old, shipping.work) if is_old_first else (shipping.work, old)
@@ -29,7 +29,7 @@ async def test_each_version_repeats_a_step_that_has_failed_in_the_other(request,
     async with Jobs(url) as jobs:
         (job,) = (await jobs.dead.page()).rows
         timeline = {each.name: each for each in await jobs.read.timeline(job.id)}
-        assert (timeline["charge"].at is None, timeline["ship"].state) == (is_old_first, "failed")
+        assert timeline["ship"].state == "failed"
         assert {each.name for each in await jobs.dead.steps_after(job.id, "ship")} >= {"alert", "mail"}
         await jobs.dead.requeue(job.id, by="amy", repeat_step="ship")
         assert await second(url, is_new=False) == ["ship"]

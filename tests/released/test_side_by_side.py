@@ -1,22 +1,19 @@
-"""Programs of a released version and of this one share a database or a broker, as they do during a deploy."""
+"""Programs of the last release and of this one share a database or a broker, as they do during a deploy."""
 
 import shutil
 import subprocess
 import sys
 from collections import Counter
-from itertools import product
 from pathlib import Path
 
 import pytest
 
-from tests.conftest import RELEASES
+from tests.released import THIS_VERSION
 from tests.released.program import MESSAGES
 from tests.waiting import until
 
 PROGRAM = Path(__file__).with_name("program.py")
-ROOT = Path(__file__).parents[2]
-BROKERS = ("sqlite", "postgresql", "mariadb", "rabbitmq")
-"""Those that every release has."""
+BROKERS = ("sqlite", "postgresql", "mariadb", "redis", "rabbitmq")
 
 
 @pytest.fixture
@@ -61,13 +58,13 @@ class Program:
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("first", ["old", pytest.param("new", marks=pytest.mark.full)])
-@pytest.mark.parametrize(("commit", "url"), [*product(RELEASES, BROKERS), ("f29e087", "redis")], indirect=["url"])
-async def test_both_versions_handle_each_others_messages_once(url, releases, commit, tmp_path, first):
+@pytest.mark.parametrize("first", ["old", "new"])
+@pytest.mark.parametrize("url", BROKERS, indirect=True)
+async def test_both_versions_handle_each_others_messages_once(url, released, tmp_path, first):
     this = tmp_path / "this"
     this.mkdir()
-    (this / "acemq").symlink_to(ROOT / "acemq")
-    folders = {"old": releases[commit], "new": this}
+    (this / "acemq").symlink_to(THIS_VERSION / "acemq")
+    folders = {"old": released, "new": this}
     programs = []
     try:
         for name in sorted(folders, key=first.__ne__):  # the first one makes the tables or queues

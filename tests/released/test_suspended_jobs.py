@@ -1,4 +1,4 @@
-"""Jobs and sagas that `97a44fb` has suspended continue, also if the two versions take turns."""
+"""Jobs and sagas that the last release has suspended continue, also if the two versions take turns."""
 
 import asyncio
 import json
@@ -17,12 +17,10 @@ ROUNDS = [(None, ["ask a", "ask b", "charge"]), ("b", ["got b"]), ("a", ["ask c"
 @pytest.mark.full
 @pytest.mark.parametrize("versions", ["old new old new", "new old new old"])
 @pytest.mark.parametrize("kind", [*DATABASES, "redis"])
-async def test_each_version_continues_what_the_other_has_suspended(request, releases, kind, versions):
+async def test_each_version_continues_what_the_other_has_suspended(request, released, kind, versions):
     async def old(url, **options):
         command = [sys.executable, "-c", source, url, json.dumps(options)]
-        return json.loads(
-            await asyncio.to_thread(subprocess.check_output, command, cwd=releases["97a44fb"], timeout=60)
-        )
+        return json.loads(await asyncio.to_thread(subprocess.check_output, command, cwd=released, timeout=60))
 
     url, ids, source = new_database(request, kind), [], await asyncio.to_thread(Path(waiting.__file__).read_text)
     for version, (signal, calls) in zip(versions.split(), ROUNDS, strict=True):

@@ -10,7 +10,7 @@ from sqlalchemy.ext.asyncio import create_async_engine
 
 from acemq import DbOutboxStore
 from tests.drivers.open_writers import open_writers
-from tests.released.handler_process import THIS_VERSION
+from tests.released import THIS_VERSION
 from tests.waiting import LIMIT_SECONDS
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
@@ -45,12 +45,12 @@ async def assert_arrival(listener, names):
     assert sorted(arrived) == sorted(names)
 
 
-@pytest.mark.parametrize("version", ["74db69c8", "this"])
-async def test_no_wake_up_is_lost_in_bursts_with_rollbacks(releases, postgres_url, version):
+@pytest.mark.parametrize("version", ["released", "this"])
+async def test_no_wake_up_is_lost_in_bursts_with_rollbacks(released, postgres_url, version):
     engine = create_async_engine(postgres_url.replace(":", "+asyncpg:", 1))
     async with AsyncExitStack() as stack:
         stack.push_async_callback(engine.dispose)
-        folder = THIS_VERSION if version == "this" else releases[version]
+        folder = THIS_VERSION if version == "this" else released
         listener = await stack.enter_async_context(running(folder, "woken.py", postgres_url))
         starts = (running(THIS_VERSION, "bursting.py", postgres_url, style) for style in ("async", "sync", "django"))
         writers = await asyncio.gather(*map(stack.enter_async_context, starts))

@@ -5,7 +5,8 @@ import json
 import sys
 from contextlib import suppress
 
-from acemq import JobContext, Jobs, RetryPolicy, Saga, current_job
+from acemq import RetryPolicy, Saga
+from acemq.jobs import JobContext, Jobs, current_job
 from acemq.jobs.stores.registry import job_store_at
 
 

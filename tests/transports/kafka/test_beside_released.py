@@ -1,4 +1,4 @@
-"""This build beside version 0.5.0, on the same topics and groups."""
+"""This build beside the last release, on the same topics and groups."""
 
 import asyncio
 import sys
@@ -28,13 +28,13 @@ asyncio.run(main())
 
 
 @pytest.fixture
-def run_released(releases, url):
-    """Run statements with the connection `mq` of 0.5.0, and return the words that they print."""
+def run_released(released, url):
+    """Run statements with the connection `mq` of the last release, and return the words that they print."""
 
     async def run(statements):
         program = PROGRAM.format(indent(dedent(statements), " " * 8))
         process = await asyncio.create_subprocess_exec(
-            sys.executable, "-c", program, url, cwd=releases["74db69c8"], stdout=asyncio.subprocess.PIPE
+            sys.executable, "-c", program, url, cwd=released, stdout=asyncio.subprocess.PIPE
         )
         printed, _ = await process.communicate()
         assert process.returncode == 0
@@ -71,39 +71,6 @@ async def test_both_builds_go_on_where_the_other_has_stopped(mq, url, run_releas
     """)
     assert printed == ["0", "2", "3"]
     assert [(await mq.pull("orders", int)).payload for _ in range(2)] == [2, 4]
-
-
-async def test_the_waiting_messages_and_dead_letters_of_the_release_are_handled(url, other, run_released):
-    await run_released("""
-        retry = RetryPolicy(max_attempts=2, first=3, broker_from=1)
-        news = Topology().exchange("news", "topic").queue("orders", retry=retry).bind("orders", "news", "#")
-        await mq.declare(news)
-        await mq.send("orders", "retried")
-        await mq.send("orders", "dead")
-        seen = asyncio.Queue()
-
-        async def fail(message):
-            seen.put_nowait(None)
-            return Ack.reject("no") if message.payload == "dead" else Ack.retry("not yet")
-
-        async with mq.consume("orders", str, fail, retry=retry):
-            await seen.get()
-            await seen.get()
-        await mq.send("orders", "waiting")
-        await mq.publish("news", "placed", "bound")
-        await mq.send("orders", "delayed", delay=2)
-    """)
-    topics = other.topics()
-    async with acemq.connect(url) as mq, mq.scheduler():
-        await mq.declare(
-            Topology().exchange("news", "topic").queue("orders", dead_letter=True).bind("orders", "news", "#")
-        )
-        await mq.replay("orders.dlq").run()
-        async with mq.consume("orders", str, (inbox := Inbox()).handle):
-            await inbox.has(5)
-        assert (await mq.health()).status == "up"
-    assert sorted(inbox.payloads) == ["bound", "dead", "delayed", "retried", "waiting"]
-    assert topics.items() <= other.topics().items()
 
 
 async def test_both_builds_share_a_group_and_an_external_exchange(mq, other, run_released):

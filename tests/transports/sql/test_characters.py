@@ -244,7 +244,7 @@ asyncio.run(main(*sys.argv[1:]))
 
 @pytest.mark.full
 @pytest.mark.parametrize("url", ["sqlite", "mariadb", "UTF8 asyncpg"], indirect=True)
-async def test_the_released_version_and_this_one_read_each_others_text(mq: AceMQ, url: str, released: Path) -> None:
+async def test_the_last_release_and_this_one_read_each_others_text(mq: AceMQ, url: str, released: Path) -> None:
     async def old(verb: str) -> str:
         command = (sys.executable, "-c", TALK, url, verb)
         ran = await asyncio.create_subprocess_exec(*command, cwd=released, stdout=asyncio.subprocess.PIPE)
