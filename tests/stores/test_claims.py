@@ -230,7 +230,7 @@ async def test_a_table_of_claims_that_does_not_fit_is_named(place: Sql) -> None:
         await store.check()
 
 
-async def test_a_claim_of_an_encrypted_message_is_the_same_for_the_released_version(place: Sql) -> None:
+async def test_an_encrypted_message_finds_the_claim_of_the_first_release(place: Sql) -> None:
     """That one takes the fingerprint of the body as it travelled, and this one that of what is in it."""
     store = await place.claims()
     fingerprint = Fingerprint(b"inside", b"travelled")
@@ -238,7 +238,7 @@ async def test_a_claim_of_an_encrypted_message_is_the_same_for_the_released_vers
     for key in (ClaimKey("q:m", "m"), "m"):
         assert (await store.claim(key, lease=LEASE, fingerprint=fingerprint)).answer == "in_progress"
     assert (await store.claim(ClaimKey("q:n", "n"), lease=LEASE, fingerprint=fingerprint)).answer == "claimed"
-    assert (await store.claim("n", lease=LEASE, fingerprint=b"travelled")).answer == "in_progress"
+    assert await store.read_claims(["n"]) == {}
     with pytest.raises(IdempotencyConflictError):
         await store.claim(ClaimKey("q:n", "n"), lease=LEASE, fingerprint=Fingerprint(b"other", b"other"))
 

@@ -59,12 +59,12 @@ _MAX_TRIES = 5
 class DbIdempotencyStore(TableStore):
     """Idempotency claims in a table of PostgreSQL, MySQL 8, MariaDB or SQLite, by the clock of that database.
 
-    It deletes expired keys by itself. If you use only `claim_within`, call `purge` regularly. Do not delete the row
-    `acemq: claims by message id alone`, which belongs to acemq.
+    It deletes expired keys by itself. If you use only `claim_within`, call `purge` regularly. Do not delete the rows
+    that begin with `acemq: claims by`, which belong to acemq.
     """
 
     finds_legacy_claims = True
-    """Tells the library that a claim here also looks for the claims of released versions."""
+    """Tells the library that a claim here also looks under the key that an earlier format used."""
 
     def __init__(
         self,
@@ -157,8 +157,6 @@ class DbIdempotencyStore(TableStore):
             # On SQLite, even a purge that deletes nothing would wait for the transactions of all handlers.
             if not self._tenants.to_purge and not await self._engine.run_urgently(self._has_expired):
                 return
-            if not self._has_noted_age:  # The expired claims may be the only sign that the table is old.
-                await self._note_age()
             if await self.purge() == _PURGE_BATCH_SIZE:
                 self._claims_until_purge = _CLAIMS_PER_FULL_PURGE
 
@@ -363,11 +361,6 @@ class DbIdempotencyStore(TableStore):
         if sql.try_lock is not None:
             given["lock"] = stable_hash(self._table.fullname, key)
             given["watch"], given["client"] = CLAIM_MARK.get()
-            both_keys = () if legacy is None else (key, legacy)
-            for each in both_keys:
-                if not self._try_lock(connection, sql, each):
-                    # Another transaction is claiming it now. A committed claim can already be read.
-                    return self._existing_claim(connection, sql, given, key)
         is_of_tenant = claims is not self._legacy_claims
         is_one_statement = legacy is None and not is_of_tenant and sql.claim_within.update is None
         if is_one_statement and type(key) is ClaimKey and key.lookup is not None and (lookup := key.lookup(connection)):
@@ -397,6 +390,8 @@ class DbIdempotencyStore(TableStore):
         legacy: str | None,
     ) -> IdempotencyClaim | None:
         """Claim the key once. `None`: the claim that was in the way is gone; try again."""
+        if legacy is not None and (earlier := self._legacy_claim(connection, sql, legacy, given["fingerprint"], key)):
+            return earlier
         token = self._upsert(connection, sql, taking, given)
         is_sent_again = False
         if token is None:
@@ -413,48 +408,17 @@ class DbIdempotencyStore(TableStore):
                 return None
             if (claimant := claimant_of(key)) is not None:
                 is_sent_again = StoredRefusal.read(bytes(row.fingerprint)).is_sent_again_as(claimant)
-        if legacy is not None:
-            marked = self._mark_legacy(connection, sql, given, key, legacy, token)
-            if marked is None or marked.answer != "claimed":
-                return marked
         return OnceClaim("claimed", token, is_sent_again=True) if is_sent_again else IdempotencyClaim("claimed", token)
 
-    def _mark_legacy(
-        self,
-        connection: Connection,
-        sql: IdempotencyStatements,
-        given: dict[str, Any],
-        key: str,
-        legacy: str,
-        token: int,
+    def _legacy_claim(
+        self, connection: Connection, sql: IdempotencyStatements, legacy: str, fingerprint: bytes | None, key: str
     ) -> IdempotencyClaim | None:
-        """Mark the claim for the released version. If that version has a claim itself, undo ours and report the
-        other."""
-        marked = {
-            **given,
-            "key": sql.key_parameter(connection, legacy),
-            "token": -token,
-            "fingerprint": _legacy_fingerprint(given["fingerprint"]),
-        }
-        undo = {"key": given["key"], "token": token}
-        try:
-            if self._upsert(connection, sql, sql.mark_legacy, marked) is not None:
-                return IdempotencyClaim("claimed", token)
-            row = connection.execute(sql.read_claim, {"key": marked["key"]}).first()
-        except OperationalError as error:
-            if is_lock_timeout(error):
-                connection.execute(sql.undo, undo)
-            raise
+        """Return the answer of the claim under the legacy key, or `None` if there is none."""
+        row = connection.execute(sql.read_claim, {"key": sql.key_parameter(connection, legacy)}).first()
+        # A negative token marks a copy of a claim under the present key, which versions up to 0.7 have written.
         if row is None or row.token < 0 or row.state == REFUSED:
-            return IdempotencyClaim("claimed", token)
-        connection.execute(sql.undo, undo)
-        return self._existing_claim(connection, sql, marked, key)
-
-    def _existing_claim(
-        self, connection: Connection, sql: IdempotencyStatements, given: dict[str, Any], key: str
-    ) -> IdempotencyClaim | None:
-        row = connection.execute(sql.read_claim, {"key": given["key"]}).first()
-        return None if row is None else _answer_by(row, given["fingerprint"], key)
+            return None
+        return _answer_by(row, _legacy_fingerprint(fingerprint), key)
 
     def _upsert(
         self, connection: Connection, sql: IdempotencyStatements, taking: Upsert, given: dict[str, Any]
@@ -487,17 +451,9 @@ class DbIdempotencyStore(TableStore):
         given: dict[str, Any] = {"length": length // _MILLISECOND} if ":length" in statement.text else {}
         key = check_claim_key(key)
 
-        def change(connection: Connection, key: str, token: int) -> bool:
+        def work(connection: Connection) -> bool:
             held = {**given, "key": self._statements.key_parameter(connection, key), "token": token}
             return connection.execute(statement, held).rowcount == 1
-
-        def work(connection: Connection) -> bool:
-            if not change(connection, key, token):
-                return False
-            legacy = self._legacy_claims.legacy_key(connection, key)
-            if legacy is not None:
-                change(connection, legacy, -token)
-            return True
 
         with self._engine.translate_errors(self._table):
             return await (run or self._engine.run)(work)

@@ -57,8 +57,13 @@ class IdempotencyStatements:
 
         columns = "message_id, state, token, fingerprint, recorded_at, expires_at"
 
-        def taking(token: str, next_token: str, source: str = "VALUES ({})") -> Upsert:
-            values = f"({columns}) " + source.format(f":key, :state, {token}, :fingerprint, {now}, {now} + :length")
+        # The token is never below the time, so that it grows even if the row was purged.
+        larger = "MAX" if kind == "sqlite" else "GREATEST"
+        known = "token" if kind == "mysql" else "c.token"
+        next_token = f"{larger}({known} + 1, {now})"
+
+        def taking(source: str) -> Upsert:
+            values = f"({columns}) " + source.format(f":key, :state, {now}, :fingerprint, {now}, {now} + :length")
             if kind == "mysql":
                 return Upsert(
                     sql(f"INSERT INTO {t} {values}"),
@@ -77,11 +82,7 @@ class IdempotencyStatements:
                 )
             )
 
-        # The token is never below the time, so that it grows even if the row was purged.
-        larger = "MAX" if kind == "sqlite" else "GREATEST"
-        known = "token" if kind == "mysql" else "c.token"
-        next_token = f"{larger}({known} + 1, {now})"
-        self.claim = self.claim_within = taking(now, next_token)
+        self.claim = self.claim_within = taking("VALUES ({})")
         self.claim_new: TextClause | None = None
         if kind == "postgresql":
             # Without the lock, it would wait for the end of another transaction that is claiming the key.
@@ -90,7 +91,7 @@ class IdempotencyStatements:
             if schema != table.schema:
                 # It makes no claim if the caller sees another copy of the table, which may be a new tenant's.
                 if_own_table = " AND COALESCE(to_regclass(quote_ident(:table)) = to_regclass(:own_table), true)"
-            self.claim_within = taking(now, next_token, f"SELECT {{}} WHERE {condition}{if_own_table}")
+            self.claim_within = taking(f"SELECT {{}} WHERE {condition}{if_own_table}")
             self.claim_new = sql(
                 f"INSERT INTO {t} ({columns}) SELECT claim_key, '{CONFIRMED}', {now}, note, {now}, {now} + :length "
                 "FROM unnest(CAST(:keys AS text[]), CAST(:locks AS bigint[]), CAST(:notes AS bytea[])) "
@@ -107,7 +108,6 @@ class IdempotencyStatements:
 
         self.claim_with_lookup = claim_with_lookup
         self.table_names = {"table": table.name, "own_table": t}
-        self.mark_legacy = taking(":token", ":token")
         self.read_token = sql(f"SELECT token FROM {t} WHERE message_id = :key")
         self.read_claim = sql(
             f"SELECT state, fingerprint, token FROM {t} WHERE message_id = :key AND ABS(expires_at) > {now}"

@@ -1,14 +1,13 @@
-"""Idempotency claims of released versions, whose keys say less: `{id}`, `{step}:{id}` and `{stream}:{id}`.
+"""Idempotency claims of early versions, whose keys say less.
 
-While such claims can matter, a claim of `{queue}:{id}` also claims the row of the legacy key. So each version finds the
-claims of the other. A legacy claim does not name its queue, so it counts for all. Rows that this version writes under a
-legacy key have a negative token, and do not block its other queues.
+The first release wrote `{id}`. Up to 0.1, a pipeline's step wrote `{step}:{id}`, and up to 0.3, a stream's reader wrote
+`{stream}:{id}`. While the table may have such claims, each new claim first reads the row of its legacy key. A legacy
+claim does not name its queue, so it counts for all.
 """
 
 from __future__ import annotations
 
 import time
-from datetime import timedelta
 from math import inf
 
 from sqlalchemy import Connection
@@ -22,8 +21,6 @@ from acemq.stores.sql.idempotency_statements import IdempotencyStatements, short
 # The rows with these keys say until when such claims can matter. They never expire.
 _BY_ID = "acemq: claims by message id alone"
 _MARKERS = {StepKey: "acemq: claims by step alone", ReaderKey: "acemq: claims by stream alone", ClaimKey: _BY_ID}
-_SIDE_BY_SIDE = timedelta(days=7)
-"""How long processes of both versions may run side by side."""
 
 
 class LegacyClaims:
@@ -34,18 +31,19 @@ class LegacyClaims:
         self._relevant_until: dict[str, float] = {}
 
     def note_age(self, connection: Connection) -> None:
-        """Note whether the table is new, before the first claim of this process.
+        """Note how long legacy claims can last, before the first claim of this process.
 
         It needs a transaction of its own. That of a handler may be rolled back, and other claims would then look old.
         """
-        self._look_up(connection, _BY_ID, is_callers=False)
+        for marker in _MARKERS.values():
+            self._look_up(connection, marker, is_callers=False)
 
     def legacy_key(self, connection: Connection, key: str) -> str | None:
-        """Return the key of the released version, or `None` once its claims no longer matter."""
+        """Return the legacy form of a key, or `None` once no claim can have it."""
         if not isinstance(key, ClaimKey) or not key.legacy:
             return None
         marker = _MARKERS[type(key)]
-        # The first marker is always written: without it, f29e087 would take the second for a claim that never expires.
+        # Without the first marker, this claim would make a new table look old to the handlers of queues.
         for each in dict.fromkeys((_BY_ID, marker)):
             if each not in self._relevant_until:
                 self._look_up(connection, each, is_callers=True)
@@ -64,13 +62,11 @@ class LegacyClaims:
         if noted is not None:
             self._relevant_until[marker] = time.monotonic() + int(noted) / 1000
             return
-        # Without the marker, all claims in the table may be legacy ones. In a quiet table all may have expired while
-        # processes of a released version still run. Only an empty one is taken for too new to have met fcf3eb7.
-        is_new = longest is None and marker == _BY_ID
-        left = 0 if is_new else max(int(longest or 0), 0) + _SIDE_BY_SIDE // timedelta(milliseconds=1)
+        # Without the marker, all claims in the table may be legacy ones.
+        left = max(int(longest or 0), 0)
         self._write_marker(connection, marker, left, is_callers=is_callers)
-        # If the caller rolls back the marker of a new table, the next claim must write it again.
-        if not (is_new and is_callers):
+        # If the caller rolls back the marker of a table without claims, the next claim must write it again.
+        if left or not is_callers:
             self._relevant_until[marker] = time.monotonic() + left / 1000
 
     def _write_marker(self, connection: Connection, marker: str, left: int, *, is_callers: bool) -> None:

@@ -1,7 +1,6 @@
 """Copies of the table of claims, which a migration has made in the schema of each tenant.
 
-A claim in a caller's transaction goes to the copy that the caller sees. So two tenants may use the same message id, and
-released versions, which follow the caller's schema too, find the claims of this one.
+A claim in a caller's transaction goes to the copy that the caller sees. So two tenants may use the same message id.
 """
 
 from __future__ import annotations
