@@ -64,7 +64,7 @@ async def _clean(parts: RedisParts) -> None:
     names = [name.decode() for name in listed]
     empty = [name for name in names if name not in queues or await _visit(parts, queues[name])]
     await parts.expiring.remove(empty, listed_before=began)
-    # A publisher that has crashed, or is of version 0.1, has not listed its queues. So each turn visits one other.
+    # A publisher that has crashed has not listed its queues. So each turn visits one other.
     if queues and (other := sorted(queues)[number % len(queues)]) not in names:
         await _visit(parts, queues[other])
 

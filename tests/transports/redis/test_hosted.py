@@ -22,6 +22,7 @@ def quick_probes(monkeypatch):
 
 async def test_new_worker_empties_a_full_server_with_volatile_lru_and_nothing_is_lost(start_redis):
     server = start_redis(maxmemory="4mb", maxmemory_policy="volatile-lru")
+    server.execute("SET", "cached", "by another program", "EX", 3600)
     topology, confirmed, handled = Topology().queue("orders"), [], []
     async with acemq.connect(server.url) as shop:
         await shop.declare(topology)
@@ -32,7 +33,7 @@ async def test_new_worker_empties_a_full_server_with_volatile_lru_and_nothing_is
         server.execute("CONFIG", "SET", "maxmemory", "3mb")  # it stays full when a connection frees its buffers
         async with acemq.connect(server.url) as worker:
             await worker.declare(topology)
-            assert int(server.info("stats")["evicted_keys"]) >= 2
+            assert not server.execute("EXISTS", "cached")
             async with worker.consume("orders", bytes, lambda message: handled.append(message.payload)):
                 await until(lambda: server.execute("XLEN", key("s0", "orders")) == 0)
             assert shop.state.restores == worker.state.restores == 0

@@ -125,7 +125,7 @@ async def test_owner_tells_the_cleanup_of_its_private_queue_from_a_loss(client, 
     frozen = client.transport._parts.topology
     other = (await open_client(redis_server.url)).transport._parts.topology
     await other.refresh()
-    redis_server.execute("DEL", "acemq:t:{topology}:renewals", f"acemq:t:{{topology}}:client:{frozen.client_id}")
+    redis_server.execute("DEL", "acemq:t:{topology}:renewals")
     await other.delete_ownerless(["private"])
     assert "private" in (await frozen.refresh()).queues
     assert "has lost declarations" not in caplog.text

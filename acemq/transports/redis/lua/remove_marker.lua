@@ -2,4 +2,3 @@
 
 call('HDEL', markers, client)
 call('ZREM', renewals, client)
-call('UNLINK', sign_of_life)
