@@ -20,10 +20,6 @@ from acemq.errors import MissingExtraError
 def main() -> None:
     """The console script. It is installed with the package, and what it needs with the extra `cli`."""
     try:
-        if sys.argv[1:2] == ["run"]:
-            from acemq.cli.run.command import run_plainly  # alone, as workers are started often and need no tables
-
-            run_plainly(sys.argv[2:])
         from acemq.cli.commands import app
     except ModuleNotFoundError as missing:
         if (missing.name or "").partition(".")[0] not in ("typer", "rich", "click"):

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Sequence
 from datetime import timedelta
 from typing import Protocol
 
+from acemq._util.aio import Pauses
 from acemq.core.clock import SYSTEM
 from acemq.core.reasons import failure_text
 from acemq.core.transport import Delivery, Sink, SubscriptionPhase
@@ -57,14 +58,16 @@ class PollingSubscription(PolledSubscription):
         return len(self._held)
 
     async def _poll_loop(self) -> None:
-        poll = wait = self._transport.poll.total_seconds()
+        poll = self._transport.poll.total_seconds()
+        after_errors = Pauses(min(2 * poll, MAX_RETRY_SECONDS), MAX_RETRY_SECONDS)
         while not self._is_stopped:
             self.wake_up.clear()
             try:
                 await self._poll_once()
                 wait = poll
+                after_errors.reset()
             except Exception as error:
-                wait = min(2 * wait, MAX_RETRY_SECONDS)
+                wait = after_errors.next()
                 self._fail(failure_text(error))
             if wait > 0:
                 await self.wake_up.wait(wait)

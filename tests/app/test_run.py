@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import functools
 import json
 import re
 import signal
@@ -12,13 +11,10 @@ import sys
 import textwrap
 
 import pytest
-import typer
 
 from acemq import AceMQ, Message
 from acemq._util.aio.signals import HURRIED_LIMIT
 from acemq.cli.exit_codes import ExitCode
-from acemq.cli.run.arguments import READERS, parse_run_arguments
-from acemq.cli.run.command import run_app
 from tests.app.as_pid_1 import AS_PID_1
 from tests.app.conftest import ENDLESS_STOP, GREETER, Start, shop, write
 from tests.processes import process
@@ -241,52 +237,6 @@ async def test_a_stop_does_not_wait_for_tasks_of_the_connection_that_a_handler_n
     worker = start("shop:app", url=url)
     assert await worker.ended() == ExitCode.DONE, worker.output
     assert "tasks that handlers have started" not in worker.output
-
-
-# The words of the command
-
-
-@pytest.mark.full
-async def test_it_loads_no_library_that_only_checks_its_words(start: Start) -> None:
-    loaded = "\n\n@app.on_start\nasync def say(mq):\n    import sys\n    print('pydantic' in sys.modules, flush=True)\n"
-    write(start.folder, GREETER + loaded)
-    worker = start("shop:app", "--close-timeout=5s", "--log-format", "text", url="memory://")
-    await worker.shows("greeter has started")
-    assert worker.output.startswith("False\n")
-    assert (await worker.ends_on())[0] == ExitCode.DONE
-
-
-def test_every_option_is_read_as_typer_reads_it() -> None:
-    read: list[dict[str, object]] = []
-    app = typer.Typer(add_completion=False)
-    app.command()(functools.wraps(run_app)(lambda **given: read.append(given)))
-    options = {name for each in typer.main.get_command(app).params for name in each.opts if name.startswith("--")}
-    assert options - {"--help"} == {*READERS, "--reload"}
-    words = [
-        *("--url", "memory://", "--close-timeout=5s", "--log-format", "json", "--health-port", "1"),
-        *("--metrics-port=2", "--processes", "3", "--parent=4", "--number=5", "--reload"),
-        *("--host=::1", "--max-jobs=6", "--max-memory", "1.5GiB", "--", "shop:app"),
-    ]
-    app(words, standalone_mode=False)
-    assert read == [parse_run_arguments(words)]
-
-
-@pytest.mark.parametrize(
-    "words",
-    [
-        "",
-        "a:b c:d",
-        "--help",
-        "a:b --processes 0",
-        "a:b --log-format xml",
-        "a:b --url",
-        "a:b --port=1",
-        "a:b --max-jobs 0",
-        "a:b --max-memory 512",
-    ],
-)
-def test_words_with_a_mistake_are_left_to_typer(words: str) -> None:
-    assert parse_run_arguments(words.split()) is None
 
 
 # What fails

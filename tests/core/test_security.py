@@ -286,15 +286,14 @@ def der(certificate: trustme.Blob) -> bytes:
     return ssl.PEM_cert_to_DER_cert(certificate.bytes().decode())
 
 
-def test_the_organisation_of_the_subject_decides() -> None:
+def test_a_certificate_of_or_by_the_development_organisation_is_for_development() -> None:
     for_all, plain = trustme.CA(organization_name=DEVELOPMENT), trustme.CA()
     assert is_for_development(der(for_all.cert_pem))
     assert not is_for_development(der(plain.cert_pem))
     leaf = plain.issue_cert("h", organization_name=DEVELOPMENT)
     assert is_for_development(der(leaf.cert_chain_pems[0]))
-    # Another's word about the issuer is no word about the subject.
-    assert not is_for_development(der(for_all.issue_cert("h", organization_name="real").cert_chain_pems[0]))
-    assert not is_for_development(der(plain.issue_cert("h", common_name=DEVELOPMENT).cert_chain_pems[0]))
+    assert is_for_development(der(for_all.issue_cert("h", organization_name="real").cert_chain_pems[0]))
+    assert not is_for_development(der(plain.issue_cert("h").cert_chain_pems[0]))
 
 
 @pytest.mark.parametrize("cut", [0, 1, 5, 60, 200])

@@ -13,7 +13,7 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from acemq._drivers.untraced import stop_tracing
-from acemq._util.aio import end_task, mark_as_read, own_lookups, run_to_end
+from acemq._util.aio import Pauses, end_task, mark_as_read, own_lookups, run_to_end
 
 from .driver_connection import is_closed, terminate
 from .own_pool import with_own_pool
@@ -96,19 +96,18 @@ class PostgresListener:
 
     async def keep_listening(self) -> None:
         """Listen until cancelled. Connects again after each loss, with growing pauses."""
-        first, longest = RECONNECT_SECONDS
-        pause = first
+        pauses = Pauses(*RECONNECT_SECONDS)
         while True:
             try:
                 await self.start()
-                pause = first
+                pauses.reset()
                 assert self._task is not None
                 await asyncio.wait({self._task})
             except Exception:  # the callers find the work when they poll
-                pause = min(2 * pause, longest)
+                pass
             finally:
                 await self.stop()
-            await asyncio.sleep(pause * random.uniform(0.5, 1))
+            await asyncio.sleep(pauses.next() * random.uniform(0.5, 1))
 
     async def _run(self, start_ended: asyncio.Event) -> None:
         """Listen until the connection is lost or this task is cancelled."""

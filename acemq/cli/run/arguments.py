@@ -1,10 +1,9 @@
-"""Options of the commands that run a worker, and a fast reader for the words of `acemq run`."""
+"""Options of the commands that run a worker."""
 
 from __future__ import annotations
 
 import math
 import re
-from collections.abc import Callable, Mapping, Sequence
 from datetime import timedelta
 from typing import Annotated, Any
 
@@ -72,47 +71,3 @@ Reload = Annotated[
 ]
 ParentSocket = Annotated[int | None, typer.Option("--parent", hidden=True)]
 ProcessNumber = Annotated[int, typer.Option("--number", hidden=True)]
-
-READERS: Mapping[str, Callable[[str], Any]] = {
-    "--url": str,
-    "--close-timeout": duration,
-    "--log-format": LogFormat,
-    "--health-port": int,
-    "--metrics-port": int,
-    "--host": str,
-    "--processes": int,
-    "--max-jobs": int,
-    "--max-memory": size,
-    "--parent": int,
-    "--number": int,
-}
-
-
-def parse_run_arguments(words: Sequence[str]) -> dict[str, Any] | None:
-    """The arguments of `run_app`. `None`: typer should read these words, and say what is wrong or print the help.
-
-    Typer's pydantic takes a third of the time until a worker is ready.
-    """
-    given: dict[str, Any] = {}
-    rest = list(words)
-    programs = list[str]()
-    while rest:
-        word = rest.pop(0)
-        name, equals, value = word.partition("=")
-        if word == "--":
-            programs += rest
-            break
-        if word == "--reload":
-            given["reload"] = True
-        elif name in READERS and (equals or rest):
-            try:
-                given[name[2:].replace("-", "_")] = READERS[name](value if equals else rest.pop(0))
-            except (ValueError, typer.BadParameter):
-                return None
-        elif word.startswith("-"):
-            return None
-        else:
-            programs.append(word)
-    if len(programs) != 1 or min(given.get("processes", 1), given.get("max_jobs", 1)) < 1:
-        return None
-    return {"program": programs[0], **given}

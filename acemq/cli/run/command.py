@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from functools import partial
 from typing import Annotated
 
 import typer
 
 from acemq.app import App, Run, program_of
-from acemq.cli.exit_codes import prepare_process
 from acemq.cli.options import Url
 from acemq.cli.run import arguments
 from acemq.cli.run.launcher import Launcher
@@ -55,14 +53,3 @@ def run_app(
         log_format, health_port, metrics_port, processes, reload, parent, number, max_jobs, max_memory, host
     )
     launcher.run(program, App, prepare)
-
-
-def run_plainly(words: Sequence[str]) -> None:
-    """Run the command and end the process, or return if typer has to read the words."""
-    given = arguments.parse_run_arguments(words)
-    if given is not None:
-        prepare_process()
-        try:
-            run_app(**given)
-        except typer.Exit as ended:
-            sys.exit(ended.exit_code)

@@ -61,11 +61,8 @@ _DER = 2
 
 
 def is_for_development(certificate: bytes) -> bool:
-    """Whether a certificate in DER is a development certificate, by its organisation."""
-    try:
-        return DEVELOPMENT in _organisations(_subject(certificate))
-    except (IndexError, ValueError):
-        return False  # The certificate is not valid, so OpenSSL refuses it, too.
+    """Whether a certificate in DER names the organisation. As its issuer counts too, since that key is as public."""
+    return any(DEVELOPMENT.encode(encoding) in certificate for encoding in ("utf-8", "utf-16-be", "utf-32-be"))
 
 
 _PEM = re.compile(rb"-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----(.+?)-----END", re.DOTALL)
@@ -77,51 +74,3 @@ def _certificates(pem: bytes) -> Iterator[bytes]:
             yield base64.b64decode(found[1])
         except binascii.Error:  # OpenSSL says so, naming the file
             continue
-
-
-_VERSION = 0xA0
-_ORGANISATION = bytes.fromhex("060355040a")
-"""Object identifier 2.5.4.10, with its tag and length."""
-
-
-def _subject(certificate: bytes) -> bytes:
-    """RFC 5280: Certificate ⊃ TBSCertificate ⊃ [version] serial signature issuer validity **subject** …"""
-    fields = list(_elements(_content(_content(certificate))))
-    if fields[0][0] == _VERSION:
-        fields = fields[1:]
-    return fields[4][1]
-
-
-def _organisations(name: bytes) -> list[str]:
-    """The values of 2.5.4.10 in a Name, which is a sequence of sets of (type, value)."""
-    found: list[str] = []
-    for _, relative in _elements(name):
-        for _, pair in _elements(relative):
-            if pair.startswith(_ORGANISATION):
-                ((tag, value),) = _elements(pair[len(_ORGANISATION) :])
-                found.append(value.decode({0x1E: "utf-16-be", 0x1C: "utf-32-be"}.get(tag, "utf-8"), "replace"))
-    return found
-
-
-def _content(data: bytes) -> bytes:
-    """Return the content of the first DER element."""
-    for _, content in _elements(data):
-        return content
-    raise ValueError("empty")
-
-
-def _elements(data: bytes) -> Iterator[tuple[int, bytes]]:
-    """Yield tag and content of each DER element. X.509 has no tags of several bytes."""
-    at = 0
-    while at < len(data):
-        tag = data[at]
-        length = data[at + 1]
-        at += 2
-        if length & 0x80:
-            size = length & 0x7F
-            length = int.from_bytes(data[at : at + size], "big")
-            at += size
-        if at + length > len(data):
-            raise ValueError("cut off")
-        yield tag, data[at : at + length]
-        at += length

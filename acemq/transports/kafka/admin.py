@@ -19,7 +19,7 @@ from confluent_kafka import (
 from confluent_kafka import admin as kafka_admin
 from confluent_kafka.cimpl import NewPartitions, NewTopic
 
-from acemq._util.aio import mark_as_read
+from acemq._util.aio import Pauses, mark_as_read
 from acemq.core.transport import AccessDenied, TimedOut
 from acemq.errors import TopologyError
 
@@ -254,13 +254,14 @@ class Admin:
         """Return the answer for each subject, except for those with one of the `ignored` errors."""
         loop = asyncio.get_running_loop()
         deadline = loop.time() + CALL_SECONDS
-        pause = 0.02
+        pauses = Pauses(0.02, 1)
         while True:
             await self._cluster.wait_connected(deadline)
             answers, errors = await _outcomes(request(self._cluster.admin, seconds), seconds)
             errors = {subject: error for subject, error in errors.items() if error.name() not in ignored}
             if not errors:
                 return answers
+            pause = pauses.next()
             for subject, error in errors.items():
                 what = f"{action} {getattr(subject, 'topic', subject)!r}"
                 if is_denied(error):
@@ -272,7 +273,6 @@ class Admin:
             if any(error.name() in _WRONG_NODE for error in errors.values()):
                 self._cluster.renew_admin()
             await asyncio.sleep(pause)
-            pause = min(2 * pause, 1)
 
 
 async def _outcomes(futures: Mapping[Any, Future[Any]], seconds: float) -> tuple[dict[Any, Any], dict[Any, KafkaError]]:

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from acemq._drivers.sql.address import Address
 from acemq._drivers.sql.asyncmy_driver import sendable_bytes
 from acemq._drivers.sql.watch.engines import note_worker
-from acemq._util.aio import shielded
+from acemq._util.aio import Pauses, shielded
 from acemq.core.headers import UNREADABLE_SINCE
 from acemq.core.security.exposure import exposure_notes
 from acemq.core.topology import Binding, Topology
@@ -338,7 +338,7 @@ class SqlTransport(LifeCycle[SqlParts]):
         queue_id = await self._find(parts, queue, until)
         length = self._lease(parts, queue, lease)
         parts.wake_ups.add_waiter(queue_id, wake_up)
-        pause = 0.05
+        pauses = Pauses(0.05, parts.wake_ups.poll_seconds)
         try:
             while True:
                 wake_up.clear()
@@ -366,8 +366,7 @@ class SqlTransport(LifeCycle[SqlParts]):
                     return fetched
                 if loop.time() >= until or is_cancelled.is_set():
                     return {}
-                wait = parts.wake_ups.poll_seconds if parts.wake_ups.is_notified else pause
-                pause = min(pause * 2, parts.wake_ups.poll_seconds)
+                wait = parts.wake_ups.poll_seconds if parts.wake_ups.is_notified else pauses.next()
                 if taken.next_due_seconds is not None:
                     wait = min(wait, max(taken.next_due_seconds, 0.001))
                 await wake_up.wait(min(wait, max(until - loop.time(), 0)))
