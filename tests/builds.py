@@ -7,7 +7,8 @@ effects that would be right for it.
 from dataclasses import dataclass
 from functools import partial
 
-from acemq import JobContext, Saga, one_of
+from acemq import Saga, one_of
+from acemq.jobs import JobContext
 
 
 @dataclass

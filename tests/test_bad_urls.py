@@ -2,8 +2,9 @@
 
 import pytest
 
-from acemq import App, ConfigurationError, Jobs
+from acemq import App, ConfigurationError
 from acemq.core.transport_registry import transport_for
+from acemq.jobs import Jobs
 from acemq.stores.sql import DbOutboxStore
 from acemq.stores.sql.source import EngineSource
 

@@ -18,7 +18,6 @@ import pytest
 
 import acemq
 from acemq import errors
-from acemq._util.released import NAMES as RELEASED_NAMES
 from acemq.core import transport
 from acemq.core.topology import Finding, Plan
 
@@ -128,7 +127,7 @@ def test_the_drawing_has_every_error_and_no_other() -> None:
     defined = {
         kind.__name__ for kind in vars(errors).values() if isinstance(kind, type) and issubclass(kind, BaseException)
     }
-    assert TREE.keys() == defined == set(errors.__all__) - RELEASED_NAMES.keys() == SAMPLES.keys()
+    assert TREE.keys() == defined == set(errors.__all__) == SAMPLES.keys()
 
 
 def test_whatever_is_public_can_show_its_signature() -> None:

@@ -13,6 +13,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
 import acemq
 from acemq import AceMQ, ConfigurationError, DbJobStore, DbOutboxStore, EncryptedCodec, JsonCodec, Keyring
+from acemq.jobs import Jobs
 from tests.waiting import until_async
 
 
@@ -45,7 +46,7 @@ async def test_a_job_store_joins_a_transaction(tmp_path: Path) -> None:
 
     url = f"sqlite+aiosqlite:///{tmp_path}/shop.db"
     engine = acemq.with_savepoints(create_async_engine(url))
-    async with acemq.Jobs(Forwarding(DbJobStore(url, create_schema=True))) as jobs:
+    async with Jobs(Forwarding(DbJobStore(url, create_schema=True))) as jobs:
         task = jobs.task(name="ship")(ship)
         async with AsyncSession(engine) as session, session.begin():
             handle = await task.enqueue_in(session)

@@ -6,16 +6,8 @@ from functools import partial
 import pytest
 
 import acemq
-from acemq import (
-    ConfigurationError,
-    ConsumeInterceptor,
-    Idempotency,
-    JobIdempotency,
-    Jobs,
-    MemoryIdempotencyStore,
-    MemoryJobStore,
-    Routes,
-)
+from acemq import ConfigurationError, ConsumeInterceptor, Idempotency, MemoryIdempotencyStore, MemoryJobStore, Routes
+from acemq.jobs import JobIdempotency, Jobs
 from acemq.testing import MessageHarness
 from acemq.transports import memory
 

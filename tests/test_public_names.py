@@ -8,7 +8,7 @@ import sys
 import pytest
 
 import acemq
-from acemq._util import released
+import acemq.jobs
 
 
 def declared_for_type_checkers():
@@ -19,16 +19,15 @@ def declared_for_type_checkers():
     return {name: value for name, value in names.items() if not name.startswith("_")}
 
 
-def test_late_and_former_names_are_what_type_checkers_take_them_for():
+def test_late_names_are_what_type_checkers_take_them_for():
     declared = declared_for_type_checkers()
 
     assert set(acemq.__all__) <= {*vars(acemq), *declared}
-    del declared["Responding"]  # It has a type variable of its own, so tests/typing compares it.
     assert declared == {name: getattr(acemq, name) for name in declared}
 
 
-def test_dir_has_every_current_name():
-    assert declared_for_type_checkers().keys() - released.NAMES.keys() <= set(dir(acemq))
+def test_dir_has_every_name():
+    assert declared_for_type_checkers().keys() <= set(dir(acemq))
 
 
 def test_a_misspelt_name_is_an_attribute_error_of_acemq():
@@ -36,13 +35,9 @@ def test_a_misspelt_name_is_an_attribute_error_of_acemq():
         acemq.Jbos()
 
 
-def test_close_takes_the_arguments_of_its_former_name():
-    public = [getattr(acemq, name) for name in acemq.__all__]
-    with_drain = [kind for kind in public if hasattr(kind, "drain")]
-
-    assert acemq.Consumer in with_drain
-    for kind in with_drain:
-        assert inspect.signature(kind.close) == inspect.signature(kind.drain), kind
+def test_each_name_has_one_path():
+    assert set(acemq.__all__).isdisjoint(acemq.jobs.__all__)
+    assert [name for name, module in sys.modules.items() if name.startswith("acemq") and module.__name__ != name] == []
 
 
 WITHOUT_EXTRAS = """
@@ -59,7 +54,7 @@ def test_all_listed_names_can_be_read_without_the_extras():
     done = subprocess.run([sys.executable, "-c", WITHOUT_EXTRAS], capture_output=True, text=True, check=False)
 
     assert done.returncode == 0, done.stderr
-    assert {"App", "Jobs", "MemoryJobStore"} <= set(done.stdout.split())
+    assert {"App", "MemoryJobStore"} <= set(done.stdout.split())
 
 
 def test_dir_imports_no_store():

@@ -1,1 +1,1 @@
-"""Helpers that know nothing of messages: asyncio, checks of arguments, URLs, released names."""
+"""Helpers that know nothing of messages: asyncio, checks of arguments, URLs."""

@@ -11,7 +11,7 @@ import typer
 from acemq._util.checks import check_range
 from acemq.cli.access import BrokerAccess
 from acemq.cli.command import NO_AUDIT, command
-from acemq.cli.options import SOURCE_HELP, OldLimit, Where
+from acemq.cli.options import SOURCE_HELP, Where
 from acemq.cli.output import Output, counted, search_progress
 from acemq.core.message import FailureInfo
 from acemq.errors import ConfigurationError, PayloadStoreError
@@ -48,11 +48,9 @@ def show_dead_letters(
         int | None,
         typer.Option(help="List so many messages, up to 10,000, and read no further. Default: group all, and list 20."),
     ] = None,
-    most: OldLimit = None,
 ) -> None:
     """Show the faults and the first messages. With an id: one message, with its traceback, headers and body."""
     output = broker.output
-    limit = limit if most is None else most
     wanted = [*map(filters.parse, where or ())]
     has_failures = source.endswith(DEAD_LETTER_SUFFIXES)
     if limit is not None:

@@ -15,7 +15,7 @@ from acemq.cli.command import command
 from acemq.cli.exit_codes import ExitCode, confirm
 from acemq.cli.finder import operator
 from acemq.cli.logs import printable
-from acemq.cli.options import By, OldLimit, Yes, duration
+from acemq.cli.options import By, Yes, duration
 from acemq.cli.output import Output, counted
 from acemq.errors import ConfigurationError
 from acemq.ops import outbox as outboxes
@@ -83,11 +83,10 @@ def show_retired(
     id: Annotated[str | None, typer.Argument(help="Id of one record, or the beginning of it.")] = None,
     limit: Annotated[int, typer.Option(help="Number of records, the oldest first: 1 to 1,000.")] = 20,
     failing: Annotated[bool, typer.Option("--failing", help="Show the failed records that are tried again.")] = False,
-    most: OldLimit = None,
 ) -> None:
     """Show retired records with their errors. With an id: one retired or failing record, with headers and body."""
     output = access.output
-    limit = check_limit(limit if most is None else most)
+    limit = check_limit(limit)
     if id is not None:
         found = access.run(lambda store: outboxes.find(store, id))
         output.json_items("outbox.record", [found])

@@ -103,7 +103,7 @@ class ConsumerStatus(msgspec.Struct, frozen=True, kw_only=True):
     lanes: tuple[str, ...] = ()
     """Names of its priority lanes beside `queue`."""
     lag: float | None = None
-    """Seconds for which the oldest message has waited. `None`: on standby, or a version that does not measure it."""
+    """Seconds for which the oldest message has waited. `None`: on standby, or without a subscription."""
     runs: tuple[int, ...] = ()
     """Runs of the handler in each of the last 30 minutes, the current one first."""
     failed: tuple[int, ...] = ()

@@ -5,5 +5,5 @@ MARKED = b'":' + MARK
 
 
 def without_marks(body: bytes) -> bytes:
-    """Return a body without the marks of unset fields, as released versions wrote it."""
+    """Return a body without the marks of unset fields, as versions up to 0.2 have written and hashed it."""
     return body.replace(MARKED, b'":') if body.startswith((b"{", b"[")) else body

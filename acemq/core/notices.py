@@ -2,7 +2,7 @@
 
 The headers of a dead letter would not do. A retry of the notice removes them, and its own failure replaces them.
 
-That header holds only texts and whole numbers. For any other value, version 0.6 gives its handler no failure at all.
+That header holds only texts and whole numbers.
 """
 
 from __future__ import annotations

@@ -71,7 +71,7 @@ def queue_rows(found: Snapshot) -> list[ListedQueue]:
                 entries=[entry for each in dict.fromkeys((name, *parts)) for entry in about["broker", each]],
                 lag=activity.lag,
                 running=activity.running if own else None,
-                # Older versions report neither lag nor runs.
+                # A queue without an active consumer may have no trend.
                 trend=activity.trend if activity.lag is not None or activity.trend.runs else None,
                 # The consumer of a queue reads all its lanes.
                 numbers=_sum(

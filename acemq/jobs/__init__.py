@@ -1,6 +1,5 @@
 """Durable jobs: functions that a store remembers until they have succeeded or are dead with a reason."""
 
-from acemq._util import released as _released
 from acemq.jobs.admin.dead_jobs import DeadJobs
 from acemq.jobs.admin.history import JobEvent
 from acemq.jobs.admin.queues import Breakers, Queues
@@ -118,5 +117,3 @@ __all__ = [
     "WorkerRecord",
     "current_job",
 ]
-
-_released.add_former_paths("acemq.jobs")

@@ -1,7 +1,7 @@
-"""The port to a job store, for the author of one. Its code is in `acemq.jobs.stores`."""
+"""The port to a job store, and the values that a store exchanges, for the author of one.
 
-from acemq._util import released
+Their code is in `acemq.jobs.stores` and `acemq.jobs.values`.
+"""
+
 from acemq.jobs.stores import *  # noqa: F403
-from acemq.jobs.stores import __all__ as __all__
-
-released.add_submodules_of(__name__)
+from acemq.jobs.values import *  # noqa: F403

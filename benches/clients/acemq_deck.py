@@ -12,9 +12,8 @@ from statistics import mean
 import httpx
 import psutil
 
-from acemq import Jobs
 from acemq.deck.visit import REFRESH_HEADER
-from acemq.jobs import DeadReason, JobFilter
+from acemq.jobs import DeadReason, JobFilter, Jobs
 from acemq.jobs.stores.registry import backend_of, job_store_at
 from benches.clients.acemq_operating import fill
 from benches.deck import VIEWS

@@ -5,7 +5,8 @@ from __future__ import annotations
 import time
 from datetime import timedelta
 
-from acemq import Jobs, MemoryJobStore
+from acemq import MemoryJobStore
+from acemq.jobs import Jobs
 from acemq.testing import JobsHarness
 from benches.running import Figures, Task, serve
 

@@ -7,13 +7,14 @@ from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
 
 import acemq
+from acemq.jobs import Jobs
 from benches.bursts import Burst, RunBurst, Stopwatch, serve_bursts
 from benches.running import Task
 
 
 @asynccontextmanager
 async def work(task: Task) -> AsyncGenerator[RunBurst]:
-    jobs = acemq.Jobs(acemq.DbJobStore(task.database, create_schema=True))
+    jobs = Jobs(acemq.DbJobStore(task.database, create_schema=True))
     handled = asyncio.Queue[int]()
 
     @jobs.task("deliver", queue=task.queue)

@@ -12,8 +12,8 @@ from typing import Any
 import redis
 import sqlalchemy as sa
 
-from acemq import FatalError, Jobs
-from acemq.jobs import DeadReason, JobFilter, Place
+from acemq import FatalError
+from acemq.jobs import DeadReason, JobFilter, Jobs, Place
 from acemq.jobs.stores.registry import backend_of, job_store_at
 from acemq.ops.attention.overview import read_overview
 from acemq.ops.base.sources import Sources

@@ -12,6 +12,7 @@ from types import FrameType
 
 import acemq
 from acemq import Message, Topology
+from acemq.jobs import Jobs
 from benches.order import Order, new_order, orders
 from benches.running import Figures, Task, serve
 
@@ -89,7 +90,7 @@ async def job(task: Task) -> Figures:
         if calls.lap() == task.count:
             over.set()
 
-    async with acemq.Jobs(acemq.DbJobStore(task.url, create_schema=True)) as jobs:
+    async with Jobs(acemq.DbJobStore(task.url, create_schema=True)) as jobs:
         declared = jobs.task("job", queue=task.queue)(handle)
         await jobs.enqueue_many(map(declared.call, orders(task.count)))
         with calls.counting():

@@ -16,6 +16,7 @@ from sqlalchemy import MetaData, text
 from sqlalchemy.ext.asyncio import AsyncEngine, async_sessionmaker, create_async_engine
 
 import acemq
+from acemq.jobs import Jobs
 from benches import aging
 from benches.order import Order, new_order
 from benches.running import Figures, Task, cpu_of_server, serve
@@ -84,7 +85,7 @@ async def ordered(task: Task, take: Handler) -> AsyncGenerator[Service]:
 
 @asynccontextmanager
 async def jobs(task: Task, take: Handler) -> AsyncGenerator[Service]:
-    async with acemq.Jobs(f"{task.url}?create_schema=true") as store:
+    async with Jobs(f"{task.url}?create_schema=true") as store:
         taking = store.task("take")(take)
         async with store.work("default", concurrency=task.prefetch):
             yield Service(lambda orders: store.enqueue_many([taking.call(each) for each in orders]), aging.jobs("take"))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import acemq
 from acemq import Message, Topology
+from acemq.jobs import Jobs
 from benches.clients.watching import watch
 from benches.order import Order, new_order, orders
 from benches.running import Figures, Meter, Task, pump, serve
@@ -42,7 +43,7 @@ async def jobs(task: Task) -> Figures:
     async def run(number: int) -> None:
         meter.hit()
 
-    async with acemq.Jobs(acemq.MemoryJobStore()) as jobs:
+    async with Jobs(acemq.MemoryJobStore()) as jobs:
         declared = jobs.task("run")(run)
         meter.start()
         for number in range(task.count):

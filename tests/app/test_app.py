@@ -17,6 +17,7 @@ import pytest
 
 import acemq
 from acemq import AceMQ, AcemqError, App, ClosedError, ConfigurationError, Message, Topology, TopologyError, testing
+from acemq.jobs import Jobs
 from tests.services import free_ports
 from tests.waiting import LIMIT_SECONDS, until
 
@@ -357,7 +358,7 @@ async def test_a_worker_of_a_service_stops_fetching_with_all_others(events: list
 
     @app.running
     async def own(mq: AceMQ) -> AsyncIterator[None]:
-        jobs = acemq.Jobs(acemq.MemoryJobStore())
+        jobs = Jobs(acemq.MemoryJobStore())
 
         @jobs.task("slow")
         async def slow() -> None:
@@ -404,7 +405,7 @@ async def test_a_stop_leaves_replies_to_services_and_its_own_consumer_to_a_handl
 
 async def test_the_start_of_a_worker_is_one_line_of_the_log(caplog: pytest.LogCaptureFixture) -> None:
     app, told = App(name="shop"), []
-    jobs = acemq.Jobs(acemq.MemoryJobStore(), on_diagnostic=told.append)
+    jobs = Jobs(acemq.MemoryJobStore(), on_diagnostic=told.append)
     app.work(jobs, "default", drain=10)
     with caplog.at_level(logging.INFO, "acemq"):
         async with app.lifespan():

@@ -13,19 +13,15 @@ from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
 from acemq import (
     App,
-    BlockingJobs,
     CapabilityError,
     ConfigurationError,
     DbJobStore,
-    Dedupe,
-    Jobs,
     MemoryJobStore,
-    Place,
     RetryPolicy,
     Topology,
-    current_job,
     with_savepoints,
 )
+from acemq.jobs import BlockingJobs, Dedupe, Jobs, Place, current_job
 from acemq.testing import JobsHarness, MessageHarness
 from tests.waiting import LIMIT, until
 

@@ -10,7 +10,8 @@ from httpx import ASGITransport, AsyncClient
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 
-from acemq import Ack, App, DbJobStore, Jobs, Message, Topology, UnitOfWork, with_savepoints
+from acemq import Ack, App, DbJobStore, Message, Topology, UnitOfWork, with_savepoints
+from acemq.jobs import Jobs
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
 from acemq.testing import MessageHarness
 

@@ -21,7 +21,8 @@ pytestmark = pytest.mark.full
 PROGRAM = """
 import asyncio, multiprocessing, os, signal, time
 from datetime import timedelta
-from acemq import App, Jobs
+from acemq import App
+from acemq.jobs import Jobs
 
 jobs = Jobs(os.environ.get("STORE", "sqlite:///jobs.db"))
 app = App()

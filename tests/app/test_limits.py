@@ -12,9 +12,10 @@ import pytest
 import typer
 
 import acemq
-from acemq import DbJobStore, Jobs, Topology
+from acemq import DbJobStore, Topology
 from acemq.cli.exit_codes import ExitCode
 from acemq.cli.run.arguments import size
+from acemq.jobs import Jobs
 from tests.app.conftest import Start, write
 from tests.app.job_ends import ends_of
 from tests.app.probing import asked
@@ -25,7 +26,8 @@ from tests.waiting import until
 SHOP = """
 import os, time
 from datetime import timedelta
-from acemq import App, BlockingJobs, Jobs
+from acemq import App
+from acemq.jobs import BlockingJobs, Jobs
 
 while os.path.exists("no start"):
     time.sleep(0.05)

@@ -13,6 +13,7 @@ from sqlalchemy.ext.asyncio import async_sessionmaker
 from acemq import Ack, ConfigurationError, From, Message, PartitionFailure, RetryPolicy, Topology
 from acemq.app import outages
 from acemq.cli.exit_codes import ExitCode
+from acemq.connection import runtime_of
 from acemq.core.ack import UNCLAIMED
 from acemq.deck import Deck
 from acemq.jobs.tasks import store_calls
@@ -100,7 +101,7 @@ async def test_an_operator_skips_the_message_that_waits_and_the_next_ones_follow
         await h.advance(30)
         queue = await imports.queue.declared()
         assert (imports.loaded(), imports.notices, queue.halted_partitions) == ([], [], {})
-        partitions = [each for each in h.mq.consumers if each.queue == "imports.0" and form == "paused"]
+        partitions = [each for each in runtime_of(h.mq).consumers if each.queue == "imports.0" and form == "paused"]
         for each in partitions:
             each.pause()
         await h.advance(10)

@@ -9,9 +9,10 @@ from urllib.request import urlopen
 import pytest
 
 import acemq
-from acemq import Jobs, Topology
+from acemq import Topology
 from acemq.cli.exit_codes import ExitCode
 from acemq.cli.run.limits import CHECK_SECONDS
+from acemq.jobs import Jobs
 from tests.app.conftest import write
 from tests.app.job_ends import ends_of
 from tests.app.probing import asked
@@ -20,7 +21,8 @@ from tests.waiting import until
 
 SHOP = """
 import multiprocessing, os, time
-from acemq import App, Jobs
+from acemq import App
+from acemq.jobs import Jobs
 
 jobs, app = Jobs("sqlite:///jobs.db"), App()
 

@@ -5,8 +5,9 @@ import asyncio
 import pytest
 from typer.testing import CliRunner
 
-from acemq import DbJobStore, Jobs
+from acemq import DbJobStore
 from acemq.cli.commands import app
+from acemq.jobs import Jobs
 from tests.cli.conftest import Ended
 
 

@@ -8,8 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from acemq import DbJobStore, FatalError, Jobs, Place
+from acemq import DbJobStore, FatalError
 from acemq.cli.exit_codes import ExitCode
+from acemq.jobs import Jobs, Place
 from acemq.ops.jobs import bulk_jobs
 from tests.cli.terminal import CTRL_C, Pty
 from tests.waiting import until

@@ -121,7 +121,7 @@ async def test_what_a_message_holds_does_not_steer_the_terminal(run: Run, mq: Ac
 
 async def test_so_many_as_cannot_be_looked_at_are_refused_before_the_broker_is_dialled(run: Run) -> None:
     (port,) = free_ports(1)
-    for words in (("--limit", "0"), ("--most", "10001"), ("o-1", "--limit", "0")):
+    for words in (("--limit", "0"), ("--limit", "10001"), ("o-1", "--limit", "0")):
         refused = await run("dlq", "show", "orders.dlq", *words, "--url", f"amqp://127.0.0.1:{port}/")
         assert refused.code == ExitCode.USAGE
         assert f"limit={words[-1]} must lie between 1 and 10,000" in refused.err

@@ -14,7 +14,8 @@ from pathlib import Path
 import httpx
 import pytest
 
-from acemq import DbJobStore, Jobs
+from acemq import DbJobStore
+from acemq.jobs import Jobs
 from tests.app.conftest import start as start
 from tests.cli.deck_link import link_of
 

@@ -6,8 +6,9 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import DbJobStore, FatalError, JobContext, Jobs, MovableClock, Place, RetryPolicy, StoreUnavailableError
+from acemq import DbJobStore, FatalError, MovableClock, RetryPolicy, StoreUnavailableError
 from acemq.cli.exit_codes import ExitCode
+from acemq.jobs import JobContext, Jobs, Place
 from acemq.testing import JobsHarness
 from tests.cli.job_commands import run
 
@@ -16,7 +17,8 @@ PROGRAM = """
 import os
 from datetime import datetime
 from pydantic import BaseModel
-from acemq import DbJobStore, Jobs
+from acemq import DbJobStore
+from acemq.jobs import Jobs
 
 jobs = Jobs(DbJobStore(os.environ["ACEMQ_JOBS_URL"]))
 

@@ -15,7 +15,8 @@ from tests.waiting import until_async
 
 PROGRAM = """
 import asyncio, contextlib, os
-from acemq import DbJobStore, Jobs
+from acemq import DbJobStore
+from acemq.jobs import Jobs
 
 jobs = Jobs(DbJobStore(os.environ["ACEMQ_DATABASE_URL"]))
 

@@ -1,6 +1,7 @@
 """What `acemq jobs` says of jobs with a lock or with dependencies."""
 
-from acemq import DbJobStore, Jobs
+from acemq import DbJobStore
+from acemq.jobs import Jobs
 from tests.cli.job_commands import run
 
 

@@ -8,9 +8,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from acemq import App, DbJobStore, DbOutboxStore, Envelope, Jobs, OutboxRecord, Topology
+from acemq import App, DbJobStore, DbOutboxStore, Envelope, OutboxRecord, Topology
 from acemq.cli.finder import SourceFinder
 from acemq.cli.steps import StepWriter
+from acemq.jobs import Jobs
 from tests.cli.pasting import release_after
 from tests.jobs.databases import execute, sync_engine
 

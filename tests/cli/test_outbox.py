@@ -15,6 +15,7 @@ import pytest
 import acemq
 from acemq import AceMQ, DbOutboxStore, Envelope, OutboxRecord, Topology
 from acemq.cli.exit_codes import ExitCode
+from acemq.jobs import Jobs
 from acemq.ops.base.bulk import BulkResult
 from tests.cli.conftest import Run
 from tests.cli.terminal import CTRL_C, Pty
@@ -104,7 +105,7 @@ async def test_retired_says_what_failed_and_why(run: Run, shop: Shop) -> None:
     told = (await run("outbox", "retired", "--limit", "1", "--json")).json
     assert [each["id"] for each in told["items"]] == ["o-1"]
     nowhere = f"postgresql://test@127.0.0.1:{free_ports(1)[0]}/test"
-    refused = await run("outbox", "retired", "--most", "0", "--database", nowhere)
+    refused = await run("outbox", "retired", "--limit", "0", "--database", nowhere)
     assert refused.code == ExitCode.USAGE
     assert "must lie between 1 and 1,000" in refused.err  # before it connects
     assert await shop.retired() == ["o-1", "o-2"]
@@ -226,7 +227,7 @@ async def test_a_database_with_job_tables_keeps_the_audit(
     run: Run, shop: Shop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delenv("ACEMQ_DATABASE_URL")
-    async with acemq.Jobs(acemq.DbJobStore(shop.url)) as jobs:
+    async with Jobs(acemq.DbJobStore(shop.url)) as jobs:
         await run("outbox", "release", "o-1", "--yes", "--by", "amy", "--database", shop.url)
         await run("outbox", "discard", "o-2", "--yes", "--by", "bob", "--reason", "a test", "--database", shop.url)
         assert [(each.by, each.action, each.sample, each.detail) for each in (await jobs.audit.page()).rows] == [

@@ -14,8 +14,9 @@ from types import SimpleNamespace
 import pytest
 
 import acemq
-from acemq import App, DbJobStore, DbOutboxStore, Envelope, FatalError, Jobs, MovableClock, OutboxRecord, Topology
+from acemq import App, DbJobStore, DbOutboxStore, Envelope, FatalError, MovableClock, OutboxRecord, Topology
 from acemq.cli.output import Output
+from acemq.jobs import Jobs
 from tests.cli.pasting import paste, release_after
 from tests.control.ledger import Ledger
 from tests.jobs.databases import execute, sync_engine

@@ -5,8 +5,9 @@ import time
 
 import pytest
 
-from acemq import Ack, DbJobStore, JobContext, Jobs, RetryPolicy, Topology, connect
+from acemq import Ack, DbJobStore, RetryPolicy, Topology, connect
 from acemq.cli.exit_codes import ExitCode
+from acemq.jobs import JobContext, Jobs
 from tests.cli import bank
 
 APP = ("--app", "tests.cli.bank:discreet")

@@ -6,7 +6,8 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import Actor, DbJobStore, FatalError, Jobs
+from acemq import DbJobStore, FatalError
+from acemq.jobs import Actor, Jobs
 from acemq.ops.attention.jobs import job_findings
 from acemq.ops.attention.schedules import schedule_findings
 from acemq.ops.base.sources import Sources

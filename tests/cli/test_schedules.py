@@ -8,9 +8,10 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from typer.testing import CliRunner
 
-from acemq import DbJobStore, Jobs, MovableClock, Scope
+from acemq import DbJobStore, MovableClock
 from acemq.cli.commands import app
 from acemq.cli.exit_codes import ExitCode
+from acemq.jobs import Jobs, Scope
 from tests.cli.conftest import Ended
 
 
@@ -31,7 +32,7 @@ async def jobs(tmp_path, monkeypatch):
 
         jobs.schedule("leap", "0 2 29 2 *", send.call("hunter2"), zone="Asia/Tokyo")
         jobs.schedule("local", "@daily", send.call("hunter2"), scope=Scope.NODE, enabled=False)
-        await (await jobs.work("default")).drain()
+        await (await jobs.work("default")).close()
         yield jobs
 
 
@@ -96,7 +97,7 @@ async def test_an_unknown_name_is_wrong_usage(command):
 async def test_an_unreadable_schedule_stops_no_worker_and_can_be_seen_and_removed(jobs, tmp_path, damage):
     with closing(sqlite3.connect(tmp_path / "jobs.db")) as database, database:
         database.execute(f"UPDATE acemq_job_schedules SET {damage} WHERE name = 'leap'")
-    await (await jobs.work("default")).drain()
+    await (await jobs.work("default")).close()
     assert (await jobs.health()).status == "degraded"
     listed = (await run("ls")).out
     assert [line.split()[0] for line in listed.splitlines()] == ["SCHEDULE", "leap", "local", "leap:"]

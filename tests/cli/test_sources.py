@@ -17,7 +17,6 @@ from acemq import (
     EncryptedCodec,
     Envelope,
     FatalError,
-    Jobs,
     JsonCodec,
     Keyring,
     OutboxRecord,
@@ -32,6 +31,7 @@ from acemq.cli.command import SHARED_OPTIONS
 from acemq.cli.commands import app as cli
 from acemq.cli.finder import SourceFinder
 from acemq.cli.steps import StepWriter
+from acemq.jobs import Jobs
 from acemq.jobs.stores.memory import MemoryJobStore
 from acemq.ops.attention.entries import NextStep
 from tests.cli.pasting import release_after

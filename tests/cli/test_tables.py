@@ -95,9 +95,9 @@ def program(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(sys, "path", list(sys.path))
     (tmp_path / "till_stores.py").write_text(
-        "import acemq, sqlalchemy.ext.asyncio as sa\n"
+        "import acemq.jobs, sqlalchemy.ext.asyncio as sa\n"
         "outbox = acemq.DbOutboxStore(sa.create_async_engine('sqlite+aiosqlite:///orders.db'), 'sent')\n"
-        "jobs = acemq.Jobs('sqlite:///jobs.db')\n"
+        "jobs = acemq.jobs.Jobs('sqlite:///jobs.db')\n"
         "@jobs.task('count')\nasync def count() -> None: ...\n"
     )
     (tmp_path / "till.py").write_text(

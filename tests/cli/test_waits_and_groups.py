@@ -6,7 +6,8 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import DbJobStore, JobContext, Jobs
+from acemq import DbJobStore
+from acemq.jobs import JobContext, Jobs
 from acemq.ops.attention.jobs import job_findings
 from acemq.ops.attention.schedules import schedule_findings
 from acemq.ops.base.sources import Sources

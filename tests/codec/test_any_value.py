@@ -17,7 +17,6 @@ from acemq import (
     DecodeError,
     EncodeError,
     JobRefusedError,
-    Jobs,
     JsonCodec,
     MemoryJobStore,
     MemoryOutboxStore,
@@ -25,6 +24,7 @@ from acemq import (
     Topology,
     connect,
 )
+from acemq.jobs import Jobs
 from acemq.testing import JobsHarness
 
 INTEGERS, TEXTS = st.integers(-3, 3), st.text('a"\\: \t\0é', max_size=4)
@@ -127,7 +127,7 @@ async def by_job(kind, value, codec):
 CODECS = [kind(exclude_unset=excludes) for kind in (JsonCodec, MsgpackCodec) for excludes in (False, True)]
 
 
-@pytest.mark.filterwarnings("ignore:InMemoryOutboxStore is no outbox")
+@pytest.mark.filterwarnings("ignore:MemoryOutboxStore is no outbox")
 @pytest.mark.parametrize("count", [30, pytest.param(500, marks=pytest.mark.full)])
 def test_a_value_arrives_equal_or_the_call_says_so(count, caplog):
     @settings(

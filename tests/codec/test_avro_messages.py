@@ -191,7 +191,7 @@ async def test_a_pipeline_and_a_responder_pass_avro_on(url, new):
 
 
 @in_memory
-@pytest.mark.filterwarnings("ignore:InMemoryOutboxStore is no outbox")
+@pytest.mark.filterwarnings("ignore:MemoryOutboxStore is no outbox")
 async def test_an_outbox_keeps_avro(mq, queue, old, new):
     store = MemoryOutboxStore()
     outbox = mq.outbox(store)

@@ -29,6 +29,7 @@ from acemq.codec import Codecs, Reader
 from acemq.core import headers as h
 from acemq.core.notices import notice_headers
 from acemq.core.tombstones import RECORD_HEADER
+from acemq.jobs import Jobs
 from tests.waiting import until
 
 CODEC = ProtobufCodec()
@@ -152,7 +153,7 @@ async def test_a_missing_codec_or_extra_is_named(monkeypatch):
 def test_a_task_is_told_that_it_can_take_only_the_bytes():
     with pytest.raises(acemq.TaskDefinitionError, match=r"whole payload of a message.*SerializeToString"):
 
-        @acemq.Jobs(acemq.MemoryJobStore()).task("note")
+        @Jobs(acemq.MemoryJobStore()).task("note")
         async def note(field: Field) -> None: ...
 
 

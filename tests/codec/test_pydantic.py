@@ -32,8 +32,6 @@ from acemq import (
     DecodeError,
     EncodeError,
     HandlerTypeError,
-    JobContext,
-    Jobs,
     JsonCodec,
     MemoryJobStore,
     MsgpackCodec,
@@ -44,6 +42,7 @@ from acemq import (
     one_of,
 )
 from acemq.codec import Reader
+from acemq.jobs import JobContext, Jobs
 from acemq.testing import JobsHarness
 
 JSON = JsonCodec()

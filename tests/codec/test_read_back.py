@@ -26,7 +26,6 @@ from acemq import (
     Draft,
     EncodeError,
     Envelope,
-    Jobs,
     JsonCodec,
     MemoryJobStore,
     MemoryOutboxStore,
@@ -38,10 +37,11 @@ from acemq import (
     connect,
     one_of,
 )
+from acemq.jobs import Jobs
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile
 
-pytestmark = pytest.mark.filterwarnings("ignore:InMemoryOutboxStore is no outbox")
+pytestmark = pytest.mark.filterwarnings("ignore:MemoryOutboxStore is no outbox")
 
 
 @dataclass

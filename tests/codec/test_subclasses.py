@@ -153,7 +153,7 @@ async def test_a_pipeline_refuses_a_subclass_at_its_start_and_from_a_step():
         assert "PartialRefund, and would arrive as Refund" in dead.failure.text
 
 
-@pytest.mark.filterwarnings("ignore:InMemoryOutboxStore is no outbox")
+@pytest.mark.filterwarnings("ignore:MemoryOutboxStore is no outbox")
 async def test_an_outbox_refuses_a_subclass_for_an_ordered_queue_and_a_stream():
     app, store = App("memory://"), MemoryOutboxStore()
     ordered = app.ordered("refunds", Refund).keyed_by(lambda refund: refund.order)

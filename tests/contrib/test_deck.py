@@ -10,7 +10,8 @@ from pathlib import Path
 import httpx
 import pytest
 
-from acemq import DbJobStore, Jobs
+from acemq import DbJobStore
+from acemq.jobs import Jobs
 from tests.app.conftest import Command
 from tests.services import free_ports
 from tests.waiting import until_async

@@ -13,7 +13,8 @@ import asyncio, importlib.util, sys
 import django, pymysql, sqlalchemy
 from django.conf import settings
 from django.db import connection, transaction
-from acemq import ConfigurationError, DbJobStore, Jobs
+from acemq import ConfigurationError, DbJobStore
+from acemq.jobs import Jobs
 
 if importlib.util.find_spec("MySQLdb") is None:  # mysqlclient has to be compiled
     pymysql.version_info = (2, 2, 8, "final", 0)

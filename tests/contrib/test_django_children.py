@@ -49,7 +49,8 @@ import json, logging, sys, time
 from django.db import connection
 from django.utils import timezone
 from {API} import task
-from acemq import SoftTimeoutError, current_job
+from acemq import SoftTimeoutError
+from acemq.jobs import current_job
 from acemq.contrib.django import enqueue, get_jobs, task_options, with_options
 from shop.models import Note
 

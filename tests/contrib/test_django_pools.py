@@ -19,7 +19,8 @@ from asgiref.sync import sync_to_async
 from django.conf import settings
 from django.db import connections
 from sqlalchemy import make_url
-from acemq import App, BlockingJobs, Jobs, RetryPolicy, Topology
+from acemq import App, RetryPolicy, Topology
+from acemq.jobs import BlockingJobs, Jobs
 
 url = make_url(os.environ["SERVER"])
 database = {"ENGINE": "django.db.backends.postgresql", "NAME": url.database, "USER": url.username,

@@ -12,8 +12,9 @@ from sqlalchemy import NullPool
 from sqlalchemy.ext.asyncio import create_async_engine
 
 import acemq
-from acemq import FatalError, Jobs, MemoryJobStore
+from acemq import FatalError, MemoryJobStore
 from acemq.deck import Deck
+from acemq.jobs import Jobs
 from acemq.patterns.ordered.sharing import AllPartitions
 from tests.cli.conftest import run as run
 from tests.deck.confirming import confirm

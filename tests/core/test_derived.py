@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 import acemq
 from acemq import Idempotency, MemoryIdempotencyStore, Message, queue_and_id, queue_and_inherited_id
+from acemq.connection import runtime_of
 from acemq.transport import Delivery, Outgoing
 from tests.waiting import until
 
@@ -44,6 +45,6 @@ async def test_the_step_of_a_pipeline_knows_both_keys(key, runs, warnings, caplo
                     content_type=None,
                     is_copy=True,
                 )
-                await mq.transport.publish([record], within=timedelta(seconds=30))
+                await runtime_of(mq).transport.publish([record], within=timedelta(seconds=30))
             await until(lambda: 2 in handled)
     assert (handled, caplog.text.count("acemq.idempotency.derived")) == (runs, warnings)

@@ -68,7 +68,7 @@ class Life:
                     await a_moment()
                     consumer.resume()
         finally:
-            await consumer.drain(timedelta(seconds=random.choice((0, 5))))
+            await consumer.close(timedelta(seconds=random.choice((0, 5))))
             self.note("stop")
 
     async def receive(self):

@@ -2,8 +2,8 @@
 
 import pytest
 
-from acemq import Place
 from acemq.deck import Deck
+from acemq.jobs import Place
 from acemq.ops.jobs import job_search
 from tests.deck.shop import Visitor, by_header
 from tests.jobs.schedules.conftest import fleet as fleet

@@ -2,8 +2,9 @@
 
 from datetime import timedelta
 
-from acemq import FatalError, Jobs, MemoryJobStore
+from acemq import FatalError, MemoryJobStore
 from acemq.deck import Deck
+from acemq.jobs import Jobs
 from tests.deck.shop import Visitor, by_header
 from tests.jobs.shop_saga import Order, Shop
 

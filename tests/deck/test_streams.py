@@ -2,8 +2,9 @@
 
 import pytest
 
-from acemq import Jobs, MemoryJobStore
+from acemq import MemoryJobStore
 from acemq.deck import Deck
+from acemq.jobs import Jobs
 from tests.deck.shop import Visitor, by_header
 from tests.patterns.streams.apps import app_with
 from tests.patterns.streams.readers import Seen, named

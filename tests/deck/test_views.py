@@ -8,9 +8,9 @@ from importlib.resources import files
 
 import pytest
 
-from acemq import App, Envelope, Jobs, MemoryOutboxStore, MovableClock, OutboxRecord, RetryPolicy
+from acemq import App, Envelope, MemoryOutboxStore, MovableClock, OutboxRecord, RetryPolicy
 from acemq.deck import Deck, readings
-from acemq.jobs import Breaker, Rate
+from acemq.jobs import Breaker, Jobs, Rate
 from acemq.ops.messages import dead_letters
 from tests.deck.shop import Shop, Visitor, by_header
 from tests.proxy import Proxy

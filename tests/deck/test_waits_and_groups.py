@@ -2,8 +2,9 @@
 
 import pytest
 
-from acemq import JobContext, Jobs, MemoryJobStore
+from acemq import MemoryJobStore
 from acemq.deck import Deck
+from acemq.jobs import JobContext, Jobs
 from tests.deck.shop import Visitor, by_header
 
 MARKUP = "<i>a&b</i>"

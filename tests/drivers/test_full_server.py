@@ -8,6 +8,7 @@ import pytest
 from sqlalchemy.ext.asyncio import create_async_engine
 
 import acemq
+from acemq.jobs import Jobs
 from tests.services.databases import with_login
 from tests.transports.sql.parts import parts_of
 from tests.waiting import until, until_async
@@ -81,7 +82,7 @@ async def test_the_separate_pool_of_a_job_store_goes_on_with_its_open_connection
 async def test_enqueues_a_worker_and_other_calls_share_the_only_connection(url, postgresql, refusal):
     store = acemq.DbJobStore(url, listen=False)
     await store.create()
-    jobs = acemq.Jobs(store)
+    jobs = Jobs(store)
 
     @jobs.task("check")
     async def check() -> None:

@@ -9,9 +9,10 @@ import sqlalchemy as sa
 from msgspec.structs import replace
 
 import acemq
-from acemq import DbJobStore, DbOutboxStore, Jobs
+from acemq import DbJobStore, DbOutboxStore
 from acemq._drivers.sql import looks, old_snapshots
 from acemq._drivers.sql.old_snapshots import SnapshotWatch
+from acemq.jobs import Jobs
 from acemq.jobs.values import JobFetchRequest
 from acemq.transports.sql import cleanup
 from tests.docs.markdown import ROOT

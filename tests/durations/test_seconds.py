@@ -9,27 +9,18 @@ import acemq
 from acemq import (
     Ack,
     Backoff,
-    Breaker,
     ConfigurationError,
-    Dedupe,
-    Failure,
     From,
     Idempotency,
-    JobIdempotency,
-    JobLimits,
-    Jobs,
-    JobSnooze,
-    JobState,
     MemoryIdempotencyStore,
     MemoryJobStore,
     PartitionFailure,
-    Rate,
-    Retention,
     RetryPolicy,
     Saga,
     ThrottledError,
     Topology,
 )
+from acemq.jobs import Breaker, Dedupe, Failure, JobIdempotency, JobLimits, Jobs, JobSnooze, JobState, Rate, Retention
 from acemq.testing import JobsHarness, MessageHarness
 from acemq.testing.conformance import Timing
 from acemq.transports.memory import MemoryBroker, delay
@@ -174,8 +165,8 @@ async def consumer(mq, handle):
 STOPS = {
     "close_timeout": (consumer, lambda mq, _: mq.close(), 7),
     "close": (consumer, lambda mq, _: mq.close(3), 3),
-    "consumer": (consumer, lambda _, started: started.drain(3), 3),
-    "ordered": (ordered, lambda _, started: started.drain(3), 3),
+    "consumer": (consumer, lambda _, started: started.close(3), 3),
+    "ordered": (ordered, lambda _, started: started.close(3), 3),
 }
 
 
@@ -191,7 +182,7 @@ async def test_a_stop_has_a_limit_in_seconds(mq, start, stop, seconds):
     started = await start(mq, handle)
     await running.wait()
     for wrong in NO_DURATIONS:
-        for call in (mq.close, started.drain):
+        for call in (mq.close, started.close):
             with pytest.raises(ConfigurationError, match="timeout="):
                 await call(wrong)
     began = now()

@@ -13,9 +13,12 @@ import pytest
 import acemq
 from acemq import IdempotencyStore
 from acemq.jobs.stores import JobStore
-from tests.released.surface import MODULES
 
-PORT_MODULES = {"acemq.polling", "acemq.transport"}
+MODULES = (
+    *("acemq", "acemq.blocking", "acemq.errors", "acemq.jobs", "acemq.testing", "acemq.testing.conformance"),
+    *("acemq.contrib.aio_pika", "acemq.contrib.django", "acemq.contrib.fastapi", "acemq.contrib.starlette"),
+    "acemq.transports.memory",
+)
 PORTS = (IdempotencyStore, JobStore)
 """Others implement the ports, and get a `timedelta`. So do our own stores, in these methods."""
 RESULTS = {
@@ -37,9 +40,8 @@ INTERNAL = {
 
 def public_things():
     for path in MODULES:
-        if path not in PORT_MODULES:
-            module = importlib.import_module(path)
-            yield from (getattr(module, name) for name in getattr(module, "__all__", ()))
+        module = importlib.import_module(path)
+        yield from (getattr(module, name) for name in getattr(module, "__all__", ()))
     yield importlib.import_module("acemq.contrib.django.testing").TaskHarness
     for path, module in list(sys.modules.items()):  # not all of those behind `**options` are exported
         if path.startswith("acemq."):

@@ -21,14 +21,13 @@ from acemq import (
     FatalError,
     HandlerTimeoutError,
     HandlerTypeError,
-    JobContext,
-    Jobs,
     MemoryJobStore,
     Message,
     RetryPolicy,
     TaskDefinitionError,
     Topology,
 )
+from acemq.jobs import JobContext, Jobs
 from acemq.testing import MessageHarness, override_dependencies
 from tests.waiting import LIMIT_SECONDS, until, until_async
 
@@ -295,7 +294,7 @@ async def test_a_thread_does_not_commit_after_its_time_limit_or_its_stop(mq: Ace
         await mq.send(queue, "o-1")
         await until(lambda: bool(consumer.stuck if options else events))
         if not options:
-            await consumer.drain(0)
+            await consumer.close(0)
         may_end.set()
         await until(lambda: len(events) == 2)
     assert events == ["begin", f"rollback {thrown}"]

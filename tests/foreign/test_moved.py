@@ -125,7 +125,7 @@ async def test_a_retry_writes_the_next_attempt_and_nothing_else_new(mq: AceMQ, f
 
     async with mq.consume(queue, bytes, fail, retry=RetryPolicy.fixed(5, timedelta())) as consumer:
         await until(lambda: consumer.counters.retried == 1 and consumer.in_flight == 1)
-        await consumer.drain(timedelta())
+        await consumer.close(timedelta())
     await until(lambda: foreign.depth(queue) == 1)
     letter = foreign.take_one(queue)
     assert letter.body == BODY

@@ -17,7 +17,8 @@ from pathlib import Path
 
 from opentelemetry import trace
 
-from acemq import Ack, Depends, JobContext, JobSnooze, current_job
+from acemq import Ack, Depends
+from acemq.jobs import JobContext, JobSnooze, current_job
 
 log = logging.getLogger("shop")
 kept = []

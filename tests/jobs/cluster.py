@@ -14,9 +14,8 @@ import msgspec
 import pytest
 import sqlalchemy as sa
 
-from acemq import JobFilter, Place
 from acemq.core.clock import SystemClock
-from acemq.jobs import Jobs
+from acemq.jobs import JobFilter, Jobs, Place
 from acemq.jobs.values import FencedId, Heartbeat
 from tests.crash.process import Workers
 from tests.jobs.databases import changed, job_store, sync_engine

@@ -11,8 +11,8 @@ import warnings
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from datetime import timedelta
 
-from acemq import BlockingJobs, DbJobStore, Jobs, LoopError, MemoryJobStore
-from acemq.jobs import Place
+from acemq import DbJobStore, LoopError, MemoryJobStore
+from acemq.jobs import BlockingJobs, Jobs, Place
 
 warnings.filterwarnings("ignore", "This process .* is multi-threaded")
 LIMIT = timedelta(seconds=30)

@@ -6,7 +6,7 @@ import os
 import time
 from pathlib import Path
 
-from acemq import JobContext, Jobs, current_job
+from acemq.jobs import JobContext, Jobs, current_job
 
 MAILS, SLOW_MAIL = 6, 2
 

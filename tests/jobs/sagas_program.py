@@ -9,7 +9,8 @@ from functools import partial
 
 import msgspec
 
-from acemq import Jobs, RetryPolicy, Saga, current_job
+from acemq import RetryPolicy, Saga
+from acemq.jobs import Jobs, current_job
 from tests.crash.recording import Recorder
 from tests.crash.worker import end_with_stdin
 from tests.jobs.databases import job_store

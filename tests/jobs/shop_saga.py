@@ -4,7 +4,8 @@ import asyncio
 from dataclasses import dataclass
 from functools import partial
 
-from acemq import Saga, current_job
+from acemq import Saga
+from acemq.jobs import current_job
 
 
 @dataclass

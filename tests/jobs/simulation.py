@@ -5,8 +5,9 @@ import inspect
 from collections import Counter
 from datetime import timedelta
 
-from acemq import Jobs, MemoryJobStore, MovableClock, StoreUnavailableError
+from acemq import MemoryJobStore, MovableClock, StoreUnavailableError
 from acemq.core.clock import sleep
+from acemq.jobs import Jobs
 
 
 class Link:

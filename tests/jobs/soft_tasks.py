@@ -9,7 +9,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Annotated
 
-from acemq import Depends, Jobs, MemoryJobStore, SoftTimeoutError, current_job
+from acemq import Depends, MemoryJobStore, SoftTimeoutError
+from acemq.jobs import Jobs, current_job
 
 log = logging.getLogger("shop")
 starts = []

@@ -9,7 +9,7 @@ from datetime import timedelta
 
 import msgspec
 
-from acemq import JobContext, Jobs, Rate, current_job
+from acemq.jobs import JobContext, Jobs, Rate, current_job
 from tests.crash.recording import Recorder
 from tests.crash.worker import end_with_stdin
 from tests.jobs.databases import job_store

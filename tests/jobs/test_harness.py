@@ -8,20 +8,16 @@ from sqlalchemy.ext.asyncio import create_async_engine
 
 from acemq import (
     Ack,
-    Breaker,
     ClosedError,
     ConfigurationError,
     DbJobStore,
-    JobContext,
     MemoryJobStore,
     MovableClock,
-    Place,
-    Rate,
     RetryPolicy,
-    Scope,
     Topology,
     with_savepoints,
 )
+from acemq.jobs import Breaker, JobContext, Place, Rate, Scope
 from acemq.testing import JobsHarness, MessageHarness
 
 START = datetime(2027, 1, 1, tzinfo=UTC)

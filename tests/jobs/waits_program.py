@@ -8,7 +8,7 @@ import threading
 
 import msgspec
 
-from acemq import JobContext, Jobs
+from acemq.jobs import JobContext, Jobs
 from acemq.jobs.values import Snooze
 from tests.crash.recording import Recorder
 from tests.crash.worker import end_with_stdin

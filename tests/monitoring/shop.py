@@ -5,7 +5,8 @@ from pathlib import Path
 
 from sqlalchemy.ext.asyncio import create_async_engine
 
-from acemq import Ack, App, DbOutboxStore, Jobs, MemoryJobStore, Message, Topology
+from acemq import Ack, App, DbOutboxStore, MemoryJobStore, Message, Topology
+from acemq.jobs import Jobs
 
 QUEUE = "shop.orders"
 ODD_TYPE = 'a"b\\n} 1\n# HELP {{ x }} <b>'

@@ -8,9 +8,9 @@ import msgspec
 import pytest
 
 import acemq
-from acemq import ConfigurationError, ConnectionFailedError, Jobs, Message, Place, Topology
+from acemq import ConfigurationError, ConnectionFailedError, Message, Topology
 from acemq.core.clock import SYSTEM
-from acemq.jobs import Actor, JobFilter
+from acemq.jobs import Actor, JobFilter, Jobs, Place
 from acemq.jobs.stores.memory import MemoryJobStore
 from acemq.jobs.values import Requeue
 from acemq.ops.base.bulk import BulkScope, Pace

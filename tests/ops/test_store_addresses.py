@@ -2,7 +2,8 @@
 
 import pytest
 
-from acemq import Jobs, MemoryJobStore
+from acemq import MemoryJobStore
+from acemq.jobs import Jobs
 from acemq.ops.jobs.jobs import address_of
 
 

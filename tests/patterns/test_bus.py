@@ -284,7 +284,7 @@ async def test_consumers_of_a_bus_pause_and_drain_together(mq: AceMQ, routes: Ro
     assert {str(consumer.state) for consumer in running.consumers.values()} == {"paused"}
     running.resume()
     await recorder.has(("book", BookCourier("1")), ("plan", OrderPlaced("1")))
-    drained = await running.drain()
+    drained = await running.close()
     assert drained.finished
     assert {str(consumer.state) for consumer in running.consumers.values()} == {"closed"}
 

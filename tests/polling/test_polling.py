@@ -11,6 +11,7 @@ import pytest
 
 import acemq
 from acemq import AceMQ
+from acemq.connection import opening
 from acemq.core.topology import Topology
 from acemq.core.transport import (
     ApplyMode,
@@ -184,7 +185,7 @@ async def test_an_engine_runs_on_it_with_dead_letters_and_a_replay() -> None:
         if len(seen) == 1:
             raise FatalError("not today")
 
-    async with OnShelf("shelf://").opening() as mq:
+    async with opening(OnShelf("shelf://")) as mq:
         await mq.declare(Topology().queue("q", dead_letter=True))
         async with mq.consume("q", int, handle, concurrency=1) as consumer:
             await mq.send_many("q", range(3))
@@ -219,14 +220,14 @@ async def test_what_cannot_be_reached_says_why_and_may_be_opened_later() -> None
 async def test_close_ends_an_open_that_is_still_connecting() -> None:
     shelf = Shelf()
     shelf.hangs.add("connect")
-    opening = asyncio.create_task(shelf.open(within=LIMIT))
+    opens = asyncio.create_task(shelf.open(within=LIMIT))
     await until(lambda: shelf.state.phase is Phase.CONNECTING)
     with pytest.raises(ClosedError, match="not open"):
         await shelf.exists("q")
     await shelf.close()
     shelf.hangs.clear()
     with pytest.raises(ClosedError, match="closed while it was opening"):
-        await opening
+        await opens
     assert (shelf.state.phase, shelf.hung_up) == (Phase.CLOSED, 0)
 
 
@@ -425,7 +426,7 @@ async def test_what_it_cannot_do_is_refused_by_name(shelf: Shelf) -> None:
 
 async def test_a_binding_is_named_by_the_plan_and_removed_without_a_further_verb() -> None:
     wanted = Topology().queue("q").exchange("x", "direct").bind("q", "x", "new")
-    async with OnShelf("shelf://").opening() as mq:
+    async with opening(OnShelf("shelf://")) as mq:
         await mq.declare(wanted.bind("q", "x", "old"))
         await mq.publish("x", "old", 1)
         assert len((await mq.plan(wanted)).advice) == 1

@@ -6,7 +6,8 @@ from random import Random
 
 import pytest
 
-from acemq import Jobs, MemoryJobStore
+from acemq import MemoryJobStore
+from acemq.jobs import Jobs
 from acemq.ops.attention.left_jobs import left_findings
 from tests.builds import Build
 from tests.jobs.simulation import Link

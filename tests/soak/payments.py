@@ -15,7 +15,8 @@ from sqlalchemy import Double, String, event, func, select
 from sqlalchemy.exc import IntegrityError
 from sqlalchemy.orm import Mapped, mapped_column, object_session
 
-from acemq import JobContext, PartitionCountError, RetryPolicy
+from acemq import PartitionCountError, RetryPolicy
+from acemq.jobs import JobContext
 from examples.payments.app import Base, Booking, Payment, Session, app, engine, jobs, ledger, pay, sessions, web
 from tests.builds import Build
 from tests.crash.recording import Recorder

@@ -13,7 +13,7 @@ import msgspec
 from sqlalchemy import NullPool, text
 from sqlalchemy.ext.asyncio import create_async_engine
 
-from acemq import Jobs
+from acemq.jobs import Jobs
 from tests.bad_day import LOOK_SECONDS, PARTITIONS, seconds_until
 from tests.crash.process import Worker
 from tests.crash.recording import Recorder

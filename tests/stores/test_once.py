@@ -309,7 +309,7 @@ async def test_a_stop_in_the_middle_leaves_nothing_and_the_next_delivery_does_it
     consumer = await mq.consume("orders", int, shop.once(hang))
     await mq.send("orders", 7, message_id="m-7")
     await began.wait()
-    await consumer.drain(timedelta())
+    await consumer.close(timedelta())
     assert await shop.found() == (0, 0)
     async with mq.consume("orders", int, shop.once(bill)) as consumer:
         await until(lambda: consumer.counters.acked == 1)

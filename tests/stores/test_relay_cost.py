@@ -19,7 +19,7 @@ from tests.stores.places import Place, engine_for
 from tests.stores.relaying import POSTGRES, drained, fetched, fill, log, record
 from tests.waiting import NEVER, until
 
-pytestmark = pytest.mark.filterwarnings("ignore:InMemoryOutboxStore")
+pytestmark = pytest.mark.filterwarnings("ignore:MemoryOutboxStore")
 
 __all__ = ["log", "pytestmark"]
 

@@ -14,7 +14,7 @@ from tests.waiting import NEVER
 
 __all__ = ["log"]
 
-pytestmark = [pytest.mark.virtual_time, pytest.mark.filterwarnings("ignore:InMemoryOutboxStore")]
+pytestmark = [pytest.mark.virtual_time, pytest.mark.filterwarnings("ignore:MemoryOutboxStore")]
 
 MOMENT = 0.01
 
@@ -182,15 +182,14 @@ async def test_a_hot_key_is_marked_within_a_short_lease(mq, log, broker):
     assert log.ids == ["k0", "k1", "k2", "k3", "k4"]
 
 
-@pytest.mark.parametrize("method", ["close", "drain"])
 @pytest.mark.parametrize("confirm_seconds", [MOMENT / 2, 0.05, 2])
-async def test_a_close_returns_as_soon_as_the_last_record_is_marked(mq, log, broker, confirm_seconds, method):
+async def test_a_close_returns_as_soon_as_the_last_record_is_marked(mq, log, broker, confirm_seconds):
     slow_down(broker, confirm_seconds)
     store, tasks = await store_with(record("m")), asyncio.all_tasks()
     relay = await mq.outbox(store).relay(interval=NEVER)
     await asyncio.sleep(MOMENT)
     async with asyncio.timeout(confirm_seconds + MOMENT):
-        await getattr(relay, method)()
+        await relay.close()
     assert await store.pending_count() == 0
     assert asyncio.all_tasks() <= tasks
 

@@ -233,7 +233,7 @@ async def test_a_skip_under_the_programs_own_key_is_not_reported(shop):
 async def test_each_other_body_in_a_batch_is_reported_once(shop):
     desk = Desk(shop, "batch")
     async with running(desk.app) as h:
-        (consumer,) = h.mq.consumers
+        (consumer,) = runtime_of(h.mq).consumers
         for cards in ("a1 b1 b2 b1 c1", "d1 c2 a1 c1 d1"):
             consumer.pause()
             for card in cards.split():

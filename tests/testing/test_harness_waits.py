@@ -7,16 +7,8 @@ import pytest
 from sqlalchemy import create_engine
 from sqlalchemy.ext.asyncio import create_async_engine
 
-from acemq import (
-    Dedupe,
-    JobContext,
-    JobRefusedError,
-    Jobs,
-    MemoryJobStore,
-    NotWaitingError,
-    WaitTimeoutError,
-    with_savepoints,
-)
+from acemq import JobRefusedError, MemoryJobStore, NotWaitingError, WaitTimeoutError, with_savepoints
+from acemq.jobs import Dedupe, JobContext, Jobs
 from acemq.testing import JobsHarness, MessageHarness
 
 START = datetime(2027, 1, 1, tzinfo=UTC)

@@ -10,7 +10,6 @@ import pytest
 from acemq import (
     Ack,
     App,
-    Jobs,
     MemoryIdempotencyStore,
     MemoryJobStore,
     MemoryOutboxStore,
@@ -19,6 +18,7 @@ from acemq import (
     RetryPolicy,
     Topology,
 )
+from acemq.jobs import Jobs
 from acemq.testing import JobsHarness, MessageHarness
 from acemq.transports.memory import Profile
 
@@ -186,7 +186,7 @@ async def test_a_timer_at_the_end_fires_after_many_uneven_steps() -> None:
             assert fired
 
 
-@pytest.mark.filterwarnings("ignore:InMemoryOutboxStore")
+@pytest.mark.filterwarnings("ignore:MemoryOutboxStore")
 async def test_a_delayed_record_comes_at_its_time_and_an_idle_relay_seldom_fetches() -> None:
     app, store, at = App("amqp://rabbit.example"), MemoryOutboxStore(), []
     app.declare(QUEUES)

@@ -9,7 +9,6 @@ from typing import TypedDict, assert_type
 
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, async_sessionmaker
 
-import acemq
 from acemq import (
     AceMQ,
     Ack,
@@ -239,13 +238,6 @@ async def in_order(mq: AceMQ) -> None:
     async with ledger.consume(note) as consumer:
         assert_type(consumer, OrderedConsumer)
         assert_type(await ledger.skip(3), str)
-
-
-async def released_names(mq: AceMQ, unit: acemq.Unit) -> None:
-    pulled: acemq.Pulled[Order] | None = await mq.pull("orders", Order)
-    assert pulled is not None
-    assert_type(mq.consume("orders", Order, note, turn=5, set_aside="home"), Opening[Consumer])
-    await unit.publish("billing", "invoice.made", pulled.payload.id)
 
 
 def blocking(mq: BlockingMQ) -> None:

@@ -3,7 +3,8 @@
 from datetime import timedelta
 from typing import assert_type
 
-from acemq import Ack, Backoff, Breaker, Dedupe, JobLimits, Jobs, Rate, Retention, RetryPolicy, connect
+from acemq import Ack, Backoff, RetryPolicy, connect
+from acemq.jobs import Breaker, Dedupe, JobLimits, Jobs, Rate, Retention
 
 
 def check(jobs: Jobs) -> None:

@@ -16,13 +16,13 @@ from acemq import (
     DbOutboxStore,
     Depends,
     Handler,
-    Jobs,
     MemoryJobStore,
     Message,
     Pipeline,
     Routes,
     UnitOfWork,
 )
+from acemq.jobs import Jobs
 from tests.typing.accepts import Order, Priced, RushOrder
 
 app, jobs = App("memory://"), Jobs(MemoryJobStore())

@@ -1,4 +1,4 @@
-"""A changed copy that a statement drops does not pass silently. Warnings are errors here, so others give none."""
+"""A changed copy that a statement drops does not pass silently."""
 
 from dataclasses import dataclass
 from functools import reduce
@@ -6,7 +6,7 @@ from functools import reduce
 import pytest
 
 import acemq
-from acemq import ConfigurationError, RetryPolicy, Routes, Saga, Topology
+from acemq import ConfigurationError, Topology
 
 
 async def double(number: int) -> int:
@@ -23,27 +23,36 @@ def mq():
     return acemq.AceMQ("memory://")
 
 
-def test_a_dropped_copy_warns_at_its_line(mq):
-    ledger, options = mq.ordered("ledger", str), {"dead_letter": True}
-    with pytest.warns(RuntimeWarning, match="returns a changed copy") as warned:  # noqa: PT031
-        ledger.partitions(8)
-        ledger.keyed_by(str.lower).sharing(2 if options else 3)
-        mq.replay("orders.dlq").at_rate(5)
-        mq.pipeline("fulfil", int).step("double", double)
-        Topology().queue("orders", **options)
-        (
-            Topology()
-            .queue("orders")  # on several lines
-            .exchange("events")
-        )
-        RetryPolicy.none().with_jitter(0.1)
-        Routes().event(Placed)
-        Saga("place", int).step("double", double)
-    assert [str(each.message).partition("(")[0] for each in warned] == [
-        *("Ordered.partitions", "Ordered.sharing", "Replay.at_rate", "Pipeline.step"),
-        *("Topology.queue", "Topology.exchange", "RetryPolicy.with_jitter", "Routes.event", "Saga.step"),
-    ]
-    assert {each.filename for each in warned} == {__file__}
+@pytest.mark.parametrize(
+    ("statement", "method"),
+    [
+        ("ledger.partitions(8)", "Ordered.partitions"),
+        ("ledger.keyed_by(str.lower).sharing(2 if options else 3)", "Ordered.sharing"),
+        ("mq.replay('orders.dlq').at_rate(5)", "Replay.at_rate"),
+        ("mq.pipeline('fulfil', int).step('double', double)", "Pipeline.step"),
+        ("Topology().queue('orders', **options)", "Topology.queue"),
+        ("(Topology()\n.queue('orders')\n.exchange('events'))", "Topology.exchange"),
+        ("RetryPolicy.none().with_jitter(0.1)", "RetryPolicy.with_jitter"),
+        ("Routes().event(Placed)", "Routes.event"),
+        ("Saga('place', int).step('double', double)", "Saga.step"),
+    ],
+)
+def test_a_statement_that_drops_a_copy_is_refused(mq, statement, method):
+    names = {"mq": mq, "ledger": mq.ordered("ledger", str), "options": {"dead_letter": True}}
+    with pytest.raises(ConfigurationError, match=rf"{method}\(\) returns a changed copy"):
+        exec(statement, {**vars(acemq), "double": double, "Placed": Placed, "Routes": acemq.Routes, **names})
+
+
+@pytest.mark.parametrize("line", ["replay.where(bool)", "replay.into('repair')", "replay.where(bool).at_rate(5)"])
+def test_the_prompt_does_not_lose_the_filter_or_target_of_a_replay(mq, line):
+    with pytest.raises(ConfigurationError, match="changed copy"):
+        exec(compile(line, "<stdin>", "single"), {"replay": mq.replay("orders.dlq")})
+
+
+def test_the_prompt_shows_other_copies(mq, capsys):
+    for line in ("acemq.RetryPolicy.none().with_jitter(0.1)", "kept = replay.where(bool); kept.at_rate(5)"):
+        exec(compile(line, "<stdin>", "single"), {"acemq": acemq, "replay": mq.replay("orders.dlq")})
+    assert [line.partition("(")[0] for line in capsys.readouterr().out.splitlines()] == ["RetryPolicy", "Replay"]
 
 
 async def test_a_replay_does_not_run_without_its_filter_or_target():
@@ -55,12 +64,11 @@ async def test_a_replay_does_not_run_without_its_filter_or_target():
                 replay.into("repair")
 
 
-async def test_a_replay_that_is_never_run_warns_at_its_line():
+async def test_a_replay_that_is_never_run_is_refused():
     async with acemq.connect("memory://") as mq:
         for each in (mq, mq.blocking):
-            with pytest.warns(RuntimeWarning, match=r"has replayed nothing; write .*\.run\(\)") as warned:
+            with pytest.raises(ConfigurationError, match=r"has replayed nothing; write .*\.run\(\)"):
                 each.replay("orders.dlq")
-            assert [warning.filename for warning in warned] == [__file__]
 
 
 def test_a_lost_filter_is_refused_also_within_a_dropped_chain(mq):

@@ -12,7 +12,7 @@ pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 
 IN_A_CHILD = """
 import asyncio, os
-from acemq import Jobs
+from acemq.jobs import Jobs
 
 jobs = Jobs("sqlite:///jobs.db")
 

@@ -5,8 +5,7 @@ from __future__ import annotations
 from abc import abstractmethod
 from collections.abc import Awaitable, Callable, Iterable
 from datetime import timedelta
-from operator import attrgetter
-from typing import TYPE_CHECKING, Self
+from typing import Self
 
 from acemq._util.aio import Closable
 from acemq.core.clock import Duration
@@ -126,19 +125,9 @@ class AnyConsumer(Closable):
     @abstractmethod
     async def close(self, timeout: Duration | None = None) -> DrainResult: ...
 
-    async def drain(self, timeout: Duration | None = None) -> DrainResult:
-        """Former name of `close()`."""
-        return await self.close(timeout)
-
     def within(self, budget: timedelta) -> None:
         """Shorten the time limit of a stop to `budget`, also of one that is under way."""
         self._stop.within(budget)
-
-    if not TYPE_CHECKING:
-        # These names were released, and transports may call them.
-        deliver = property(attrgetter("_subscriber.deliver"))
-        lost = property(attrgetter("_subscriber.lost"))
-        changed = property(attrgetter("_subscriber.changed"))
 
 
 def subscriber_of(consumer: AnyConsumer) -> Subscriber:

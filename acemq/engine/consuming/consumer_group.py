@@ -102,10 +102,6 @@ class ConsumerGroup(Closable):
         self._closed = True
         return await drain_all((*self._members, *self._leaving), timeout)
 
-    async def drain(self, timeout: Duration | None = None) -> DrainResult:
-        """Former name of `close()`."""
-        return await self.close(timeout)
-
     async def _start(self, number: int) -> Consumer:
         member = await self._member(number, self._prefetch)
         if self._paused:

@@ -4,12 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from datetime import timedelta
-from typing import Any, Literal, cast
+from typing import Any, Literal, TypedDict
 
 from acemq._util.checks import check_option_kinds, check_option_names, check_option_types, check_range
 from acemq._util.inspection import check_plain_function
-from acemq._util.released import CONSUME_OPTIONS as RELEASED_OPTIONS
-from acemq._util.released import ReleasedConsumeOptions
 from acemq.codec import AnyCodec
 from acemq.core.clock import Duration, check_duration
 from acemq.core.headers import HeaderValue
@@ -25,7 +23,7 @@ DEFAULT_CONCURRENCY = 10
 DEFAULT_MAX_DELIVERIES = 15
 
 
-class ConsumeOptions(ReleasedConsumeOptions, total=False):
+class ConsumeOptions(TypedDict, total=False):
     """Options of a consumer. All are optional."""
 
     concurrency: int
@@ -73,19 +71,14 @@ class ConsumeOptions(ReleasedConsumeOptions, total=False):
     """Arguments for the consumer on the broker. RabbitMQ only."""
 
 
-_OPTIONS = frozenset(ConsumeOptions.__annotations__) - RELEASED_OPTIONS.keys()
+_OPTIONS = frozenset(ConsumeOptions.__annotations__)
 
 
-def normalized(options: ConsumeOptions) -> ConsumeOptions:
-    """Return the options by their current names. Refuse unknown ones, and values of another kind."""
-    for released, current in RELEASED_OPTIONS.items():
-        if released in options and current in options:
-            raise ConfigurationError(f"{released}= is the former name of {current}=; give {current}= alone")
-    named = cast("ConsumeOptions", {RELEASED_OPTIONS.get(name, name): value for name, value in options.items()})
-    check_option_names("consume", named, _OPTIONS)
-    check_option_types(named, ConsumeOptions)
-    check_option_kinds(named)
-    return named
+def check_consume_options(options: ConsumeOptions) -> None:
+    """Refuse unknown options, and values of another kind."""
+    check_option_names("consume", options, _OPTIONS)
+    check_option_types(options, ConsumeOptions)
+    check_option_kinds(options)
 
 
 def check_batch_options(options: ConsumeOptions) -> None:
@@ -129,7 +122,7 @@ def concurrency_of(options: ConsumeOptions) -> int:
 
 
 def check_options(options: ConsumeOptions, can: Capabilities, prefetch: int) -> int:
-    """Refuse `normalized` options that are invalid or that this transport lacks. Return the prefetch to use."""
+    """Refuse invalid values, and options that this transport lacks. Return the prefetch to use."""
     if "prefetch" in options:
         prefetch = check_prefetch(options["prefetch"])
     concurrency = concurrency_of(options)

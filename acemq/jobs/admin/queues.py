@@ -97,7 +97,7 @@ class Breakers:
 
     A task has a breaker for its name and one for each alias. If you open one, the others follow, so close the one that
     you have opened. If this program does not know the aliases, the workers apply the change, and jobs of the other
-    names can start for one more second. Workers of an earlier version count a run only for the name of its job.
+    names can start for one more second.
     """
 
     def __init__(self, runtime: JobRuntime) -> None:

@@ -134,7 +134,7 @@ def plan_repetition(notes: Sequence[Note], failures: Sequence[Note]) -> tuple[se
 
 
 def end_of_wait(wait: str, entries: Entries) -> WaitEnd:
-    """A single wait stores only the number of its signal, and a sleep nothing. Older versions read these forms."""
+    """A single wait stores only the number of its signal, and a sleep nothing."""
     stored: WaitEnd | int | None = msgspec.json.decode(entries[ENDED + wait].payload, type=WaitEnd | int | None)
     if isinstance(stored, int):
         signal = signal_entry(wait, stored)

@@ -1,4 +1,4 @@
-"""How the stored failure of a run names its step. Texts need no new column, and older releases show them too."""
+"""How the stored failure of a run names its step. Texts need no column of their own."""
 
 from __future__ import annotations
 

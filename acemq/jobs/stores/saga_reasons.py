@@ -1,7 +1,7 @@
 """The stored form of the reasons `compensated` and `unresolved`.
 
-A released version fails to list the dead jobs if one has a reason that it does not know. So a shared store writes the
-nearest known reason, and marks the type of the error with the true one: `compensated: ConnectionError`.
+The stored reasons are those of version 0.1, which had no sagas. So a shared store writes the nearest of them, and
+marks the type of the error with the true one: `compensated: ConnectionError`.
 """
 
 from __future__ import annotations

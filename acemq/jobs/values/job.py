@@ -15,7 +15,7 @@ from acemq.errors import ConfigurationError, JobRefusedError
 DEDUPE_KEY_LIMIT = 255
 GROUP_LIMIT = 128
 GROUP_HEADER = "acemq-group"
-"""Names the group of a job. As a header, it passes through schedules, dead jobs and older workers unchanged."""
+"""Names the group of a job. As a header, it passes through schedules and dead jobs unchanged."""
 
 
 class Until(StrEnum):

@@ -2,4 +2,4 @@
 
 from acemq.jobs.worker.worker import Worker, WorkerDrainResult
 
-__all__ = ["Worker", "WorkerDrainResult"]  # pickles of released versions look for them here
+__all__ = ["Worker", "WorkerDrainResult"]

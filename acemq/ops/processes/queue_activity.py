@@ -8,7 +8,6 @@ from datetime import timedelta
 import msgspec
 
 from acemq.control.messages import ConsumerStatus
-from acemq.core.topology import lane_queues_of
 from acemq.ops.base.trend import Trend
 from acemq.ops.processes.control import Processes
 
@@ -22,16 +21,11 @@ class QueueActivity(msgspec.Struct, frozen=True, kw_only=True):
     trend: Trend
 
 
-def is_older(consumer: ConsumerStatus) -> bool:
-    """Whether it is active, in a version that measures no lag."""
-    return consumer.lag is None and consumer.state == "running"
-
-
 def consumers_by_queue(processes: Processes) -> dict[str, list[ConsumerStatus]]:
-    """A consumer is also listed under its priority lanes. For an older version, these are all that it may have."""
+    """A consumer is also listed under its priority lanes."""
     found: dict[str, list[ConsumerStatus]] = {}
     for consumer in (each for answer in processes.answers for each in answer.consumers):
-        for queue in {consumer.queue, *(lane_queues_of(consumer.queue) if is_older(consumer) else consumer.lanes)}:
+        for queue in {consumer.queue, *consumer.lanes}:
             found.setdefault(queue, []).append(consumer)
     return found
 

@@ -176,7 +176,7 @@ class OtherSessions:
             )
 
     def _refuse_call(self, text: str) -> None:
-        """A released program, which gives `session=`, only gets a warning: its call may be safe to repeat."""
+        """A handler whose `once` has `session=` only gets a warning: its call may be safe to repeat."""
         if self._is_lenient:
             _warn_once(text)
         else:

@@ -1,14 +1,6 @@
 """Stores in the memory of one process, for tests and for data that may be lost at a restart."""
 
-from typing import TYPE_CHECKING
-
-from acemq._util import released
 from acemq.stores.memory.idempotency import MemoryIdempotencyStore as MemoryIdempotencyStore
 from acemq.stores.memory.offsets import MemoryOffsetStore as MemoryOffsetStore
 from acemq.stores.memory.outbox import MemoryOutboxStore as MemoryOutboxStore
 from acemq.stores.memory.schemas import MemorySchemaRegistry as MemorySchemaRegistry
-
-if TYPE_CHECKING:
-    from acemq.jobs.stores.memory import MemoryJobStore as MemoryJobStore
-else:
-    __getattr__ = released.getattr_for(__name__, "MemoryJobStore")

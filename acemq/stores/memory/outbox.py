@@ -55,10 +55,9 @@ class MemoryOutboxStore:
         self._rows: dict[str, _OutboxRow] = {}
         self._sequence = itertools.count()
         self._listeners: list[Callable[[], None]] = []
-        # Programs filter this warning by its first words, so those keep the released name.
         warnings.warn(
-            "InMemoryOutboxStore is no outbox: MemoryOutboxStore joins no transaction and forgets everything at a "
-            "restart. Use it in tests; DbOutboxStore is for production",
+            "MemoryOutboxStore is no outbox: it joins no transaction and forgets everything at a restart. "
+            "Use it in tests; DbOutboxStore is for production",
             stacklevel=2,
         )
 

@@ -1,15 +1,7 @@
 """Stores in PostgreSQL, MySQL, MariaDB and SQLite, on SQLAlchemy 2."""
 
-from typing import TYPE_CHECKING
-
-from acemq._util import released
 from acemq.stores.sql.idempotency import DbIdempotencyStore as DbIdempotencyStore
 from acemq.stores.sql.offsets import DbOffsetStore as DbOffsetStore
 from acemq.stores.sql.outbox import DbOutboxStore as DbOutboxStore
 from acemq.stores.sql.savepoints import with_savepoints as with_savepoints
 from acemq.stores.sql.schemas import DbSchemaRegistry as DbSchemaRegistry
-
-if TYPE_CHECKING:
-    from acemq.jobs.stores.sql import DbJobStore as DbJobStore
-else:
-    __getattr__ = released.getattr_for(__name__, "DbJobStore")

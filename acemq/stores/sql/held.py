@@ -218,7 +218,7 @@ def _name(stored: str | bytes) -> str:
 
 
 def _stored_error(row: HeldRow) -> str:
-    """The place stands in the text of the error, so the table needs no new column, and earlier versions show it."""
+    """The place stands in the text of the error, so the table needs no column for it."""
     return _escaped(row.error if row.raised_in is None else f"{row.error} (raised in {row.raised_in})")
 
 

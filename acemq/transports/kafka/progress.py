@@ -8,7 +8,6 @@ finished behind that, and how often each unfinished record was delivered:
 The version is followed by the beginning of the topic's id. Here a process has the partition (1). All is finished before
 offset 40 + 60, except for two runs. Each run is a gap, a length and a count: offset 40 has had three deliveries, and
 the offsets 50 and 51 have had one. The last run is empty, and has a hash of the cluster's id in place of its count.
-Earlier releases write no such run, and pass over it.
 """
 
 from __future__ import annotations

@@ -7,7 +7,6 @@ from collections.abc import Callable
 from typing import TypedDict, Unpack
 from urllib.parse import unquote
 
-from acemq._util import released as _released
 from acemq._util.inspection import check_plain_function
 from acemq.core.clock import SYSTEM, Clock
 from acemq.core.retry import Backoff
@@ -21,8 +20,6 @@ from acemq.transports.memory.port import MemoryTransport
 from acemq.transports.memory.profiles import Profile
 
 __all__ = ["MemoryBroker", "Profile", "StoredMessage", "delay", "raises", "transport"]
-
-_released.add_former_paths("acemq.transports.memory")
 
 _UNSUPPORTED_OPTIONS = frozenset({"credentials", "tls"})
 

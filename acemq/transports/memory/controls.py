@@ -5,7 +5,7 @@ from __future__ import annotations
 import threading
 from dataclasses import dataclass
 from functools import partial
-from typing import TYPE_CHECKING, Literal, cast
+from typing import Literal, cast
 from weakref import WeakValueDictionary
 
 from msgspec import UNSET, UnsetType
@@ -47,11 +47,6 @@ class MemoryBroker(Broker):
     `lease=None`: a delivery stays unacknowledged until it is settled or its connection is lost, as on RabbitMQ.
     `faults.next` plans how single operations end. `expired` counts expired messages by queue.
     """
-
-    # Released versions use these names.
-    away = Broker.discard
-    lose = Broker.return_held
-    rest = Broker.withhold
 
     @staticmethod
     def named(
@@ -124,9 +119,6 @@ class MemoryBroker(Broker):
         with self.lock:
             for message in tuple(self.queue(queue).held.values()):
                 self.return_held(message, LostBy.LEASE)
-
-    if not TYPE_CHECKING:
-        lapse = expire_leases  # released versions use this name
 
     def remove(self, queue: str, count: int) -> int:
         """Delete up to `count` unacknowledged messages, those delivered first, as an operator might. Returns their

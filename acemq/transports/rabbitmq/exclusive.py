@@ -255,7 +255,7 @@ class ExclusiveLock:
             log.info("no permission to read %s, so a policy that deletes unused queues may delete it: %s", name, error)
 
     async def _leave_spare(self, connection: AmqpConnection) -> None:
-        """Take the usual lock as soon as its node is back, because earlier versions respect no other.
+        """Take the usual lock as soon as its node is back, so that the spare lock is free for the next failure.
 
         If its holder was only cut off from the cluster, give way to it.
         """
@@ -429,7 +429,7 @@ async def _has_node_failed(connection: AmqpConnection, queue: str, is_orphaned: 
     except TransportError as error:
         if error.code != ACCESS_REFUSED:
             raise
-    # Earlier versions have no marker.
+    # The consumer may not have declared its marker yet, or lacks the right to.
     return _keeps_orphans(connection) and await _state_of(connection, _lock_name(queue), is_orphaned) == "orphaned"
 
 

@@ -9,7 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_asyn
 
 import acemq
 from acemq import App, Depends, UnitOfWork
-from acemq.jobs import JobContext
+from acemq.jobs import JobContext, Jobs
 from tests.benches.cost.meter import LAPS, Order, book, measure
 from tests.waiting import NEVER
 
@@ -114,7 +114,7 @@ async def jobs(meter):
         "empty step": empty_steps,
         "step that commits": writing_steps,
     }
-    async with acemq.Jobs(acemq.DbJobStore(meter.engine, create_schema=True)) as jobs:
+    async with Jobs(acemq.DbJobStore(meter.engine, create_schema=True)) as jobs:
         tasks = {row: jobs.task(function.__name__)(function) for row, function in rows.items()}
         for row, task in tasks.items():
             await jobs.enqueue_many([task.call(Order(number, "a")) for number in range(LAPS if "job" in row else 1)])

@@ -691,7 +691,7 @@ async def test_without_waiting_a_program_stops_as_quickly_before_its_broker_is_t
     assert left.state is ConsumerState.CLOSED
 
 
-@pytest.mark.filterwarnings("ignore:InMemoryOutboxStore is no outbox")
+@pytest.mark.filterwarnings("ignore:MemoryOutboxStore is no outbox")
 async def test_without_waiting_a_program_starts_before_its_broker_whose_relay_then_publishes(
     away: tuple[str, Callable[[bool], object]], queue: str, mq: AceMQ
 ) -> None:

@@ -46,7 +46,7 @@ async def test_a_connection_and_its_consumers_are_parts_by_name(mq: AceMQ, queue
         assert health.status == "up"
         assert part(health, "connection").detail == ""
         assert json.loads(json.dumps(health.as_dict()))["parts"][1]["name"] == "consumer ship"
-        await consumer.drain()
+        await consumer.close()
         assert [each.name for each in (await mq.health()).parts] == ["connection"]
 
 
@@ -373,7 +373,7 @@ async def test_stats_are_the_counters_of_this_process_and_the_brokers_depths(mq:
     async with mq.consume(queue, str, lambda message: answers.get(message.payload)) as consumer:
         await mq.send_many(queue, ["ok"] * 10 + ["dead"] * 4 + ["park"])
         await until(lambda: consumer.counters.acked + consumer.counters.rejected + consumer.counters.parked == 15)
-        await consumer.drain()
+        await consumer.close()
         await mq.send_many(queue, ["waits"] * 3)
         stats = await mq.stats(queue)
         assert (stats.counters.acked, stats.counters.rejected, stats.counters.parked) == (10, 4, 1)

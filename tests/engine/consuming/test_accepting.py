@@ -242,7 +242,7 @@ async def test_what_a_stop_could_not_wait_for_is_told_and_comes_again(mq: AceMQ,
     consumer = await mq.consume("q", int, handled, concurrency=1, prefetch=3)
     await mq.send_many("q", range(3))
     await until(lambda: len(handled) == 3)
-    drained = await consumer.drain(timedelta(seconds=0.1))
+    drained = await consumer.close(timedelta(seconds=0.1))
     assert (drained.finished, drained.abandoned) == (False, 3)
     broker.release("settle")
     async with mq.consume("q", int, again):

@@ -13,6 +13,7 @@ from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 
 import acemq
 from acemq import AceMQ, HandlerTypeError, Message, TaskDefinitionError
+from acemq.jobs import JobIdempotency, Jobs
 from acemq.stores.sql import DbIdempotencyStore
 from tests.waiting import until
 
@@ -48,8 +49,8 @@ def load(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Loa
 
 
 @pytest.fixture
-def jobs() -> acemq.Jobs:
-    return acemq.Jobs(acemq.MemoryJobStore())
+def jobs() -> Jobs:
+    return Jobs(acemq.MemoryJobStore())
 
 
 @pytest.mark.parametrize("handler", ["handle", "in_thread", "Handler()", "functools.partial(two, 0)", "decorated"])
@@ -86,23 +87,23 @@ async def test_so_may_steps_hooks_and_units_of_work(load: Load, mq: AceMQ) -> No
     assert mq.once(shop.book, session=async_sessionmaker(engine), inbox=DbIdempotencyStore(engine)).__name__ == "book"
 
 
-async def test_so_may_the_key_of_a_task_and_the_parameters_of_a_recorded_step(load: Load, jobs: acemq.Jobs) -> None:
+async def test_so_may_the_key_of_a_task_and_the_parameters_of_a_recorded_step(load: Load, jobs: Jobs) -> None:
     shop = load("""
-        from acemq import JobContext
+        from acemq.jobs import JobContext
         def key(order: Decimal) -> str: return str(order)
         async def double(amount: Decimal) -> tuple[int, int]: return amount, amount
         async def bill(job: JobContext, order: int) -> str: return repr(await job.step("double", double, order))
     """)
     bill = jobs.task(
         name="bill",
-        idempotency=acemq.JobIdempotency(key=shop.key, retention=timedelta(hours=1)),
+        idempotency=JobIdempotency(key=shop.key, retention=timedelta(hours=1)),
         keep_result=timedelta(hours=1),
     )(shop.bill)
     async with jobs, jobs.work("default"):
         assert await (await bill.enqueue(7)).result() == "(7, 7)"
 
 
-def test_a_task_whose_parameter_is_not_imported_is_refused_with_the_remedy(load: Load, jobs: acemq.Jobs) -> None:
+def test_a_task_whose_parameter_is_not_imported_is_refused_with_the_remedy(load: Load, jobs: Jobs) -> None:
     shop = load("async def bill(amount: Decimal) -> None: ...")
     with pytest.raises(TaskDefinitionError, match=r"'Decimal' is not defined; import .* outside of `if TYPE_CHECKING`"):
         jobs.task(name="bill")(shop.bill)
@@ -156,10 +157,11 @@ async def test_an_error_names_the_classes_of_a_union(mq: AceMQ, queue: str) -> N
 
 
 @type_syntax
-async def test_a_return_annotation_may_be_an_alias_or_a_type_parameter(load: Load, jobs: acemq.Jobs, mq: AceMQ) -> None:
+async def test_a_return_annotation_may_be_an_alias_or_a_type_parameter(load: Load, jobs: Jobs, mq: AceMQ) -> None:
     shop = load("""
         from collections.abc import Awaitable
-        from acemq import Ack, JobContext
+        from acemq import Ack
+        from acemq.jobs import JobContext
         type Outcome = tuple[int, int] | Ack
         type Later = Awaitable[int]
         async def same[T](value: T) -> T: return value

@@ -91,7 +91,7 @@ async def test_stops_that_cancel_handlers_make_no_suspects(mq, name):
     for _ in range(5):
         consumer = await mq.consume(name, int, outlast)
         await until(lambda: consumer.in_flight == AT_ONCE)  # noqa: B023
-        assert (await consumer.drain(0)).abandoned == AT_ONCE
+        assert (await consumer.close(0)).abandoned == AT_ONCE
     assert sorted(await first_messages(mq, name)) == list(range(AT_ONCE))
 
 

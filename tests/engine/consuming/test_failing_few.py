@@ -37,7 +37,7 @@ async def handled_in_40_seconds(name: str, *, every: int) -> int:
         for second in range(40):
             await mq.send_many("orders", range(40 * second, 40 * (second + 1)))
             await clock.advance(timedelta(seconds=1))
-        await consumer.drain(timedelta())
+        await consumer.close(timedelta())
     assert broker.clock is clock
     return handled
 

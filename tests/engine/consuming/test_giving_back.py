@@ -41,7 +41,7 @@ async def handled_by_another(url: str, queue: str, *, all_fail: bool) -> list[tu
         retry = RetryPolicy.fixed(2, timedelta(seconds=29))
         stops = await mq.consume(queue, int, slow, concurrency=1 + all_fail, prefetch=10, retry=retry)
         await until(lambda: (stops.in_flight, stops.held, stops.waiting) == (1, 9, 0 if all_fail else 9))
-        stopping = asyncio.create_task(stops.drain(timedelta(hours=1)))
+        stopping = asyncio.create_task(stops.close(timedelta(hours=1)))
         async with other.consume(queue, int, quick):
             await until(lambda: len(got) >= 9)
             assert not stopping.done()

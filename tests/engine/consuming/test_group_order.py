@@ -72,7 +72,7 @@ async def test_messages_without_a_key_are_one_group_only_in_a_fifo_queue(mq, clo
     consumer = await mq.consume(queue, str, handle)
     await clock.advance(SECOND)
     running = consumer.in_flight
-    await consumer.drain(0)
+    await consumer.close(0)
     assert running == at_once
 
 

@@ -130,7 +130,7 @@ async def test_a_group_closes_within_one_budget(mq: AceMQ, queue: str) -> None:
     await until(lambda: all(member.in_flight == 1 for member in group.consumers))
     loop = asyncio.get_running_loop()
     began = loop.time()
-    drained = await group.drain(timedelta(milliseconds=300))
+    drained = await group.close(timedelta(milliseconds=300))
     if is_virtual():
         assert loop.time() - began < 1.3
     assert (drained.finished, drained.abandoned, dict(drained.queues)) == (False, 4, {queue: 4})
@@ -149,7 +149,7 @@ async def test_what_starts_while_its_group_is_drained_is_closed_and_handles_noth
         broker.stall("subscribe")
         changing = asyncio.ensure_future(group.set_prefetch(50) if change == "set_prefetch" else group.scale(3))
         await until(lambda: len(list(runtime_of(mq).consumers)) == 3)
-        assert (await group.drain()).finished
+        assert (await group.close()).finished
         broker.release("subscribe")
         with pytest.raises(ClosedError, match="group"):
             await changing

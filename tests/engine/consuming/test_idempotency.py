@@ -225,7 +225,7 @@ async def test_a_stop_releases_what_it_cuts_off(mq: AceMQ, clock: MovableClock, 
     consumer = await mq.consume("q", int, handle, idempotency=store)
     await mq.send("q", 1, message_id="m")
     await began.wait()
-    drained = await consumer.drain(timedelta())
+    drained = await consumer.close(timedelta())
     assert drained.abandoned == 1
     assert store.told == ["claim", "release"]
     assert (await store.claim("q:m", lease=LEASE)).answer == "claimed"
@@ -238,7 +238,7 @@ async def test_a_stop_while_a_claim_is_made_releases_it(mq: AceMQ, clock: Movabl
     await mq.send("q", 1, message_id="m")
     await clock.rest()
     asyncio.get_running_loop().call_later(0.2, store.hung.set)
-    await consumer.drain(timedelta())
+    await consumer.close(timedelta())
     assert store.told == ["claim", "release"]
 
 

@@ -432,7 +432,7 @@ async def test_a_pause_a_resume_and_a_drain_cover_the_three(mq: AceMQ, queue: st
         assert len(started) == 3, "which of them depends on what the broker brings first to an empty buffer"
         assert [await ready(mq, lane) for lane in lane_queues_of(queue)] == [4, 3, 2]
         gate.set()
-        drained = await consumer.drain()
+        drained = await consumer.close()
     assert drained.finished
     settled = consumer.counters.acked
 

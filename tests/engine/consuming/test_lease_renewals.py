@@ -7,6 +7,7 @@ import pytest
 
 import acemq
 from acemq import Topology
+from acemq.connection import runtime_of
 from acemq.transports.memory import MemoryBroker
 from acemq.transports.memory.faults import delay, raises
 from tests.waiting import until
@@ -73,14 +74,14 @@ async def test_a_short_lease_is_kept_beside_a_long_one_that_began_earlier(mq):
 
 
 async def test_a_message_that_arrives_near_the_end_of_its_lease_is_kept(mq, monkeypatch):
-    pull = mq.transport.pull
+    pull = runtime_of(mq).transport.pull
 
     async def pull_slowly(*arguments, **options):
         deliveries = await pull(*arguments, **options)
         await asyncio.sleep(0.8 * LEASE_SECONDS)
         return deliveries
 
-    monkeypatch.setattr(mq.transport, "pull", pull_slowly)
+    monkeypatch.setattr(runtime_of(mq).transport, "pull", pull_slowly)
     assert await are_kept(await pulled_from(mq, "q"))
 
 

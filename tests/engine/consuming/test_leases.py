@@ -9,6 +9,7 @@ import pytest
 
 from acemq import AceMQ, Idempotency, MemoryIdempotencyStore, Message, MovableClock, ReplayError, RetryPolicy
 from acemq.core.transport import LostBy
+from acemq.engine.consuming.any_consumer import subscriber_of
 from acemq.ops.messages import dead_letters
 from acemq.transports.memory import MemoryBroker
 from tests.engine.leased import LEASE
@@ -68,7 +69,7 @@ async def test_a_lease_that_is_lost_by_two_accounts_leaves_its_worker_whole(mq: 
         if message.payload == 1 and not done:
             done.append(1)
             for _ in range(2):  # by the connection, which could not renew it, and by the transport, as its time is up
-                consumer.lost([message.delivery], LostBy.LEASE)
+                subscriber_of(consumer).lost([message.delivery], LostBy.LEASE)
             await asyncio.Event().wait()
         elif message.payload == 2:
             raise asyncio.CancelledError  # of something that it had waited for, and not its own
@@ -93,7 +94,7 @@ async def test_a_lease_that_is_lost_as_its_handler_ends_brings_no_second_run(
     async with mq.consume("q", int, handle, idempotency=once) as consumer:
         await mq.send("q", 7)
         await done.wait()
-        consumer.lost([runs[0].delivery], LostBy.LEASE)  # before its worker has heard of the end
+        subscriber_of(consumer).lost([runs[0].delivery], LostBy.LEASE)  # before its worker has heard of the end
         broker.expire_leases("q")
         await until(lambda: consumer.counters.duplicates == 1)
     assert len(runs) == 1

@@ -64,7 +64,7 @@ async def test_a_stop_keeps_the_partition_until_the_handler_ends(mq, name, slow,
     await ledger.send_many([1, 2, 3])
     stopping = await ledger.consume(getattr(slow, handler), **options)
     await until(slow.has_begun.is_set)
-    assert (await stopping.drain(AT_ONCE)).abandoned == 1
+    assert (await stopping.close(AT_ONCE)).abandoned == 1
 
     async def is_free():
         return not await runtime_of(mq).transport.is_claimed(ledger.queues[0])
@@ -124,7 +124,7 @@ async def test_the_claim_of_a_thread_is_renewed_after_a_stop_and_ends_with_it(na
         await until(slow.has_begun.is_set)
         await clock.advance(timedelta(minutes=10))
         assert await ask() == "in_progress"
-        await consumer.drain(AT_ONCE)
+        await consumer.close(AT_ONCE)
         await clock.advance(timedelta(minutes=10))
         assert await ask() == "in_progress"
         slow.may_end.set()

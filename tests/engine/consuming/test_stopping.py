@@ -298,7 +298,7 @@ async def test_a_later_and_shorter_limit_shortens_a_stop_and_no_limit_does_not(u
     consumer = await busy.consume(queue, int, slow)
     await mq.send(queue, 1)
     await until(lambda: consumer.in_flight == 1)
-    draining = asyncio.ensure_future(consumer.drain(timedelta(minutes=5)))
+    draining = asyncio.ensure_future(consumer.close(timedelta(minutes=5)))
     await until(lambda: consumer.state is ConsumerState.DRAINING)
     with pytest.raises(TimeoutError):
         await asyncio.wait_for(consumer.close(), 0.3)

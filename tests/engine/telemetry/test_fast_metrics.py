@@ -21,8 +21,9 @@ from opentelemetry.sdk.metrics.view import (
 from opentelemetry.sdk.trace import TracerProvider
 
 import acemq
-from acemq import ConfigurationError, Jobs, MemoryJobStore, Topology
+from acemq import ConfigurationError, MemoryJobStore, Topology
 from acemq.engine.telemetry.meter import MAX_BUFFERED_SERIES, MAX_BUFFERED_VALUES, BufferedMeter
+from acemq.jobs import Jobs
 from tests.engine.telemetry.meters import points
 from tests.engine.telemetry.meters import provide as provide
 from tests.engine.telemetry.meters import sdk_calls as sdk_calls

@@ -7,7 +7,8 @@ from opentelemetry.sdk.metrics.export import InMemoryMetricReader
 from opentelemetry.sdk.metrics.view import View
 
 import acemq
-from acemq import Ack, FatalError, Jobs, MemoryJobStore, MemoryOutboxStore, StoreError, Topology
+from acemq import Ack, FatalError, MemoryJobStore, MemoryOutboxStore, StoreError, Topology
+from acemq.jobs import Jobs
 from tests.engine.telemetry.meters import points, provide, sdk_calls
 from tests.waiting import until
 

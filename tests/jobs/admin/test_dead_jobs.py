@@ -5,7 +5,8 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import ConfigurationError, Place, Retention, RetryPolicy, StoreUnavailableError
+from acemq import ConfigurationError, RetryPolicy, StoreUnavailableError
+from acemq.jobs import Place, Retention
 
 HOUR = timedelta(hours=1)
 

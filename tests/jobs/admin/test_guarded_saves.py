@@ -2,8 +2,9 @@
 
 import pytest
 
-from acemq import Jobs, MemoryJobStore
+from acemq import MemoryJobStore
 from acemq.errors import ConfigurationError, StaleRevisionError
+from acemq.jobs import Jobs
 
 
 async def test_a_save_with_a_revision_replaces_only_that_revision():

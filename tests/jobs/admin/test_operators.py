@@ -4,19 +4,8 @@ from datetime import date, timedelta
 
 import pytest
 
-from acemq import (
-    Actor,
-    Count,
-    FatalError,
-    JobFilter,
-    JobRefusedError,
-    Lag,
-    Place,
-    Retention,
-    StaleRevisionError,
-    UnknownQueueError,
-    UnknownTaskError,
-)
+from acemq import FatalError, JobRefusedError, StaleRevisionError, UnknownQueueError, UnknownTaskError
+from acemq.jobs import Actor, Count, JobFilter, Lag, Place, Retention
 
 DAY = date(2027, 1, 1)
 

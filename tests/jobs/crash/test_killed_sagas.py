@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import Jobs
+from acemq.jobs import Jobs
 from tests.crash.process import Workers
 from tests.jobs.cluster import AheadClock, end_of
 from tests.jobs.databases import job_store, new_database

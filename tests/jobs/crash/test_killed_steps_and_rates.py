@@ -6,7 +6,7 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import Jobs, Place
+from acemq.jobs import Jobs, Place
 from tests.crash.process import Workers
 from tests.jobs.cluster import AheadClock
 from tests.jobs.databases import DATABASES, job_store, new_database

@@ -9,7 +9,7 @@ from itertools import groupby, pairwise
 
 import pytest
 
-from acemq import JobFilter, Place
+from acemq.jobs import JobFilter, Place
 from tests.jobs.cluster import on
 from tests.jobs.databases import DATABASES
 from tests.waiting import until, until_async

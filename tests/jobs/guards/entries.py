@@ -2,7 +2,7 @@
 
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
-from acemq import JobContext
+from acemq.jobs import JobContext
 
 
 async def fail_once(job: JobContext) -> None:

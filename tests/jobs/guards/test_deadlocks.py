@@ -10,8 +10,9 @@ from sqlalchemy import create_engine, insert, make_url, select, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
 
-from acemq import Depends, JobContext, Jobs, MemoryJobStore, RetryPolicy
+from acemq import Depends, MemoryJobStore, RetryPolicy
 from acemq._guards.handlers import left_work
+from acemq.jobs import JobContext, Jobs
 from acemq.jobs.worker.guards import deadlocks, lock_waits, step_statements
 from acemq.jobs.worker.guards.lock_waits import blocked_by
 from tests.jobs.guards.entries import Entry

@@ -18,12 +18,13 @@ import pytest
 from psycopg2.extras import RealDictConnection
 from sqlalchemy import make_url
 
-from acemq import DbJobStore, Depends, JobContext, Jobs, MemoryJobStore, RedisJobStore, RetryPolicy
+from acemq import DbJobStore, Depends, MemoryJobStore, RedisJobStore, RetryPolicy
 from acemq._guards.drivers import transactions
 from acemq._guards.drivers.left_connections import commit_refused, may_have_writes
 from acemq._guards.drivers.listeners import listen_to
 from acemq._guards.drivers.transactions import is_seen_open
 from acemq._guards.started_work import STARTED_WORK, StartedWork
+from acemq.jobs import JobContext, Jobs
 from acemq.jobs.worker.guards import late_steps, run_writes
 from tests.jobs.cluster import end_of
 from tests.waiting import LIMIT_SECONDS

@@ -15,7 +15,8 @@ import pytest
 from sqlalchemy import create_engine, text
 from sqlalchemy.orm import Session
 
-from acemq import Depends, JobContext, Jobs, MemoryJobStore, RetryPolicy
+from acemq import Depends, MemoryJobStore, RetryPolicy
+from acemq.jobs import JobContext, Jobs
 from acemq.jobs.worker.guards import step_statements
 from acemq.jobs.worker.guards.step_dependencies import connections_given_to
 from tests.waiting import LIMIT_SECONDS

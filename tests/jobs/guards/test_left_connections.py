@@ -17,10 +17,11 @@ from psycopg_pool import ConnectionPool
 from sqlalchemy import make_url, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
-from acemq import App, Depends, FatalError, JobContext, Jobs, MemoryJobStore, RetryPolicy, Topology, UnitOfWork
+from acemq import App, Depends, FatalError, MemoryJobStore, RetryPolicy, Topology, UnitOfWork
 from acemq._guards.drivers import left_connections
 from acemq._guards.handlers import cleanup_wait, left_work
 from acemq._guards.resources import is_busy
+from acemq.jobs import JobContext, Jobs
 from acemq.jobs.worker.guards import run_writes
 from tests.jobs.cluster import end_of
 from tests.waiting import LIMIT_SECONDS, until

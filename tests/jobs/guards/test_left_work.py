@@ -19,25 +19,13 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
 
-from acemq import (
-    AcemqError,
-    Ack,
-    App,
-    Depends,
-    FatalError,
-    JobContext,
-    Jobs,
-    MemoryJobStore,
-    Message,
-    RetryPolicy,
-    Topology,
-    connect,
-)
+from acemq import AcemqError, Ack, App, Depends, FatalError, MemoryJobStore, Message, RetryPolicy, Topology, connect
 from acemq._guards.handlers import cleanup_wait, left_work
 from acemq._guards.resources import is_busy
 from acemq._guards.started_work import follow_started_work
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT
 from acemq.engine.dependencies import is_success
+from acemq.jobs import JobContext, Jobs
 from tests.jobs.cluster import end_of
 from tests.jobs.guards.entries import Entry
 from tests.waiting import LIMIT_SECONDS, until

@@ -10,7 +10,8 @@ from sqlalchemy import ForeignKey, create_engine, event, insert, make_url, selec
 from sqlalchemy.ext.asyncio import create_async_engine
 from sqlalchemy.orm import Mapped, Session, composite, mapped_column, relationship
 
-from acemq import DbJobStore, Depends, JobContext, Jobs, with_savepoints
+from acemq import DbJobStore, Depends, with_savepoints
+from acemq.jobs import JobContext, Jobs
 from acemq.testing import override_dependencies
 from tests.jobs.guards.entries import Base, Entry, fail_once
 from tests.jobs.program import AT_ONCE

@@ -16,7 +16,8 @@ from sqlalchemy.exc import PendingRollbackError
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
 
-from acemq import Depends, JobContext, Jobs, MemoryJobStore, RetryPolicy
+from acemq import Depends, MemoryJobStore, RetryPolicy
+from acemq.jobs import JobContext, Jobs
 from tests.jobs.guards.entries import Base, Entry
 from tests.waiting import LIMIT_SECONDS, until_async
 

@@ -12,8 +12,9 @@ import pytest
 from sqlalchemy import create_engine, insert, select
 from sqlalchemy.orm import Session
 
-from acemq import Depends, FatalError, JobContext, Jobs, MemoryJobStore, RetryPolicy, Saga, current_job
+from acemq import Depends, FatalError, MemoryJobStore, RetryPolicy, Saga
 from acemq.errors import JobError
+from acemq.jobs import JobContext, Jobs, current_job
 from acemq.jobs.worker.workflow.journal import Journal
 from tests.jobs.guards.entries import Base, Entry, fail_once
 from tests.jobs.program import AT_ONCE

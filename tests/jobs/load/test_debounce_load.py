@@ -6,7 +6,7 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import Dedupe, Jobs, Place, Until
+from acemq.jobs import Dedupe, Jobs, Place, Until
 from tests.jobs.cluster import SERVERS, on
 from tests.jobs.databases import async_engine, job_store
 from tests.waiting import until_async

@@ -7,7 +7,7 @@ from statistics import quantiles
 
 import pytest
 
-from acemq import JobFilter, Place, Retention
+from acemq.jobs import JobFilter, Place, Retention
 from acemq.jobs.worker.upkeep.maintenance import PURGE_PAUSE_SECONDS, PURGED_AT_ONCE
 from acemq.testing.conformance.jobs.bench import DAY
 from tests.jobs.databases import execute

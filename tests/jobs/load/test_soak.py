@@ -6,7 +6,8 @@ import threading
 
 import pytest
 
-from acemq import DbJobStore, JobContext, Jobs, MemoryJobStore, RetryPolicy
+from acemq import DbJobStore, MemoryJobStore, RetryPolicy
+from acemq.jobs import JobContext, Jobs
 from tests import processes
 
 JOBS = int(os.environ.get("ACEMQ_SOAK_JOBS", "40000"))

@@ -6,7 +6,8 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import Cron, JobContext, JobFilter, Jobs, MemoryJobStore, MovableClock, Place
+from acemq import MemoryJobStore, MovableClock
+from acemq.jobs import Cron, JobContext, JobFilter, Jobs, Place
 from tests.jobs.databases import job_store
 from tests.jobs.schedules.reference import utc
 
@@ -69,7 +70,7 @@ class Fleet(AsyncExitStack):
 
     async def stop(self, worker):
         del self._nodes[worker]
-        await worker.drain()
+        await worker.close()
 
     async def go_to(self, time):
         await self.advance(utc(time) - self.clock.now())

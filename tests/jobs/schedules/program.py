@@ -11,7 +11,8 @@ from datetime import timedelta
 import msgspec
 import sqlalchemy as sa
 
-from acemq import Jobs, Misfire, MovableClock, Overlap
+from acemq import MovableClock
+from acemq.jobs import Jobs, Misfire, Overlap
 from acemq.jobs.schedules.planning import plan_tick
 from tests.crash.recording import Recorder
 from tests.crash.worker import end_with_stdin

@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from acemq import Misfire, Overlap
+from acemq.jobs import Misfire, Overlap
 from tests.jobs.schedules.fleet import HOUR, MINUTE, SECOND, on
 from tests.jobs.schedules.reference import occurrences, utc
 

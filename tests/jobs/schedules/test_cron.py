@@ -6,7 +6,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from acemq import ConfigurationError, Cron, ScheduleError
+from acemq import ConfigurationError, ScheduleError
+from acemq.jobs import Cron
 from tests.jobs.schedules import reference
 from tests.jobs.schedules.reference import utc
 
@@ -39,7 +40,7 @@ def between(expression, after, until, zone="UTC"):
         ("@weekly", "01-01", "01-15", [3, 10]),
     ],
 )
-def test_jc55_days(expression, after, until, days):
+def test_an_expression_is_due_on_its_days(expression, after, until, days):
     assert [at.day for at in between(expression, after, until)] == days
 
 
@@ -58,7 +59,7 @@ def test_a_range_may_pass_the_end_of_its_field(expression, listed):
     assert between(expression, "01-01", "2028-01-01") == between(listed, "01-01", "2028-01-01")
 
 
-def test_jc55_days_that_not_every_month_has():
+def test_days_that_not_every_month_has():
     assert [at.month for at in between("0 12 31 * *", "01-01", "2028-01-01", "Europe/Rome")] == [1, 3, 5, 7, 8, 10, 12]
     assert [at.year for at in between("0 12 29 2 *", "01-01", "2033-01-01")] == [2028, 2032]
     assert Cron("0 12 29 2 *").next(utc("2096-02-29T12:00")) == utc("2104-02-29T12:00")
@@ -88,7 +89,7 @@ def test_jc55_days_that_not_every_month_has():
         (None, None, "must be a text"),
     ],
 )
-def test_jc55_a_wrong_expression_is_refused_with_its_position(expression, position, expected):
+def test_a_wrong_expression_is_refused_with_its_position(expression, position, expected):
     with pytest.raises(ScheduleError, match=expected) as refused:
         Cron(expression)
     assert refused.value.position == position

@@ -3,7 +3,8 @@
 import pytest
 from msgspec.structs import replace
 
-from acemq import RetryPolicy, ScheduleConflictError, Scope
+from acemq import RetryPolicy, ScheduleConflictError
+from acemq.jobs import Scope
 from acemq.jobs.schedules.declaring import change_of
 
 
@@ -20,7 +21,7 @@ def build(sim, *names, task="bill", function=plain, arguments=(), node="", redac
 
 
 async def deploy_and_stop(jobs):
-    await (await jobs.work("default")).drain()
+    await (await jobs.work("default")).close()
 
 
 async def health(jobs):

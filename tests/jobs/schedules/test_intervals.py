@@ -4,7 +4,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from acemq import Cron, ScheduleError
+from acemq import ScheduleError
+from acemq.jobs import Cron
 
 
 @pytest.mark.parametrize(("interval", "minutes"), [("420s", 7), ("90m", 90), ("5H", 300), ("2d", 2_880)])

@@ -5,17 +5,13 @@ import asyncio
 import pytest
 
 from acemq import (
-    JobFilter,
-    Misfire,
     NodeIdRequiredError,
-    Overlap,
-    Place,
     ScheduleBusyError,
     ScheduleConflictError,
-    Scope,
     StaleRevisionError,
     UnknownScheduleError,
 )
+from acemq.jobs import JobFilter, Misfire, Overlap, Place, Scope
 from acemq.testing.conformance import JobStoreConformance
 from acemq.testing.conformance.jobs.bench import Bench
 from tests.jobs.schedules.fleet import DAY, HOUR, MINUTE, SECOND, on
@@ -41,7 +37,7 @@ ALL = {"misfire": Misfire.ALL, "overlap": Overlap.ALLOW}
     ],
 )
 @on("memory", "sqlite", full=["redis"])
-async def test_jc56_asleep_for_three_hours(fleet, options, back_at, hours, missed):
+async def test_asleep_for_three_hours(fleet, options, back_at, hours, missed):
     await fleet.go_to("01-01T09:00")
     await fleet.stop(await fleet.start("0 * * * *", **options))
     await fleet.go_to(f"01-01T{back_at}")
@@ -55,7 +51,7 @@ async def test_jc56_asleep_for_three_hours(fleet, options, back_at, hours, misse
 
 
 @on("memory", "sqlite", full=["redis"])
-async def test_jc56_a_deploy_over_the_due_time_loses_no_run_even_with_a_new_version(fleet):
+async def test_a_deploy_over_the_due_time_loses_no_run_even_with_a_new_version(fleet):
     for version, time in enumerate(("07:29:50", "07:33:10", "07:35"), start=1):
         await fleet.go_to(f"01-01T{time}")
         await fleet.stop(await fleet.start("30 7 * * *", version=version))
@@ -64,7 +60,7 @@ async def test_jc56_a_deploy_over_the_due_time_loses_no_run_even_with_a_new_vers
 
 @pytest.mark.full
 @on("memory", "sqlite", full=["redis"])
-async def test_jc56_a_weekly_schedule_runs_under_daily_restarts(fleet):
+async def test_a_weekly_schedule_runs_under_daily_restarts(fleet):
     for _ in range(11):
         await fleet.stop(await fleet.start("0 6 * * SUN"))
         await fleet.advance(DAY)
@@ -83,7 +79,7 @@ async def test_a_year_of_seconds_is_one_record_and_the_window_is_caught_up(fleet
 
 @pytest.mark.full
 @on("memory", "sqlite", "postgresql")
-async def test_jc60_a_slow_a_retried_and_a_lost_run_have_no_second_beside_them(fleet):
+async def test_a_slow_a_retried_and_a_lost_run_have_no_second_beside_them(fleet):
     bench = Bench(JobStoreConformance())
     bench.store, mine = fleet.jobs.store, {"queues": ["default"], "tasks": ["note"], "limits": {"lease": SECOND}}
 
@@ -107,7 +103,7 @@ async def test_jc60_a_slow_a_retried_and_a_lost_run_have_no_second_beside_them(f
 
 
 @on("memory", "sqlite", "postgresql")
-async def test_jc60_with_overlap_the_cap_of_the_queue_is_the_limit(fleet):
+async def test_with_overlap_the_cap_of_the_queue_is_the_limit(fleet):
     (jobs, _), began, may_end = fleet.program(), [], asyncio.Event()
 
     @jobs.task("slow")
@@ -127,7 +123,7 @@ async def test_jc60_with_overlap_the_cap_of_the_queue_is_the_limit(fleet):
 
 @pytest.mark.full
 @on("memory", "sqlite", full=["redis"])
-async def test_jc61_each_node_runs_each_occurrence_once(fleet):
+async def test_each_node_runs_each_occurrence_once(fleet):
     async def start(node, **more):
         return await fleet.start("* * * * *", node=node, scope=Scope.NODE, **more)
 
@@ -154,7 +150,7 @@ async def test_jc61_each_node_runs_each_occurrence_once(fleet):
 
 
 @on("memory", "sqlite", "postgresql")
-async def test_jc62_an_edit_stays_until_a_higher_version(fleet, caplog):
+async def test_an_edit_stays_until_a_higher_version(fleet, caplog):
     async def deploy(cron, version):
         await fleet.stop(await fleet.start(cron, version=version))
         record = await fleet.jobs.schedules.get("s")
@@ -174,7 +170,7 @@ async def test_jc62_an_edit_stays_until_a_higher_version(fleet, caplog):
         await fleet.jobs.schedules.remove("s", revision=2, by="amy")
 
 
-async def test_jc63_manual_runs_are_in_history_and_audit(fleet):
+async def test_manual_runs_are_in_history_and_audit(fleet):
     schedules, options = fleet.jobs.schedules, {"overlap": Overlap.ALLOW, "enabled": False}
     with pytest.raises(UnknownScheduleError):
         await schedules.trigger("s", by="amy")

@@ -4,7 +4,8 @@ import asyncio
 
 import pytest
 
-from acemq import ConfigurationError, Misfire, Overlap, ScheduleBusyError, Scope
+from acemq import ConfigurationError, ScheduleBusyError
+from acemq.jobs import Misfire, Overlap, Scope
 from tests.jobs.schedules.fleet import on
 from tests.jobs.schedules.reference import utc
 

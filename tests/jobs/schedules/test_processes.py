@@ -6,7 +6,7 @@ from functools import partial
 
 import pytest
 
-from acemq import JobFilter, Overlap, Place
+from acemq.jobs import JobFilter, Overlap, Place
 from tests.crash.process import Workers
 from tests.jobs.cluster import BUG
 from tests.jobs.schedules.fleet import MINUTE, SECOND, on
@@ -64,7 +64,7 @@ async def stop(fleet, running):
 
 @pytest.mark.full
 @on("sqlite", full=SERVERS)
-async def test_jc59_killed_before_and_after_each_statement_of_a_tick(fleet, spawn, workers):
+async def test_killed_before_and_after_each_statement_of_a_tick(fleet, spawn, workers):
     await fleet.stop(await fleet.start("* * * * *", overlap=Overlap.ALLOW))
     parent = spawn()
     assert await parent.ended(within=240) == 0, parent.last_words()
@@ -74,7 +74,7 @@ async def test_jc59_killed_before_and_after_each_statement_of_a_tick(fleet, spaw
 
 
 @on(full=dict.fromkeys(["postgresql", *MORE]))
-async def test_jc57_five_processes_with_wrong_clocks_and_two_kills_make_one_job_for_each_occurrence(fleet, spawn):
+async def test_five_processes_with_wrong_clocks_and_two_kills_make_one_job_for_each_occurrence(fleet, spawn):
     crons = dict.fromkeys("pqrs", "* * * * * *")
     running = [spawn(crons=crons, minutes_ahead=minutes) for minutes in (10, -10, 10, -10, 10)]
     for worker in running:
@@ -90,7 +90,7 @@ async def test_jc57_five_processes_with_wrong_clocks_and_two_kills_make_one_job_
 
 
 @on(full=["sqlite", *MORE])
-async def test_jc58_every_second_while_workers_are_killed(fleet, spawn):
+async def test_every_second_while_workers_are_killed(fleet, spawn):
     crons = {"s": "* * * * * *"}
     running = [spawn(crons=crons) for _ in range(3)]
     for _ in range(24 if IS_FULL else 3):

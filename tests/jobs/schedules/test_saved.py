@@ -4,7 +4,8 @@ import asyncio
 
 import pytest
 
-from acemq import ConfigurationError, DbJobStore, JobContext, Jobs, MemoryJobStore, StaleRevisionError
+from acemq import ConfigurationError, DbJobStore, MemoryJobStore, StaleRevisionError
+from acemq.jobs import JobContext, Jobs
 from tests.jobs.databases import job_store, new_database
 
 

@@ -8,19 +8,13 @@ from msgspec.structs import replace
 
 from acemq import (
     ConfigurationError,
-    Cron,
-    Dedupe,
-    JobContext,
     JobRefusedError,
-    Jobs,
-    Misfire,
-    Overlap,
     ScheduleConflictError,
     ScheduleError,
     StoreUnavailableError,
     UnknownTaskError,
-    Until,
 )
+from acemq.jobs import Cron, Dedupe, JobContext, Jobs, Misfire, Overlap, Until
 from acemq.jobs.schedules.declaring import change_of
 from acemq.jobs.values import Cursor
 from tests.jobs.schedules.fleet import DAY, MINUTE
@@ -59,14 +53,14 @@ def note(sim, ran):
         ({"enabled": "no"}, "must be a bool"),
     ],
 )
-async def test_jc43_a_wrong_declaration_is_refused_without_a_call_of_the_store(sim, note, options, text):
+async def test_a_wrong_declaration_is_refused_without_a_call_of_the_store(sim, note, options, text):
     sim.jobs.schedule("n" * 128, "@daily", note.call(), window=31 * DAY)
     with pytest.raises(ConfigurationError, match=text):
         sim.jobs.schedule(**{"name": "s", "cron": "@daily", "call": note.call(), **options})
     assert not sim.link.calls
 
 
-async def test_jc43_a_call_that_cannot_be_repeated_is_refused(sim, note):
+async def test_a_call_that_cannot_be_repeated_is_refused(sim, note):
     calls = {
         "task.call": note,
         "claim check": note.call("x" * 1_000_000),
@@ -159,7 +153,7 @@ async def test_a_program_without_the_task_ticks_nothing_and_sees_no_secret(sim, 
         return next((part.status, part.detail) for part in (await sim.jobs.health()).parts if "schedules" in part.name)
 
     sim.jobs.schedule("s", "* * * * *", note.call("hunter2"))
-    await (await sim.jobs.work("default")).drain()
+    await (await sim.jobs.work("default")).close()
     other = sim.program()
     await other.work("default")
     await sim.advance(120)
@@ -185,7 +179,7 @@ async def test_a_zone_that_this_host_lacks_stops_no_other_schedule(sim, note, ra
 
 
 @pytest.mark.parametrize("minutes", [-60, 60])
-async def test_jc13_the_clock_of_the_store_decides_after_that_of_the_host_has_jumped(sim, minutes):
+async def test_the_clock_of_the_store_decides_after_that_of_the_host_has_jumped(sim, minutes):
     class HostClock:
         ahead, monotonic, call_later = timedelta(), sim.clock.monotonic, sim.clock.call_later
 

@@ -10,7 +10,8 @@ import msgspec
 import pydantic
 import pytest
 
-from acemq import JobRefusedError, Jobs, MemoryJobStore
+from acemq import JobRefusedError, MemoryJobStore
+from acemq.jobs import Jobs
 
 T = TypeVar("T")
 

@@ -4,7 +4,8 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import BlockingJobs, ConfigurationError, FatalError, JobFailedError, Jobs, LoopError, MemoryJobStore
+from acemq import ConfigurationError, FatalError, JobFailedError, LoopError, MemoryJobStore
+from acemq.jobs import BlockingJobs, Jobs
 
 
 def test_results_and_failures_reach_a_program_without_an_event_loop():

@@ -11,21 +11,15 @@ import pytest
 from msgspec.structs import replace
 
 from acemq import (
-    BlockingJobs,
     CapabilityError,
     ConfigurationError,
-    Dedupe,
-    JobContext,
-    JobLimits,
     JobRefusedError,
-    Jobs,
-    JobSnooze,
     MemoryJobStore,
     MovableClock,
     RetryPolicy,
     ScheduleConflictError,
-    Until,
 )
+from acemq.jobs import BlockingJobs, Dedupe, JobContext, JobLimits, Jobs, JobSnooze, Until
 from acemq.jobs.values import NewJob
 from acemq.testing import JobsHarness
 from tests.jobs.cluster import on

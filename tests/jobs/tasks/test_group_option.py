@@ -5,7 +5,8 @@ from enum import Enum
 import pytest
 from msgspec.structs import replace
 
-from acemq import CapabilityError, ConfigurationError, DbJobStore, JobContext, JobRefusedError, Jobs
+from acemq import CapabilityError, ConfigurationError, DbJobStore, JobRefusedError
+from acemq.jobs import JobContext, Jobs
 from tests.jobs.databases import async_engine
 
 

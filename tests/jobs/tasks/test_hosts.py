@@ -9,17 +9,8 @@ from datetime import timedelta
 import pytest
 
 import acemq
-from acemq import (
-    App,
-    BlockingJobs,
-    DbJobStore,
-    JobContext,
-    Jobs,
-    MemoryJobStore,
-    RetryPolicy,
-    StoreUnavailableError,
-    TaskDefinitionError,
-)
+from acemq import App, DbJobStore, MemoryJobStore, RetryPolicy, StoreUnavailableError, TaskDefinitionError
+from acemq.jobs import BlockingJobs, JobContext, Jobs
 from tests.waiting import until
 
 LIMIT = timedelta(seconds=30)

@@ -9,22 +9,24 @@ import pytest
 import sqlalchemy as sa
 
 from acemq import (
-    BlockingJobs,
-    Breaker,
     ConfigurationError,
     DbJobStore,
-    Dedupe,
     EncodeError,
     FatalError,
+    JobRefusedError,
+    RetryPolicy,
+    TaskDefinitionError,
+)
+from acemq.jobs import (
+    BlockingJobs,
+    Breaker,
+    Dedupe,
     JobContext,
     JobFilter,
     JobIdempotency,
     JobLimits,
-    JobRefusedError,
     Jobs,
     Retention,
-    RetryPolicy,
-    TaskDefinitionError,
     Until,
 )
 from acemq.jobs.values import Actor, Cursor

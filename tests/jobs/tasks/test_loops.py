@@ -15,8 +15,8 @@ import pytest
 import sqlalchemy as sa
 from msgspec.structs import replace
 
-from acemq import BlockingJobs, DbJobStore, Jobs, LoopError, MemoryJobStore, StoreUnavailableError
-from acemq.jobs import Place
+from acemq import DbJobStore, LoopError, MemoryJobStore, StoreUnavailableError
+from acemq.jobs import BlockingJobs, Jobs, Place
 from tests.jobs.databases import async_engine, job_store, new_database
 from tests.waiting import until
 

@@ -14,19 +14,15 @@ import pytest
 from acemq import (
     Ack,
     ConfigurationError,
-    DeadReason,
     FatalError,
-    JobContext,
     JobFailedError,
-    JobIdempotency,
     JobRefusedError,
-    Jobs,
     MemoryJobStore,
     MsgpackCodec,
-    Retention,
     TaskDefinitionError,
     UnreadableResultError,
 )
+from acemq.jobs import DeadReason, JobContext, JobIdempotency, Jobs, Retention
 from tests.jobs.databases import sync_engine
 from tests.jobs.program import AT_ONCE, times
 

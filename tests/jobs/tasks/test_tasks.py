@@ -8,9 +8,20 @@ from functools import partial
 
 import pytest
 
-from acemq import ConfigurationError, EncodeError, Failure, FatalError, MsgpackCodec, RetryPolicy
+from acemq import ConfigurationError, EncodeError, FatalError, MsgpackCodec, RetryPolicy
 from acemq.errors import CapabilityError, JobRefusedError, StoreUnavailableError, TaskDefinitionError
-from acemq.jobs import Breaker, Dedupe, JobContext, JobIdempotency, JobLimits, Jobs, JobState, Until, current_job
+from acemq.jobs import (
+    Breaker,
+    Dedupe,
+    Failure,
+    JobContext,
+    JobIdempotency,
+    JobLimits,
+    Jobs,
+    JobState,
+    Until,
+    current_job,
+)
 from acemq.jobs.stores.memory import MemoryJobStore
 from tests.waiting import LIMIT
 

@@ -10,7 +10,8 @@ from pathlib import Path
 import pytest
 from opentelemetry.trace import SpanKind, StatusCode, get_current_span
 
-from acemq import Breaker, Dedupe, JobContext, JobIdempotency, RetryPolicy, Until, current_job
+from acemq import RetryPolicy
+from acemq.jobs import Breaker, Dedupe, JobContext, JobIdempotency, Until, current_job
 from tests.engine.telemetry.recorded import named, points
 from tests.engine.telemetry.recorded import reader as reader
 from tests.engine.telemetry.recorded import spans as spans

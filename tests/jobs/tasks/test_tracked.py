@@ -9,8 +9,8 @@ import uuid
 import pytest
 
 import acemq
-from acemq import ConfigurationError, JobContext, JobLimits, Jobs, Message, Place, RetryPolicy, Topology
-from acemq.jobs import CancelResult
+from acemq import ConfigurationError, Message, RetryPolicy, Topology
+from acemq.jobs import CancelResult, JobContext, JobLimits, Jobs, Place
 from acemq.jobs.stores.memory import MemoryJobStore
 from tests.jobs.databases import job_store, new_database
 from tests.jobs.program import times

@@ -78,7 +78,8 @@ async def test_only_committed_requests_have_jobs_and_each_finds_its_row(cluster)
 
 KILLED = """
 import os, sys
-from acemq import DbJobStore, Jobs
+from acemq import DbJobStore
+from acemq.jobs import Jobs
 from tests.jobs.databases import sync_engine
 
 _, url, when = sys.argv

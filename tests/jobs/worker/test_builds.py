@@ -4,7 +4,8 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import ConfigurationError, Dedupe, JobContext, Rate, Saga, Until, current_job
+from acemq import ConfigurationError, Saga
+from acemq.jobs import Dedupe, JobContext, Rate, Until, current_job
 from acemq.jobs.jobs import tasks_of
 from acemq.ops.attention.left_jobs import left_findings
 from tests.jobs.databases import new_database

@@ -4,8 +4,8 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import ConfigurationError, FatalError, JobContext, Jobs, MemoryJobStore
-from acemq.jobs import Dedupe, Retention, Until
+from acemq import ConfigurationError, FatalError, MemoryJobStore
+from acemq.jobs import Dedupe, JobContext, Jobs, Retention, Until
 from acemq.testing import JobsHarness
 from acemq.testing.conformance.jobs.bench import DAY, HOUR
 from tests.jobs.worker.each_store import bench as bench

@@ -10,19 +10,8 @@ import weakref
 import pytest
 from sqlalchemy.ext.asyncio import create_async_engine
 
-from acemq import (
-    Breaker,
-    DbJobStore,
-    FatalError,
-    JobContext,
-    JobIdempotency,
-    Jobs,
-    LogContext,
-    MemoryJobStore,
-    RetryPolicy,
-    connect,
-    with_savepoints,
-)
+from acemq import DbJobStore, FatalError, LogContext, MemoryJobStore, RetryPolicy, connect, with_savepoints
+from acemq.jobs import Breaker, JobContext, JobIdempotency, Jobs
 from acemq.jobs.values import GiveBack, Snooze
 from acemq.testing.conformance.jobs.bench import DAY, HOUR, OPERATOR, SECOND, retry
 from tests.jobs.databases import job_store, new_database

@@ -8,17 +8,8 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import (
-    Breaker,
-    FatalError,
-    JobFilter,
-    JobIdempotency,
-    Jobs,
-    MemoryJobStore,
-    MovableClock,
-    Place,
-    RetryPolicy,
-)
+from acemq import FatalError, MemoryJobStore, MovableClock, RetryPolicy
+from acemq.jobs import Breaker, JobFilter, JobIdempotency, Jobs, Place
 from tests.jobs.cluster import SERVERS, end_of, state_of
 from tests.jobs.databases import job_store, new_database
 from tests.jobs.program import AT_ONCE, times

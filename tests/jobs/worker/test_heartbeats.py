@@ -5,7 +5,7 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import CancelReason, JobContext
+from acemq.jobs import CancelReason, JobContext
 
 LONGEST_INTERVAL_SECONDS = 12
 

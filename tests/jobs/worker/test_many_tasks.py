@@ -1,6 +1,6 @@
 """A worker whose queue has jobs of many tasks."""
 
-from acemq import Jobs
+from acemq.jobs import Jobs
 from acemq.jobs.stores.sql import fetching
 from tests.waiting import until
 

@@ -9,8 +9,8 @@ from datetime import timedelta
 import pytest
 import sqlalchemy as sa
 
-from acemq import DbJobStore, JobContext, Jobs, MemoryJobStore, RetryPolicy
-from acemq.jobs import Breaker
+from acemq import DbJobStore, MemoryJobStore, RetryPolicy
+from acemq.jobs import Breaker, JobContext, Jobs
 from acemq.jobs.values import JobFilter, Place
 from tests.jobs.databases import async_engine
 from tests.waiting import LIMIT, until, until_async
@@ -80,7 +80,7 @@ async def test_a_transaction_that_outlasts_its_handler_delays_no_other_job(postg
         assert (await (await other.enqueue()).wait(LIMIT)).state == "succeeded"
         assert f"job {handle.id} of forgets has ended, but" in caplog.text
         await connection.commit()
-        assert (await worker.drain()).is_clean
+        assert (await worker.close()).is_clean
 
 
 @pytest.mark.full

@@ -110,7 +110,7 @@ async def test_a_drain_does_not_wait_for_a_store_that_does_not_respond(cluster):
     await cluster.noted("began")
     proxy.swallow("to_server")
 
-    result = await asyncio.wait_for(worker.drain(timedelta(seconds=1)), LIMIT_SECONDS)
+    result = await asyncio.wait_for(worker.close(timedelta(seconds=1)), LIMIT_SECONDS)
     await asyncio.wait_for(tasks.jobs.close(), LIMIT_SECONDS)
 
     assert result.unsettled == (handle.id,)

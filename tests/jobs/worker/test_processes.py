@@ -17,9 +17,10 @@ from opentelemetry.sdk.trace import TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 
-from acemq import ChildDiedError, Jobs, MemoryJobStore, RetryPolicy, TaskDefinitionError
+from acemq import ChildDiedError, MemoryJobStore, RetryPolicy, TaskDefinitionError
 from acemq.core.clock import MovableClock
 from acemq.engine.telemetry import LogContext
+from acemq.jobs import Jobs
 from acemq.jobs.worker.children import hooks, pool
 from acemq.testing import JobsHarness
 from tests.jobs import child_tasks
@@ -166,7 +167,7 @@ async def test_a_cancel_kills_one_child_and_the_end_of_the_drain_the_other(jobs,
     await jobs.cancel(cancelled.id, by="ada")
     assert (await ended(cancelled)).reason == "cancelled"
     assert (is_running(first), is_running(second)) == (False, True)
-    drained = await worker.drain()
+    drained = await worker.close()
     job = await interrupted.get()
     assert (drained.is_clean, job.state, job.attempt, is_running(second)) == (True, "pending", 0, False)
 
@@ -317,7 +318,8 @@ async def test_a_harness_runs_the_function_in_the_process_of_the_test_and_refuse
 
 SCRIPT = """
 import asyncio, dataclasses, datetime, logging
-from acemq import Jobs, MemoryJobStore, RetryPolicy
+from acemq import MemoryJobStore, RetryPolicy
+from acemq.jobs import Jobs
 
 logging.basicConfig(format="%(message)s")
 jobs = Jobs(MemoryJobStore(), retry=RetryPolicy.none())
@@ -368,7 +370,8 @@ def test_a_script_that_starts_at_its_import_is_refused(tmp_path, end, text):
 
 SPINNING = """
 import asyncio, fcntl, multiprocessing, os, time
-from acemq import Jobs, MemoryJobStore
+from acemq import MemoryJobStore
+from acemq.jobs import Jobs
 from tests.jobs.child_tasks import spin
 
 async def main():

@@ -6,7 +6,8 @@ from datetime import timedelta
 import pytest
 import sqlalchemy as sa
 
-from acemq import ConfigurationError, JobContext, Rate, Retention, UnknownQueueError
+from acemq import ConfigurationError, UnknownQueueError
+from acemq.jobs import JobContext, Rate, Retention
 from acemq.jobs.values import RateLimit, task_rate_key
 from acemq.testing.conformance.jobs.bench import OPERATOR
 from tests.jobs.cluster import end_of, on

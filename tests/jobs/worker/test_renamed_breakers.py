@@ -4,7 +4,8 @@ from collections import Counter
 
 import pytest
 
-from acemq import Breaker, RetryPolicy
+from acemq import RetryPolicy
+from acemq.jobs import Breaker
 
 NAMES = ("invoice.remind", "remind")
 

@@ -5,17 +5,8 @@ from itertools import pairwise
 
 import pytest
 
-from acemq import (
-    Ack,
-    Breaker,
-    FatalError,
-    JobContext,
-    JobIdempotency,
-    Jobs,
-    MemoryJobStore,
-    RetryPolicy,
-    ThrottledError,
-)
+from acemq import Ack, FatalError, MemoryJobStore, RetryPolicy, ThrottledError
+from acemq.jobs import Breaker, JobContext, JobIdempotency, Jobs
 from acemq.testing import JobsHarness
 
 DAY = timedelta(days=1)

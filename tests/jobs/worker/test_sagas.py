@@ -10,24 +10,17 @@ import pytest
 
 from acemq import (
     Ack,
-    Actor,
     ConfigurationError,
     FatalError,
     JobFailedError,
-    JobFilter,
-    JobIdempotency,
     JobRefusedError,
-    Jobs,
-    JobSnooze,
     MemoryJobStore,
     NotWaitingError,
-    Place,
-    Retention,
     RetryPolicy,
     Saga,
     TaskDefinitionError,
-    current_job,
 )
+from acemq.jobs import Actor, JobFilter, JobIdempotency, Jobs, JobSnooze, Place, Retention, current_job
 from acemq.jobs.values import JobFetchRequest, Requeue, Start
 from acemq.testing import JobsHarness
 from tests.jobs.cluster import AheadClock, end_of

@@ -5,8 +5,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from acemq import ConfigurationError, Jobs, MemoryJobStore, RetryPolicy, SoftTimeoutError, TaskDefinitionError
+from acemq import ConfigurationError, MemoryJobStore, RetryPolicy, SoftTimeoutError, TaskDefinitionError
 from acemq.core.clock import MovableClock
+from acemq.jobs import Jobs
 from acemq.testing import JobsHarness
 from tests.jobs import soft_tasks
 from tests.jobs.worker.children import MOMENT, all_gone, ended, failures, in_child, own_children, result_of

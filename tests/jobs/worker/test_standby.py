@@ -5,7 +5,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from acemq import DbJobStore, JobContext, Jobs
+from acemq import DbJobStore
+from acemq.jobs import JobContext, Jobs
 from tests.blocked_loop import clock as clock
 from tests.waiting import until
 

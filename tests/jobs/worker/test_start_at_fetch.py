@@ -6,7 +6,8 @@ from datetime import timedelta
 import pytest
 import sqlalchemy as sa
 
-from acemq import Jobs, MovableClock
+from acemq import MovableClock
+from acemq.jobs import Jobs
 from acemq.jobs.values import Dedupe, StartPermit, TaskLimits, Until
 from acemq.testing.conformance.jobs.bench import DAY, HEARTBEAT_TIMEOUT, OPERATOR, SECOND
 from tests.jobs.cluster import end_of, on, state_of
@@ -106,7 +107,7 @@ async def slow(cluster):
     worker = await (await cluster.program(link, clock=clock)).jobs.work("default", **RARE_HEARTBEATS)
     await until_state(handle, "running", 1)
     yield link, clock, worker, handle
-    await worker.drain()
+    await worker.close()
     assert not cluster.recorder.lines("began")
 
 
@@ -128,7 +129,7 @@ async def test_a_drain_during_the_fetch_returns_its_job_without_a_trace(slow):
     link.refused.clear()
     await clock.advance(SECOND)
 
-    assert (await worker.drain()).is_clean
+    assert (await worker.close()).is_clean
     job = await handle.get()
     assert (job.state, job.attempt, job.interruptions, job.started_at) == ("pending", 0, 0, None)
     assert await link.attempts(job.id) == []

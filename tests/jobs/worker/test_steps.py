@@ -10,7 +10,8 @@ from uuid import UUID, uuid4
 
 import pytest
 
-from acemq import JobContext, JobHandle, LeaseLostError, current_job
+from acemq import LeaseLostError
+from acemq.jobs import JobContext, JobHandle, current_job
 from tests.jobs.cluster import end_of, on
 from tests.jobs.program import AT_ONCE, times
 from tests.waiting import until

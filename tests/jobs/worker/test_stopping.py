@@ -11,8 +11,9 @@ import pytest
 from starlette.applications import Starlette
 
 import acemq
-from acemq import App, ClosedError, DbJobStore, JobContext, Jobs, MemoryJobStore
+from acemq import App, ClosedError, DbJobStore, MemoryJobStore
 from acemq.contrib.starlette import health_routes
+from acemq.jobs import JobContext, Jobs
 from tests.jobs.simulation import Link
 from tests.waiting import LIMIT, until, until_async
 
@@ -67,7 +68,7 @@ def test_the_end_of_the_event_loop_drains_a_worker(tmp_path, function, state, is
         await asyncio.wait([asyncio.create_task(serve())], timeout=0)
         handle, worker = await running(jobs, function)
         if is_draining:
-            await asyncio.wait([asyncio.create_task(worker.drain())], timeout=0.01)
+            await asyncio.wait([asyncio.create_task(worker.close())], timeout=0.01)
         return handle
 
     handle = asyncio.run(main())
@@ -139,7 +140,7 @@ async def test_a_success_is_recorded_after_its_handler_has_blocked_the_loop_beyo
 
     async with Jobs(DbJobStore(f"sqlite:///{tmp_path}/jobs.db", durability="process")) as jobs:
         _, worker = await running(jobs, blocks)
-        assert (await worker.drain(timedelta())).is_clean
+        assert (await worker.close(timedelta())).is_clean
 
 
 async def test_one_signal_stops_all_that_run(jobs):
@@ -169,7 +170,7 @@ async def test_the_stop_of_an_app_counts_jobs_that_a_service_has_left_running(ha
         _, worker = await running(mq.jobs(), hangs)
         runs.set()
         yield
-        await worker.drain(timedelta())
+        await worker.close(timedelta())
 
     drained = await app.run(until=runs)
     assert (drained.finished, drained.abandoned) == (False, 1)

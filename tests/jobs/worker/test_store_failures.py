@@ -5,7 +5,8 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import CancelReason, JobContext, JobIdempotency, StoreUnavailableError
+from acemq import StoreUnavailableError
+from acemq.jobs import CancelReason, JobContext, JobIdempotency
 
 
 @pytest.fixture
@@ -139,7 +140,7 @@ async def test_a_drain_returns_jobs_whose_response_was_late(sim, work, runs, ste
     sim.link.slow.add(step)
     worker = await sim.jobs.work("default")
     await sim.advance()
-    draining = asyncio.create_task(worker.drain())
+    draining = asyncio.create_task(worker.close())
     await sim.advance(16)
     sim.link.responds.set()
     assert (await draining).is_clean
@@ -151,7 +152,7 @@ async def test_a_drain_without_a_store_ends_in_time_and_names_what_is_unrecorded
     worker = await sim.jobs.work("default")
     await sim.advance(1)
     sim.link.refused.add("*")
-    draining = asyncio.create_task(worker.drain())
+    draining = asyncio.create_task(worker.close())
     await sim.advance(22)
     assert (await draining).unsettled == (handle.id,)
     assert handle.id in sim.said("left.running")[0]

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from acemq import Failure, JobContext
+from acemq.jobs import Failure, JobContext
 from tests.jobs.newsletters import MAILS, SLOW_MAIL, program
 from tests.waiting import until
 

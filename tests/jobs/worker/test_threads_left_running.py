@@ -6,7 +6,8 @@ import threading
 import pytest
 from asgiref.sync import sync_to_async
 
-from acemq import JobIdempotency, RetryPolicy, Saga
+from acemq import RetryPolicy, Saga
+from acemq.jobs import JobIdempotency
 from tests.jobs.cluster import end_of
 from tests.jobs.program import times
 from tests.waiting import until, until_async

@@ -2,7 +2,7 @@
 
 from datetime import timedelta
 
-from acemq import Place
+from acemq.jobs import Place
 
 
 async def test_it_runs_due_occurrences_and_the_jobs_that_they_make_and_leaves_later_ones(sim):

@@ -16,15 +16,13 @@ from acemq import (
     CapabilityError,
     ConfigurationError,
     Depends,
-    JobContext,
     JobRefusedError,
-    Jobs,
     MemoryJobStore,
     NotWaitingError,
     RetryPolicy,
 )
 from acemq.core.clock import MovableClock
-from acemq.jobs import JobWait
+from acemq.jobs import JobContext, Jobs, JobWait
 from acemq.testing import JobsHarness
 from tests.jobs.cluster import end_of
 from tests.jobs.databases import async_engine, job_store, new_database, sync_engine

@@ -190,7 +190,7 @@ async def test_a_stop_tells_finished_interrupted_failed_and_hanging_jobs_apart(s
     worker = await sim.jobs.work("default", concurrency=4)
     handles = {kind: await run.enqueue(kind) for kind in kinds}
     await until(lambda: len(begun) == 4)
-    draining = asyncio.create_task(worker.drain())
+    draining = asyncio.create_task(worker.close())
     await sim.advance(21)
     drained = await draining
     await sim.advance(20)  # the handler that was left behind returns

@@ -1,6 +1,7 @@
 import pytest
 
-from acemq import JobContext, RetryPolicy
+from acemq import RetryPolicy
+from acemq.jobs import JobContext
 from tests.jobs.workflows.kills import open_world
 
 

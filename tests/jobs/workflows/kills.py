@@ -4,7 +4,8 @@ import asyncio
 from contextlib import asynccontextmanager
 from datetime import timedelta
 
-from acemq import DeadReason, Jobs, MemoryJobStore, MovableClock, current_job
+from acemq import MemoryJobStore, MovableClock
+from acemq.jobs import DeadReason, Jobs, current_job
 from acemq.jobs.tasks.context import CancelReason, run_of
 from acemq.jobs.values import FailureText, Retry
 from acemq.testing import JobsHarness

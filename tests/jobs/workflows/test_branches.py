@@ -9,7 +9,8 @@ from datetime import timedelta
 import anyio
 import pytest
 
-from acemq import JobContext, Jobs, MemoryJobStore, RetryPolicy
+from acemq import MemoryJobStore, RetryPolicy
+from acemq.jobs import JobContext, Jobs
 from tests.jobs.workflows.races import response_after
 
 HOUR = timedelta(hours=1)

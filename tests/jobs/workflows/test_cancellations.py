@@ -5,7 +5,8 @@ from contextlib import suppress
 
 import pytest
 
-from acemq import Depends, JobContext, RetryPolicy, Saga, current_job
+from acemq import Depends, RetryPolicy, Saga
+from acemq.jobs import JobContext, current_job
 
 pytestmark = pytest.mark.virtual_time
 

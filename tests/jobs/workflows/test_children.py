@@ -6,21 +6,8 @@ from uuid import uuid4
 
 import pytest
 
-from acemq import (
-    BlockingJobs,
-    Dedupe,
-    EncryptedCodec,
-    FatalError,
-    JobContext,
-    JobFailedError,
-    JsonCodec,
-    Keyring,
-    Retention,
-    RetryPolicy,
-    Saga,
-    Until,
-    current_job,
-)
+from acemq import EncryptedCodec, FatalError, JobFailedError, JsonCodec, Keyring, RetryPolicy, Saga
+from acemq.jobs import BlockingJobs, Dedupe, JobContext, Retention, Until, current_job
 from tests.jobs.workflows.kills import open_world
 
 HOUR, DAY = timedelta(hours=1), timedelta(days=1)

@@ -8,20 +8,8 @@ from functools import wraps
 import pydantic
 import pytest
 
-from acemq import (
-    BlockingJobs,
-    Dedupe,
-    EncryptedCodec,
-    JobContext,
-    Jobs,
-    JsonCodec,
-    Keyring,
-    MemoryJobStore,
-    MovableClock,
-    RetryPolicy,
-    Saga,
-    Until,
-)
+from acemq import EncryptedCodec, JsonCodec, Keyring, MemoryJobStore, MovableClock, RetryPolicy, Saga
+from acemq.jobs import BlockingJobs, Dedupe, JobContext, Jobs, Until
 from acemq.testing import JobsHarness
 
 

@@ -5,7 +5,8 @@ from itertools import pairwise
 
 import pytest
 
-from acemq import JobContext, RetryPolicy
+from acemq import RetryPolicy
+from acemq.jobs import JobContext
 
 EACH_MINUTE = RetryPolicy.forever(first=60).with_jitter(0)
 

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from acemq import JobContext
+from acemq.jobs import JobContext
 from tests.jobs.workflows.kills import open_world
 from tests.jobs.workflows.races import RACES, by_wait
 

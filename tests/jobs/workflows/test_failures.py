@@ -15,7 +15,8 @@ import httpx
 import pydantic
 import pytest
 
-from acemq import Depends, FatalError, JobContext, RetryPolicy, Saga, TaskDefinitionError, current_job
+from acemq import Depends, FatalError, RetryPolicy, Saga, TaskDefinitionError
+from acemq.jobs import JobContext, current_job
 from acemq.jobs.jobs import tasks_of
 from acemq.jobs.values import FencedId
 

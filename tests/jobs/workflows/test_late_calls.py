@@ -5,7 +5,8 @@ from contextlib import suppress
 
 import pytest
 
-from acemq import JobContext, RetryPolicy
+from acemq import RetryPolicy
+from acemq.jobs import JobContext
 from tests.jobs.workflows.races import by_looking, by_wait, response_after, slow_step
 
 

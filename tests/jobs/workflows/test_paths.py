@@ -7,7 +7,8 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import Failure, JobContext, RetryPolicy, Saga, current_job
+from acemq import RetryPolicy, Saga
+from acemq.jobs import Failure, JobContext, current_job
 from acemq.jobs.values import FencedId
 
 pytestmark = pytest.mark.virtual_time

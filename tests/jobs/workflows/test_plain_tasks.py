@@ -5,7 +5,7 @@ from contextlib import suppress
 
 import pytest
 
-from acemq import JobContext
+from acemq.jobs import JobContext
 
 
 @pytest.mark.parametrize(("method", "argument"), [("wait_for", bool), ("sleep", 60), ("step", int)])

@@ -5,7 +5,8 @@ from contextlib import suppress
 
 import pytest
 
-from acemq import JobContext, Jobs, MemoryJobStore, RetryPolicy, Saga, StoreUnavailableError, current_job
+from acemq import MemoryJobStore, RetryPolicy, Saga, StoreUnavailableError
+from acemq.jobs import JobContext, Jobs, current_job
 from acemq.jobs.stores.signals import ENDED
 from acemq.jobs.values import MAX_RESULT_BYTES
 from tests.jobs.workflows.kills import open_world

@@ -2,8 +2,9 @@
 
 from datetime import timedelta
 
-from acemq import JobContext, RetryPolicy
+from acemq import RetryPolicy
 from acemq.core.clock import sleep
+from acemq.jobs import JobContext
 
 HOUR = timedelta(hours=1)
 

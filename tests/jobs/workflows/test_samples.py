@@ -5,7 +5,8 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import Dedupe, FatalError, JobContext, RetryPolicy, Saga, Until, current_job
+from acemq import FatalError, RetryPolicy, Saga
+from acemq.jobs import Dedupe, JobContext, Until, current_job
 from tests.jobs.databases import new_database
 from tests.jobs.workflows.kills import open_world
 

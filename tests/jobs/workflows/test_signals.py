@@ -5,8 +5,8 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import JobContext, JobIdempotency, JobRefusedError, NotWaitingError, RetryPolicy
-from acemq.jobs import Failure, JobStep
+from acemq import JobRefusedError, NotWaitingError, RetryPolicy
+from acemq.jobs import Failure, JobContext, JobIdempotency, JobStep
 from acemq.jobs.values import Progress
 from acemq.ops.attention.stalled_jobs import stalled_findings
 from acemq.ops.facts import job_facts

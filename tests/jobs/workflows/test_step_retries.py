@@ -6,7 +6,8 @@ from contextlib import suppress
 
 import pytest
 
-from acemq import JobContext, RetryPolicy, Saga, current_job
+from acemq import RetryPolicy, Saga
+from acemq.jobs import JobContext, current_job
 from tests.jobs.workflows.races import by_wait, slow_step
 
 TWICE = RetryPolicy.fixed(2, 1)

@@ -7,9 +7,10 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import ConfigurationError, JobContext, RetryPolicy, Saga
+from acemq import ConfigurationError, RetryPolicy, Saga
 from acemq.core.clock import sleep
 from acemq.errors import JobFailedError, WaitTimeoutError
+from acemq.jobs import JobContext
 from acemq.jobs.values import MAX_RESULT_BYTES
 from acemq.ops.jobs.job_search import is_retrying
 from acemq.ops.jobs.jobs import failed_steps_of

@@ -8,7 +8,8 @@ from contextlib import suppress
 import anyio
 import pytest
 
-from acemq import JobContext, RetryPolicy
+from acemq import RetryPolicy
+from acemq.jobs import JobContext
 from acemq.jobs.formats.notes import notes_of
 from tests.jobs.workflows.races import RACES, by_wait, slow_step
 

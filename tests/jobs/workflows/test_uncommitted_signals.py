@@ -7,8 +7,9 @@ from datetime import timedelta
 import pytest
 import sqlalchemy as sa
 
-from acemq import JobContext, Jobs, MemoryJobStore, Saga, current_job
+from acemq import MemoryJobStore, Saga
 from acemq.core.clock import MovableClock
+from acemq.jobs import JobContext, Jobs, current_job
 from acemq.ops.facts import job_facts
 from acemq.ops.jobs.jobs import details
 from acemq.testing import JobsHarness

@@ -5,7 +5,8 @@ from contextlib import suppress
 
 import pytest
 
-from acemq import JobContext, Jobs, MemoryJobStore, MovableClock, Saga, current_job
+from acemq import MemoryJobStore, MovableClock, Saga
+from acemq.jobs import JobContext, Jobs, current_job
 from acemq.ops.attention.left_jobs import left_findings
 from acemq.testing import JobsHarness
 

@@ -7,7 +7,8 @@ from itertools import pairwise
 
 import pytest
 
-from acemq import JobContext, Jobs, MemoryJobStore, RetryPolicy
+from acemq import MemoryJobStore, RetryPolicy
+from acemq.jobs import JobContext, Jobs
 from acemq.jobs.formats.notes import notes_of
 from tests.jobs.workflows.races import by_wait, slow_step
 

@@ -6,8 +6,9 @@ from contextlib import AsyncExitStack
 import pytest
 
 import acemq
-from acemq import DbOutboxStore, Envelope, FatalError, HealthPart, MemoryOutboxStore, OutboxRecord, Scope, Topology
+from acemq import DbOutboxStore, Envelope, FatalError, HealthPart, MemoryOutboxStore, OutboxRecord, Topology
 from acemq.engine.connection import runtime_of
+from acemq.jobs import Scope
 from acemq.jobs.values import Heartbeat, WorkerRecord
 from acemq.ops.attention import jobs as job_entries
 from acemq.ops.attention.health import unhealthy_entries
@@ -100,7 +101,7 @@ async def test_the_list_says_that_it_checks_only_200_schedules(fleet):
 
 
 @on("memory")
-@pytest.mark.filterwarnings("ignore:InMemoryOutboxStore")
+@pytest.mark.filterwarnings("ignore:MemoryOutboxStore")
 async def test_an_outbox_is_late_after_a_minute(fleet):
     outbox = MemoryOutboxStore(clock=fleet.clock)
     await outbox.add(

@@ -4,8 +4,7 @@ import asyncio
 
 import pytest
 
-from acemq import JobFilter, Place
-from acemq.jobs import DeadReason
+from acemq.jobs import DeadReason, JobFilter, Place
 from acemq.jobs.values import Bury, FailureText, Snooze
 from acemq.ops.attention import failing_jobs
 from acemq.ops.attention.overview import read_overview

@@ -245,12 +245,6 @@ def test_a_halted_partition_that_is_offered_to_other_builds_blames_no_process():
     assert found_by(app, "ledger.2", process) == ["halted"]
 
 
-def test_a_new_process_does_not_answer_for_an_older_one():
-    app = App()
-    app.consume("orders", int)(handle)
-    assert found_by(app, "orders", answer("new", queue="orders", lag=0), answer("old", queue="orders")) == ["unknown"]
-
-
 @pytest.mark.virtual_time
 async def test_the_caller_of_receive_is_late_if_it_takes_no_message(mq):
     async with mq.receive("orders", int):
@@ -266,7 +260,7 @@ async def test_a_long_handler_is_late_unless_it_has_a_time_limit(mq, options, ex
     await send(mq, 1)
     await live(mq, 65)
     found = await entries(mq)
-    await consumer.drain(0)
+    await consumer.close(0)
     assert [each.what for each in found if "handler_timeout" in each.detail] == expected == [e.what for e in found]
 
 

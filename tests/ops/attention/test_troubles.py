@@ -65,7 +65,7 @@ async def give_work(url, job_store, outbox_store, connection=None):
 
 
 @pytest.mark.virtual_time
-@pytest.mark.filterwarnings("ignore:InMemoryOutboxStore is no outbox")
+@pytest.mark.filterwarnings("ignore:MemoryOutboxStore is no outbox")
 async def test_in_memory_each_trouble_is_listed_within_two_minutes(name, caplog):
     caplog.set_level(logging.CRITICAL)
     url, stores = f"memory://{name[-8:]}", (MemoryJobStore(), MemoryOutboxStore())

@@ -2,8 +2,8 @@
 
 import pytest
 
-from acemq import Dedupe, EncryptedCodec, JobFilter, Jobs, JsonCodec, Keyring, MemoryJobStore, Place
-from acemq.jobs import Actor
+from acemq import EncryptedCodec, JsonCodec, Keyring, MemoryJobStore
+from acemq.jobs import Actor, Dedupe, JobFilter, Jobs, Place
 from acemq.ops.jobs import job_search
 from acemq.ops.jobs import jobs as ops
 from acemq.ops.jobs.job_search import JobQuery, search_jobs

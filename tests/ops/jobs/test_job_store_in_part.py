@@ -3,8 +3,8 @@
 import asyncio
 from datetime import timedelta
 
-from acemq import Jobs
 from acemq.errors import StoreUnavailableError
+from acemq.jobs import Jobs
 from acemq.jobs.stores.memory import MemoryJobStore
 from acemq.ops.attention.overview import read_overview
 from acemq.ops.base.sources import Sources

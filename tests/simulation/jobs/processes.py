@@ -52,7 +52,7 @@ class Process(BareProcess):
         return self._end()
 
     async def _close(self):
-        drained = await self._worker.drain()
+        drained = await self._worker.close()
         await self._program.jobs.close()
         await asyncio.sleep(0.01)  # cancelled tasks end
         return drained

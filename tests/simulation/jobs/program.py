@@ -6,8 +6,8 @@ import asyncio
 from contextlib import suppress
 from datetime import timedelta
 
-from acemq import Ack, FatalError, JobSnooze, RetryPolicy, StoreUnavailableError, ThrottledError
-from acemq.jobs import Dedupe, JobContext, JobIdempotency, Jobs, Misfire, Overlap, Scope, Until
+from acemq import Ack, FatalError, RetryPolicy, StoreUnavailableError, ThrottledError
+from acemq.jobs import Dedupe, JobContext, JobIdempotency, Jobs, JobSnooze, Misfire, Overlap, Scope, Until
 from acemq.jobs.worker.workflow.branches import Suspended
 from tests.simulation.jobs import scenario as times
 from tests.simulation.jobs.history import Enqueued, Run, Step

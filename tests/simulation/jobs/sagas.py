@@ -8,7 +8,8 @@ from functools import partial
 from itertools import combinations, groupby, pairwise
 from math import inf
 
-from acemq import FatalError, Saga, ThrottledError, current_job
+from acemq import FatalError, Saga, ThrottledError
+from acemq.jobs import current_job
 from tests.simulation.jobs import scenario as times
 from tests.simulation.jobs.history import DELAYS, STOPS, SagaCall
 from tests.simulation.jobs.waits import pass_waits

@@ -58,7 +58,7 @@ class Service:
     @property
     def _drains(self):
         consumers = (*self._consumers, *self._ordered_consumers, *self.stream_readers.values())
-        return [each.drain for each in consumers] + [each.close for each in self.pipelines.values()]
+        return [each.close for each in (*consumers, *self.pipelines.values())]
 
     # Starting and stopping
 

@@ -8,8 +8,9 @@ from datetime import timedelta
 from random import Random
 from tempfile import TemporaryDirectory
 
-from acemq import Depends, FatalError, JobContext, MovableClock, NotWaitingError, RetryPolicy, Saga, current_job
+from acemq import Depends, FatalError, MovableClock, NotWaitingError, RetryPolicy, Saga
 from acemq.core.clock import sleep
+from acemq.jobs import JobContext, current_job
 from acemq.jobs.formats.notes import notes_of
 from tests.jobs.workflows.kills import open_world
 from tests.simulation.workflows.one_run import OneRun

@@ -5,7 +5,8 @@ from collections import Counter
 from sqlalchemy import NullPool, text
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from acemq import Depends, current_job
+from acemq import Depends
+from acemq.jobs import current_job
 from acemq.jobs.tasks.context import run_of
 from tests.jobs.databases import async_engine, execute
 

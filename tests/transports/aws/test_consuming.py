@@ -47,7 +47,7 @@ async def test_the_open_polls_of_a_stopped_consumer_do_not_count_a_delivery_for_
         messages = list(stub.sqs.queues["q"].messages.values())
         consumer = await mq.consume("q", int, handle, concurrency=1, prefetch=30)
         await until(lambda: len(stub.calls_of(RECEIVE)) == 3)
-        await consumer.drain(timedelta())
+        await consumer.close(timedelta())
         await until(lambda: all(each.visible_at <= stub.sqs.now() + 21 for each in messages))
         stub.run(stub.sqs.DeleteQueue, "q")  # ends the open polls
     assert [each.receives for each in messages] == [1] * 10
@@ -71,7 +71,7 @@ async def test_only_one_of_the_messages_that_crashed_together_gets_the_last_deli
         consumer = await mq.consume("q", int, handle, max_deliveries=3)
         await until(lambda: started)
         await until(lambda: sum(each.receives == 3 for each in list(stored.values())) == 1)
-        await consumer.drain(timedelta())
+        await consumer.close(timedelta())
 
 
 @pytest.mark.full
@@ -118,4 +118,4 @@ async def test_leases_are_renewed_for_twelve_hours_and_then_the_handler_is_cance
         assert payload == 0
         assert 12 * 3_600 - 60 <= at <= 12 * 3_600
         assert "the broker no longer holds this delivery" in caplog.text
-        await consumer.drain(timedelta())
+        await consumer.close(timedelta())

@@ -117,7 +117,7 @@ async def test_a_routing_slip_visits_a_queue_again_and_again(stub, mq):
 
 
 @pytest.mark.short(1)
-@pytest.mark.filterwarnings("ignore:InMemoryOutboxStore is no outbox")
+@pytest.mark.filterwarnings("ignore:MemoryOutboxStore is no outbox")
 async def test_a_record_of_an_outbox_is_never_taken_for_a_repetition(stub, mq):
     await mq.send("f", 1, message_id="m")
     outbox = mq.outbox(MemoryOutboxStore())

@@ -114,5 +114,5 @@ async def test_a_group_keeps_its_order_while_its_messages_have_receives_left(stu
             else:
                 consumer = await mq.consume("q", int, outlast, concurrency=1, prefetch=2)
                 await until(lambda: consumer.in_flight)  # noqa: B023
-                await consumer.drain(0)
+                await consumer.close(0)
     assert stub.sqs.queues["q.fifo"].bodies == list("01234")

@@ -159,7 +159,7 @@ async def test_the_keys_of_one_partition_share_a_call(stub, mq):
     assert call_sizes(stub) == [10]
 
 
-@pytest.mark.filterwarnings("ignore:InMemoryOutboxStore is no outbox")
+@pytest.mark.filterwarnings("ignore:MemoryOutboxStore is no outbox")
 async def test_a_relay_keeps_the_order_of_each_key_in_shared_calls(stub, mq):
     outbox = mq.outbox(MemoryOutboxStore())
     for number in (1, 2, 3, 4):

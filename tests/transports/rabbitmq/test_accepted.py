@@ -59,7 +59,7 @@ async def test_messages_that_were_handled_while_their_consumer_stopped_do_not_co
             await mq.send_many(queue, list(range(MANY)))
             consumer = await mq.consume(queue, int, handle, concurrency=MANY, prefetch=MANY)
             await until(lambda started=started: len(started) == MANY)
-            stopping = asyncio.create_task(consumer.drain() if closes == "consumer" else mq.close())
+            stopping = asyncio.create_task(consumer.close() if closes == "consumer" else mq.close())
             await asyncio.sleep(0)
             answer.set()
             await stopping
@@ -89,7 +89,7 @@ async def test_a_stop_right_after_a_resume_lets_a_running_handler_settle(
         asked = proxy.passed["to_server"]
         consumer.resume()
         await until(lambda: proxy.passed["to_server"] > asked)  # asks for deliveries again
-        stopping = asyncio.create_task(consumer.drain())
+        stopping = asyncio.create_task(consumer.close())
         await asyncio.sleep(0)
         proxy.release()
         await mq.depth(name)

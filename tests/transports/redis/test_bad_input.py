@@ -75,7 +75,7 @@ def test_wrong_url_is_refused_without_showing_the_password(url, text):
     assert "hunter2" not in str(refusal.value)
 
 
-async def test_t050_server_that_evicts_is_refused_unless_allowed(start_redis):
+async def test_server_that_evicts_is_refused_unless_allowed(start_redis):
     server = start_redis(maxmemory_policy="allkeys-lru")
     with pytest.raises(ConfigurationError, match=r"maxmemory-policy allkeys-lru.*noeviction"):
         await use(server.url)
@@ -152,7 +152,7 @@ async def test_password_in_the_url(start_redis):
         await use(f"redis://{LOOPBACK}:{server.port}")
 
 
-async def test_t040_certificates(start_redis):
+async def test_certificates_are_checked(start_redis):
     server = start_redis(tls=True)
     await use(server.url, tls=Tls(ca_file=server.ca_file))
     for tls, setting in ((Tls(), "ca_file"), (Tls(ca_file=server.ca_file, server_name="mq.test"), "server_name")):
@@ -161,7 +161,7 @@ async def test_t040_certificates(start_redis):
         assert refusal.value.setting == setting
 
 
-async def test_t040_only_the_right_authority_and_name_connect(start_redis, tmp_path):
+async def test_only_the_right_authority_and_name_connect(start_redis, tmp_path):
     server, authority = start_redis(tls=True, password="hunter2"), trustme.CA()
     certificate = authority.issue_cert("mq.test")
     ca_file, pem, without_key = (str(tmp_path / name) for name in ("ca.pem", "server.pem", "client.pem"))
@@ -185,7 +185,7 @@ async def test_t040_only_the_right_authority_and_name_connect(start_redis, tmp_p
     await assert_refused(server.url.replace("rediss", "redis"), "rediss", **right)
 
 
-async def test_t040_server_with_only_tls_1_1_is_refused_at_once(start_redis):
+async def test_server_with_only_tls_1_1_is_refused_at_once(start_redis):
     server = start_redis(tls=True)
     server.execute("CONFIG", "SET", "tls-protocols", "TLSv1.1")
     with pytest.raises(SecurityError, match="TLS"):
@@ -272,7 +272,7 @@ async def test_foreign_entries_do_not_stop_their_queue(client, redis_server):
     assert found == [(b'{"order":"17"}', True), (b"odd", True), (b"good", False)]
 
 
-async def test_t050_full_memory_refuses_publishes_and_a_new_consumer_frees_it(client, open_client, redis_server):
+async def test_full_memory_refuses_publishes_and_a_new_consumer_frees_it(client, open_client, redis_server):
     await client.send(*[bytes(100_000)] * 100)
     redis_server.execute("CONFIG", "SET", "maxmemory", "8mb")
     assert {result.outcome for result in await client.publish(*numbered(5))} == {Published.REFUSED}
@@ -287,7 +287,7 @@ async def test_t050_full_memory_refuses_publishes_and_a_new_consumer_frees_it(cl
 
 
 @pytest.mark.full
-async def test_t050_publishes_that_fill_the_memory_are_stored_or_refused(client, redis_server):
+async def test_publishes_that_fill_the_memory_are_stored_or_refused(client, redis_server):
     redis_server.execute("CONFIG", "SET", "maxmemory", "50mb")
     routed = []
     for first in range(0, 10_000, 50):
@@ -300,7 +300,7 @@ async def test_t050_publishes_that_fill_the_memory_are_stored_or_refused(client,
     await client.send(b"x")
 
 
-async def test_t003_unsupported_options_are_refused_without_a_server(proxy, remote):
+async def test_unsupported_options_are_refused_without_a_server(proxy, remote):
     proxy.swallow("to_server")
     before, topology = dict(proxy.taken), Topology().queue("p", type="classic", priorities=11)
     levels = await refused_at_once(lambda: remote.transport.apply(topology, ApplyMode.CREATE), CapabilityError)

@@ -7,9 +7,11 @@ from datetime import timedelta
 import pytest
 
 import acemq
-from acemq import Credentials, Jobs, RedisIdempotencyStore, RedisPayloadStore
+from acemq import Credentials, RedisIdempotencyStore, RedisPayloadStore
 from acemq._drivers.redis import connection
+from acemq.connection import runtime_of
 from acemq.core.transport import AccessDenied
+from acemq.jobs import Jobs
 from acemq.ops.setup.doctor import run_checks
 from tests.services.server import LOOPBACK
 from tests.waiting import LIMIT, until
@@ -82,7 +84,7 @@ async def test_a_silent_source_does_not_delay_the_next(group, request, monkeypat
     scheme, _, hosts = request.getfixturevalue(group).url.partition("://")
     with socket.create_server((LOOPBACK, 0)) as silent:
         async with acemq.connect(f"{scheme}://{LOOPBACK}:{silent.getsockname()[1]},{hosts}") as mq:
-            assert not await mq.transport.exists("q")
+            assert not await runtime_of(mq).transport.exists("q")
 
 
 @pytest.mark.full

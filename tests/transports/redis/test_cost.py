@@ -24,7 +24,7 @@ from tests.waiting import until
 BACKLOG = 1_000_000 if IS_FULL_SCALE else 100_000
 
 
-async def test_t038_concurrent_publishes_and_settlements_share_scripts(client, redis_server):
+async def test_concurrent_publishes_and_settlements_share_scripts(client, redis_server):
     before = scripts(redis_server)
     await asyncio.gather(*(client.send(body) for body in numbered(1000)))
     await asyncio.gather(*(client.settle([each]) for each in await client.take(1000)))
@@ -33,7 +33,7 @@ async def test_t038_concurrent_publishes_and_settlements_share_scripts(client, r
 
 
 @pytest.mark.full
-async def test_t038_distant_server_costs_few_round_trips(remote, proxy, redis_server):
+async def test_distant_server_costs_few_round_trips(remote, proxy, redis_server):
     async def consume():
         sink = await remote.consume(prefetch=100)
         await sink.wait_for(1000)
@@ -53,7 +53,7 @@ async def test_t038_distant_server_costs_few_round_trips(remote, proxy, redis_se
     assert await requests_of(remote.send(b"x")) <= 2
 
 
-async def test_t007_slow_consumer_holds_only_its_prefetch(client):
+async def test_slow_consumer_holds_only_its_prefetch(client):
     await client.send(*numbered(2000))
     sink = await client.consume(accept=False, prefetch=50)
     for settled in range(0, 100, 10):
@@ -64,7 +64,7 @@ async def test_t007_slow_consumer_holds_only_its_prefetch(client):
 
 
 @pytest.mark.full
-async def test_t049_idle_consumers_send_two_commands_in_5_s_and_a_message_wakes_one(client, redis_server):
+async def test_idle_consumers_send_two_commands_in_5_s_and_a_message_wakes_one(client, redis_server):
     sinks = [await client.consume() for _ in range(50)]
     await until_waiting(redis_server, 50)
     time = asyncio.get_running_loop().time
@@ -79,7 +79,7 @@ async def test_t049_idle_consumers_send_two_commands_in_5_s_and_a_message_wakes_
 
 
 @pytest.mark.parametrize("count", [5000, pytest.param(300_000, marks=pytest.mark.full)])
-async def test_t054_memory_comes_back(client, redis_server, count):
+async def test_memory_comes_back(client, redis_server, count):
     before = int(redis_server.info("memory")["used_memory"])
     await client.send(b"held")
     held = await client.take(1, lease=3600 * SECOND)
@@ -119,7 +119,7 @@ async def test_fetch_costs_the_same_behind_a_backlog(start_redis, open_client, d
     assert median(costs["large"]) <= 2 * median(costs["small"])
 
 
-async def test_t055_many_due_messages_do_not_hold_up_a_ready_one(client, redis_server):
+async def test_many_due_messages_do_not_hold_up_a_ready_one(client, redis_server):
     count = 50_000 if IS_FULL_SCALE else 3000
     await client.send(*numbered(count), delay=SECOND / 1000)
     taken = await client.take(20)
@@ -132,7 +132,7 @@ async def test_t055_many_due_messages_do_not_hold_up_a_ready_one(client, redis_s
 
 @pytest.mark.full
 @pytest.mark.timeout(600)
-async def test_t055_fifty_thousand_of_a_million_are_due_in_one_millisecond(start_redis, open_client):
+async def test_fifty_thousand_of_a_million_are_due_in_one_millisecond(start_redis, open_client):
     server = start_redis(appendonly="no", slowlog_log_slower_than="1000", slowlog_max_len="100000")
     client = await open_client(server.url)
     await client.declare("q")

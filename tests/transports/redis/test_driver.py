@@ -8,9 +8,10 @@ import pytest
 from redis.asyncio import Connection
 
 import acemq
-from acemq import ConfigurationError, Jobs, MissingExtraError, RedisIdempotencyStore
+from acemq import ConfigurationError, MissingExtraError, RedisIdempotencyStore
 from acemq._drivers.redis.requirements import check_packages
 from acemq._util.extras import OLDEST_VERSIONS
+from acemq.jobs import Jobs
 from tests.services.server import LOOPBACK
 
 

@@ -6,6 +6,7 @@ import pytest
 
 import acemq
 from acemq import Tls, Topology
+from acemq.connection import runtime_of
 from tests.transports.redis.client import SECOND
 
 
@@ -19,7 +20,7 @@ async def test_sends_after_an_unnoticed_close_arrive_in_order(start_redis, has_t
         await mq.send("q", 1)
         server.execute("CLIENT", "KILL", "TYPE", "normal")
         await asyncio.gather(*(mq.send("q", number) for number in range(2, 30)))
-        deliveries = await mq.transport.pull("q", most=99, wait=SECOND)
+        deliveries = await runtime_of(mq).transport.pull("q", most=99, wait=SECOND)
         assert [int(each.body) for each in deliveries] == list(range(30))
 
 

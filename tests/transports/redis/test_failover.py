@@ -66,9 +66,7 @@ async def test_sentinels_name_the_primary(redis_sentinels, open_client):
 
 @pytest.mark.full
 @pytest.mark.parametrize(("replicas", "confirmed", "lost"), [(0, 1200, 200), (1, 1000, 0)])
-async def test_t051_failover_loses_only_what_was_not_replicated(
-    redis_sentinels, open_client, replicas, confirmed, lost
-):
+async def test_failover_loses_only_what_was_not_replicated(redis_sentinels, open_client, replicas, confirmed, lost):
     client = await open_client(redis_sentinels.url, replicas=replicas, replica_wait=2 * SECOND)
     await client.declare("q")
     results = list(await client.publish(*numbered(1000)))
@@ -107,7 +105,7 @@ async def test_client_leaves_a_running_primary_that_the_sentinels_have_replaced(
 
 
 @pytest.mark.full
-async def test_t052_queues_on_other_nodes_work_while_one_is_down(open_client):
+async def test_queues_on_other_nodes_work_while_one_is_down(open_client):
     with RedisCluster.obtain(cluster_require_full_coverage="no") as cluster:
         nodes = {queue: cluster.node_of(queue) for queue in "abc"}
         assert len(set(nodes.values())) == 3

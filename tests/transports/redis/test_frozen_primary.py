@@ -11,7 +11,7 @@ from tests.services import RedisCluster
 from tests.stores.relaying import record
 from tests.waiting import until, until_async
 
-pytestmark = [pytest.mark.full, pytest.mark.timeout(180), pytest.mark.filterwarnings("ignore:InMemoryOutboxStore")]
+pytestmark = [pytest.mark.full, pytest.mark.timeout(180), pytest.mark.filterwarnings("ignore:MemoryOutboxStore")]
 
 
 async def is_health(mq, *statuses):

@@ -15,7 +15,7 @@ from tests.waiting import until
 
 
 @pytest.mark.full
-async def test_t046_client_killed_after_each_of_its_commands_loses_nothing(redis_url, open_client):
+async def test_client_killed_after_each_of_its_commands_loses_nothing(redis_url, open_client):
     command = [sys.executable, "-m", "tests.transports.redis.killed_client", redis_url]
     output = await asyncio.to_thread(subprocess.check_output, command, cwd=Path(__file__).parents[3], timeout=120)
     events = [line.split() for line in output.splitlines()]
@@ -60,7 +60,7 @@ async def test_server_killed_under_load_loses_no_confirmed_message(client, redis
     assert_drained(redis_server)
 
 
-async def test_t024_stale_settlements_change_nothing_after_a_restart(client, redis_server):
+async def test_stale_settlements_change_nothing_after_a_restart(client, redis_server):
     await client.send(*numbered(4))
     stale = await client.take(4, lease=SECOND)
     current = await client.take(4)

@@ -7,7 +7,7 @@ from acemq import CapabilityError, ConfigurationError, Topology
 from tests.waiting import refused_at_once
 
 
-async def test_t003_t067_wrong_priority_is_refused_before_the_first_byte(redis_server, proxy):
+async def test_wrong_priority_is_refused_before_the_first_byte(redis_server, proxy):
     async with acemq.connect(redis_server.url_through(proxy.port)) as mq:
         await mq.declare(Topology().queue("plain").queue("q", priorities="lanes"))
         before = dict(proxy.taken)

@@ -9,9 +9,10 @@ from datetime import timedelta
 import pytest
 
 import acemq
-from acemq import Jobs, RedisIdempotencyStore
+from acemq import RedisIdempotencyStore
 from acemq.core.transport import NotConnected, TransportError
 from acemq.errors import AuthenticationError, ConfigurationError, StoreUnavailableError
+from acemq.jobs import Jobs
 from tests.proxy import Proxy
 from tests.services.server import LOOPBACK
 from tests.transports.redis.client import key
@@ -47,7 +48,10 @@ def test_error_says_how_to_write_the_url(use, url, text):
 )
 def test_with_another_module_named_redis_only_its_use_fails(tmp_path, module, text):
     (tmp_path / "redis.py").write_text(module)
-    program = "import sys; sys.path[:0] = sys.argv[1:]; from acemq import *; print('imported'); Jobs('redis://h')"
+    program = (
+        "import sys; sys.path[:0] = sys.argv[1:]; from acemq import *; print('imported'); "
+        "from acemq.jobs import Jobs; Jobs('redis://h')"
+    )
     done = subprocess.run([sys.executable, "-c", program, tmp_path], capture_output=True, text=True, check=False)
     assert done.stdout == "imported\n"
     assert text in done.stderr.splitlines()[-1]

@@ -57,7 +57,7 @@ def suspended(worker):
         os.kill(worker.pid, signal.SIGCONT)
 
 
-async def test_t024_suspended_consumer_has_lost_its_leases(client, redis_server, start, noted):
+async def test_suspended_consumer_has_lost_its_leases(client, redis_server, start, noted):
     await client.send(*numbered(10))
     worker = await start("hold", lease=2)
     with suspended(worker):
@@ -74,7 +74,7 @@ async def test_t024_suspended_consumer_has_lost_its_leases(client, redis_server,
     assert_drained(redis_server)
 
 
-async def test_t024_handlers_of_a_suspended_consumer_are_cancelled(client, redis_server, start, noted):
+async def test_handlers_of_a_suspended_consumer_are_cancelled(client, redis_server, start, noted):
     await client.send(*numbered(10))
     worker = await start("consume", lease=2, concurrency=10, seconds=3600)
     await until(lambda: len(noted("began")) == 10)
@@ -86,7 +86,7 @@ async def test_t024_handlers_of_a_suspended_consumer_are_cancelled(client, redis
     assert census(redis_server) == 10
 
 
-async def test_t029_standby_takes_over_from_a_suspended_consumer(client, redis_server, start, noted):
+async def test_standby_takes_over_from_a_suspended_consumer(client, redis_server, start, noted):
     await client.send(*numbered(30))
     worker = await start("hold", exclusive=True)
     standby = await client.consume(exclusive=True, accept=False, prefetch=30)
@@ -104,7 +104,7 @@ async def test_t029_standby_takes_over_from_a_suspended_consumer(client, redis_s
     assert noted("next") == []
 
 
-async def test_t046_two_hundred_killed_consumers_lose_nothing(client, redis_server, start, noted):
+async def test_two_hundred_killed_consumers_lose_nothing(client, redis_server, start, noted):
     await client.send(*numbered(5000))
     kills = random.sample(["in_fetch", "at_random"], 200, counts=[50, 150])
     starting = asyncio.gather(*(start("consume", lease=2, seconds=0.002, kills=kills[at::3]) for at in range(3)))
@@ -128,7 +128,7 @@ def entry_id(text):
 
 
 @pytest.mark.timeout(300)
-async def test_t049_fifty_idle_consumers_start_a_message_at_once(client, redis_server, start, workers):
+async def test_fifty_idle_consumers_start_a_message_at_once(client, redis_server, start, workers):
     await asyncio.gather(*(start("consume", consumers=10) for _ in range(5)))
     await until_waiting(redis_server, 50)
     pause, idle_seconds = (1, 60) if IS_FULL_SCALE else (0.2, 14)
@@ -154,7 +154,7 @@ async def test_t049_fifty_idle_consumers_start_a_message_at_once(client, redis_s
     assert scripts(redis_server) - before <= 0.3 * 50 * (time.monotonic() - began)
 
 
-async def test_t049_lost_wake_up_delays_a_message_by_at_most_6_s(client, redis_server):
+async def test_lost_wake_up_delays_a_message_by_at_most_6_s(client, redis_server):
     # Redis serves the client that has waited longest. This one takes the wake-up, and never fetches.
     taking = asyncio.create_task(asyncio.to_thread(redis_server.execute, "BLPOP", key("b"), 30))
     await until_waiting(redis_server)
@@ -166,7 +166,7 @@ async def test_t049_lost_wake_up_delays_a_message_by_at_most_6_s(client, redis_s
     assert await taking
 
 
-async def test_t053_eight_publishers_never_exceed_max_length(open_client, redis_server, start, noted):
+async def test_eight_publishers_never_exceed_max_length(open_client, redis_server, start, noted):
     client = await open_client(redis_server.url)
     await client.declare("q", max_length=1000)
     publishers = await asyncio.gather(*(start("publish", count=500) for _ in range(8)))

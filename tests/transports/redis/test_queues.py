@@ -31,7 +31,7 @@ class WrongClock(type(SYSTEM)):
         return SYSTEM.now() + self._error
 
 
-async def test_t001_retry_makes_no_copy(client, redis_server):
+async def test_retry_makes_no_copy(client, redis_server):
     seen, counts = [], set()
 
     async def handle(message):
@@ -52,7 +52,7 @@ async def test_t001_retry_makes_no_copy(client, redis_server):
 
 
 @pytest.mark.full
-async def test_t005_delayed_publish_is_routed_when_it_is_accepted(client):
+async def test_delayed_publish_is_routed_when_it_is_accepted(client):
     await client.fan_out("a")
     await client.send(b"x", exchange="x", delay=3 * SECOND)
     await client.fan_out("b")
@@ -78,7 +78,7 @@ async def test_fan_out_with_one_full_queue_fails_and_names_it(client):
 
 
 @pytest.mark.parametrize("minutes", [-10, 10])
-async def test_t027_times_are_those_of_the_server(client, open_client, redis_server, minutes):
+async def test_times_are_those_of_the_server(client, open_client, redis_server, minutes):
     wrong = await open_client(redis_server.url, clock=WrongClock(minutes))
     await wrong.send(b"later", delay=300 * SECOND)
     await wrong.send(b"soon", delay=SECOND / 20, expires_in=300 * SECOND)
@@ -88,7 +88,7 @@ async def test_t027_times_are_those_of_the_server(client, open_client, redis_ser
 
 
 @pytest.mark.full
-async def test_t027_wrong_clocks_change_no_delay_lease_or_expiry(open_client, redis_server):
+async def test_wrong_clocks_change_no_delay_lease_or_expiry(open_client, redis_server):
     async def check(publisher, consumer, queue):
         await publisher.declare(queue, dead_letter=True)
         sink = await consumer.consume(queue, accept=False, lease=3 * SECOND)
@@ -115,7 +115,7 @@ async def test_longest_delay_and_lifetime(client):
     assert (await client.transport.depth("q")).delayed == 2
 
 
-async def test_t053_max_length_counts_ready_unacknowledged_and_delayed(client, open_client, redis_url):
+async def test_max_length_counts_ready_unacknowledged_and_delayed(client, open_client, redis_url):
     await client.declare("bounded", max_length=1000)
     await client.send(*numbered(100), to="bounded", delay=3600 * SECOND)
     await client.send(*numbered(50), to="bounded")
@@ -218,7 +218,7 @@ async def test_one_fetch_has_a_limited_size(client):
     assert len(await client.transport.pull("q", most=100, wait=SECOND)) == 4
 
 
-async def test_t052_all_keys_of_a_queue_are_in_one_slot(client, redis_server, start_redis):
+async def test_all_keys_of_a_queue_are_in_one_slot(client, redis_server, start_redis):
     node = start_redis(cluster_enabled="yes")
     for queue in ("a", "{", "}", "{}", "}{", "a{b}c", "a:b"):
         known = set(redis_server.execute("KEYS", "acemq:q:*"))

@@ -38,7 +38,7 @@ async def lose_reply(proxy, has_run):
     proxy.release()
 
 
-async def test_t047_script_flush_is_not_noticed(client, redis_server):
+async def test_script_flush_is_not_noticed(client, redis_server):
     sink = await client.consume()
     for body in numbered(30):
         redis_server.execute("SCRIPT", "FLUSH")
@@ -50,7 +50,7 @@ async def test_t047_script_flush_is_not_noticed(client, redis_server):
 
 
 @pytest.mark.full
-async def test_t047_script_flushes_and_a_restart_under_load(client, redis_server):
+async def test_script_flushes_and_a_restart_under_load(client, redis_server):
     sink, results = await client.consume(), {}
 
     async def publish(body, after):
@@ -84,7 +84,7 @@ async def test_t047_script_flushes_and_a_restart_under_load(client, redis_server
 
 
 @pytest.mark.parametrize("callers", [1, 20])
-async def test_t047_script_is_loaded_once_for_each_flush(client, redis_server, callers):
+async def test_script_is_loaded_once_for_each_flush(client, redis_server, callers):
     await client.census()
     before = calls(redis_server, "eval")
     for _ in range(5):
@@ -176,14 +176,14 @@ async def test_consumer_polls_while_the_server_allows_no_more_connections(client
     assert await sink.wait_for(1) == [b"x"]
 
 
-async def test_t056_foreign_consumer_in_a_group_withholds_nothing(client, redis_server):
+async def test_foreign_consumer_in_a_group_withholds_nothing(client, redis_server):
     await client.send(*numbered(20))
     redis_server.execute("XGROUP", "CREATE", key("s0"), "acemq", 0)
     assert redis_server.execute("XREADGROUP", "GROUP", "acemq", "operator", "COUNT", 10, "STREAMS", key("s0"), ">")
     assert await client.drain() == numbered(20)
 
 
-async def test_t056_trimmed_stream_is_reported_and_the_rest_flows(client, redis_server, caplog):
+async def test_trimmed_stream_is_reported_and_the_rest_flows(client, redis_server, caplog):
     await client.send(*numbered(100))
     held = await client.take(8)
     await client.settle(held[5:], Verb.REQUEUE)
@@ -195,7 +195,7 @@ async def test_t056_trimmed_stream_is_reported_and_the_rest_flows(client, redis_
     assert_drained(redis_server)
 
 
-async def test_t056_entries_that_are_deleted_and_trimmed_count_once(client, redis_server):
+async def test_entries_that_are_deleted_and_trimmed_count_once(client, redis_server):
     await client.send(*numbered(100))
     held = await client.take(5)
     ids = [entry[0] for entry in redis_server.execute("XRANGE", key("s0"), "-", "+")]
@@ -209,7 +209,7 @@ async def test_t056_entries_that_are_deleted_and_trimmed_count_once(client, redi
     assert_drained(redis_server)
 
 
-async def test_t048_publish_without_a_reply_is_not_repeated(remote, proxy, redis_server):
+async def test_publish_without_a_reply_is_not_repeated(remote, proxy, redis_server):
     publishing = asyncio.create_task(remote.publish(b"x"))
     await lose_reply(proxy, lambda: redis_server.execute("XLEN", key("s0")))
     assert (await publishing)[0].outcome is Published.FAILED
@@ -217,7 +217,7 @@ async def test_t048_publish_without_a_reply_is_not_repeated(remote, proxy, redis
 
 
 @pytest.mark.full
-async def test_t048_every_twentieth_of_2000_replies_is_lost(remote, proxy, redis_server):
+async def test_every_twentieth_of_2000_replies_is_lost(remote, proxy, redis_server):
     outcomes = []
     for count, body in enumerate(numbered(2000), 1):
         publishing = asyncio.create_task(remote.publish(body))
@@ -262,7 +262,7 @@ async def test_cancelled_calls_leave_no_reply_to_others(remote, proxy):
     assert await asyncio.gather(*kept) == [1, 2, 3, 4, 5] * 20
 
 
-async def test_t024_reply_that_comes_after_its_lease_is_not_delivered(client, remote, proxy, redis_server):
+async def test_reply_that_comes_after_its_lease_is_not_delivered(client, remote, proxy, redis_server):
     sink = await remote.consume(lease=SECOND)
     await until_waiting(redis_server)
     proxy.swallow("to_client")
@@ -275,7 +275,7 @@ async def test_t024_reply_that_comes_after_its_lease_is_not_delivered(client, re
 
 
 @pytest.mark.parametrize("has_standby", [True, False])
-async def test_t029_silent_active_consumer_loses_its_queue_only_to_a_standby(
+async def test_silent_active_consumer_loses_its_queue_only_to_a_standby(
     client, remote, proxy, monkeypatch, has_standby
 ):
     monkeypatch.setattr(fetch, "EXCLUSIVE_LEASE_SECONDS", 0.3)
@@ -312,7 +312,6 @@ async def test_private_queue_goes_with_its_owner_and_returns_with_it(
     renewals = "acemq:t:{topology}:renewals"
     for owner in redis_server.execute("ZRANGE", renewals, 0, -1):  # as if it had not been renewed for an hour
         redis_server.execute("ZINCRBY", renewals, -3_600_000, owner)
-        redis_server.execute("DEL", f"acemq:t:{{topology}}:client:{owner}")
     while await other.transport.exists("mine"):
         await asyncio.sleep(0.02)
     await reconnected(remote, lambda: proxy.refuse(False))

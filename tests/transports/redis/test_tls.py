@@ -6,8 +6,9 @@ from contextlib import asynccontextmanager
 import pytest
 
 import acemq
-from acemq import Jobs, RedisJobStore, StoreUnavailableError, Tls
+from acemq import RedisJobStore, StoreUnavailableError, Tls
 from acemq.errors import SecurityError
+from acemq.jobs import Jobs
 from tests.jobs.cluster import end_of
 from tests.services import RedisCluster, RedisSentinels
 from tests.services.server import LOOPBACK

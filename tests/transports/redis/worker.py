@@ -12,6 +12,7 @@ import msgspec
 
 import acemq
 from acemq._drivers.redis import RedisConnection
+from acemq.connection import runtime_of
 from acemq.core.transport import ROUTED
 from acemq.transports.redis import scripts
 from tests.crash.recording import Recorder
@@ -30,7 +31,7 @@ class Plan(msgspec.Struct):
 
 class Roles:
     def __init__(self, mq, note):
-        self.mq, self.client, self.note = mq, Client(mq.transport), note
+        self.mq, self.client, self.note = mq, Client(runtime_of(mq).transport), note
 
     async def ready_until_signal(self):
         signalled = asyncio.Event()
@@ -60,7 +61,7 @@ class Roles:
         await self.ready_until_signal()
         held = sink.deliveries[:10]
         renewals, *settlements = await asyncio.gather(
-            self.mq.transport.renew(held, 2 * SECOND), *(self.client.settle([each]) for each in held)
+            runtime_of(self.mq).transport.renew(held, 2 * SECOND), *(self.client.settle([each]) for each in held)
         )
         for renewal, (settled,) in zip(renewals, settlements, strict=True):
             self.note("late", f"{renewal.outcome},{settled.name}")

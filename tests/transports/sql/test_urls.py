@@ -8,6 +8,7 @@ import sqlalchemy as sa
 
 import acemq
 from acemq import ConfigurationError, Credentials, SecurityError, Tls
+from acemq.jobs import Jobs
 from acemq.jobs.stores.sql import DbJobStore
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
 
@@ -65,7 +66,7 @@ async def test_the_prefix_of_a_url_names_all_tables_unless_an_argument_does(tmp_
 
 async def test_a_store_takes_create_schema_from_its_url(tmp_path):
     with pytest.raises(acemq.SchemaMissingError):
-        async with acemq.Jobs(f"sqlite:///{tmp_path}/shop.db?create_schema=false"):
+        async with Jobs(f"sqlite:///{tmp_path}/shop.db?create_schema=false"):
             pass
 
 

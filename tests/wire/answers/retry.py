@@ -129,7 +129,7 @@ async def _settled(given: Values, at: Bench, reader: InMemoryMetricReader) -> Va
             await at.clock.advance(timedelta(seconds=1))
             assert at.clock.now() - began < timedelta(minutes=2), "nothing came of it"
         found = _found(at)
-        await consumer.drain(timedelta())
+        await consumer.close(timedelta())
     published_at = [seen.at for seen in at.seen if isinstance(seen.what, Outgoing)]
     waited = published_at[-1] - began if found["action"] == "republish" else None
     return {

@@ -3,7 +3,7 @@
 A worker *marks* its sessions with an advisory lock, and its probe holds further locks as a heartbeat. A marked session
 is an *orphan* if that heartbeat has grown old although the probe could renew it, or if its worker has closed the
 connection without the server noticing. A missing heartbeat proves nothing, as the probe may be refused or on another
-server. The sessions of other programs and of older versions have no mark.
+server. The sessions of other programs have no mark.
 
 A pooler shares its sessions among processes. Behind one, a watch takes no lock of a session, and only its own claims
 can be orphans.

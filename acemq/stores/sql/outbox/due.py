@@ -16,7 +16,7 @@ DELAYED = 10**14
 """Added to the due time of a delayed record, in its column `created_at`, until a relay releases it.
 
 That puts it in the year 5000, and so behind all other records in the index by age: a fetch reads none of a million
-reminders. The column `not_before` has the true due time, which the released relays obey."""
+reminders. The column `not_before` has the true due time."""
 
 _DUE_COLUMNS = "r.seq, r.lease_token, r.created_at, r.id, r.order_key, r.last_error"
 

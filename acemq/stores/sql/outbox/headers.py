@@ -38,7 +38,7 @@ def _encode(value: HeaderValue | Decimal) -> Any:
             return {"$time": round(value.timestamp())}  # AMQP has whole seconds
         case float() if not math.isfinite(value):
             return {"$float": repr(value)}
-        case Decimal():  # written by other clients; released relays cannot read a type of its own
+        case Decimal():  # written by other clients; the stored format has no type for it
             return float(value)
         case Mapping():
             return {"$map": {name: _encode(inner) for name, inner in value.items()}}

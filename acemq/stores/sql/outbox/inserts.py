@@ -5,8 +5,8 @@ key grow in the order of the commits. SQLite's single writer is that lock. On a 
 
     lock                          mode        purpose
     its destination and key       exclusive   the order. Order 7 in one queue does not wait for customer 7 in another.
-    its key alone                 shared      keeps out released versions, which take this lock exclusively
-    the group of its key          shared      PostgreSQL: keeps out a large import. MySQL: keeps out the first release.
+    its key alone                 shared      keeps out a writer on MySQL that does not know its transaction
+    the group of its key          shared      PostgreSQL: keeps out a large import. MySQL: see `LEGACY_SLOTS`.
 
 Before these, the first keyed record of a transaction takes the *gate* of its key. So two transactions that send one key
 to several destinations take turns, in any order of their sends. Later keys take no gate, so gates cannot deadlock.
@@ -116,7 +116,7 @@ class OutboxInserts:
         self.has_same_target = self._sql(f"{self._with_id} AND {self._is_same_target()}")
         self.has_other_target = self._sql(f"{self._with_id} AND NOT ({self._is_same_target()}){self._latest}")
         self.has_same_message = lru_cache(self._has_same_message)
-        # The relay of an early release fetches a due record without releasing it, which only the token shows.
+        # A relay up to 0.2 has fetched a due record without releasing it, which only the token shows.
         waiting = f"FROM {self._table} WHERE id = :id AND created_at >= {DELAYED} AND lease_token = 0"
         self.cancel = self._sql(f"DELETE {waiting}")
         self.find_and_cancel = self._sql(

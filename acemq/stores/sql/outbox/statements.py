@@ -72,8 +72,7 @@ the database has undone the first lease."""
 def waiting_key(due_at: int) -> str:
     """Return the `order_key` of a delayed record until its release: one for all that are due in the same hour.
 
-    During a backlog, a fetch goes from key to key, and through all records without one. With one key for all delayed
-    records, a released relay would keep a short delay waiting behind a long one.
+    During a backlog, a fetch goes from key to key. So it passes over all that wait for one hour in a single step.
     """
     return f"acemq:due:{due_at // 3_600_000}"
 

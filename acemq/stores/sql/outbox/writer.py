@@ -42,7 +42,7 @@ class RowWriter:
         self._kind: DatabaseKind = kind
         self._statements = statements
         self._missing_ranges = 0
-        """Ranges of slots that a MySQL table from a released version lacks. The locks are then those of that version.
+        """Ranges of slots that a MySQL table from before 0.4 lacks. The locks are then those of that version.
 
         It is remembered: each search for a missing row locks a gap, and keeps `create()` from filling it."""
 

@@ -11,8 +11,8 @@ from asgiref.sync import sync_to_async
 from django.db import connection
 
 import acemq
-from acemq import Jobs, MemoryJobStore, RetryPolicy, Topology
-from acemq.jobs import JobContext
+from acemq import MemoryJobStore, RetryPolicy, Topology
+from acemq.jobs import JobContext, Jobs
 
 OTHERS = "FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()"
 OTHERS += " AND backend_type = 'client backend'"

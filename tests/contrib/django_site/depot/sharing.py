@@ -8,8 +8,9 @@ from asgiref.sync import async_to_sync, sync_to_async
 from django.db import DatabaseError, connection
 
 import acemq
-from acemq import Jobs, MemoryJobStore, RetryPolicy, Topology
+from acemq import MemoryJobStore, RetryPolicy, Topology
 from acemq.contrib.django import closing_old_connections
+from acemq.jobs import Jobs
 
 
 def query(statement="SELECT 1"):

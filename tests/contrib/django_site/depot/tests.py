@@ -12,7 +12,7 @@ from django.db.transaction import TransactionManagementError
 from django.test import SimpleTestCase, TestCase, TransactionTestCase, override_settings
 from django.utils import timezone
 
-from acemq import ConfigurationError, Jobs, MemoryJobStore
+from acemq import ConfigurationError, MemoryJobStore
 from acemq.contrib.django import (
     TaskBackend,
     asignal_job,
@@ -25,7 +25,7 @@ from acemq.contrib.django import (
 )
 from acemq.contrib.django.testing import TaskHarness
 from acemq.errors import FatalError, JobFailedError, JobRefusedError, NotWaitingError
-from acemq.jobs import BlockingJobs, Dedupe, Until
+from acemq.jobs import BlockingJobs, Dedupe, Jobs, Until
 from acemq.jobs.jobs import tasks_of
 from acemq.testing import MessageHarness
 from depot import tasks

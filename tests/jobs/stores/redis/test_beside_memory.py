@@ -4,7 +4,8 @@ import random
 
 import pytest
 
-from acemq import JobFilter, MemoryJobStore, Place
+from acemq import MemoryJobStore
+from acemq.jobs import JobFilter, Place
 from acemq.jobs.values import Bury, DeadReason, Requeue, Succeed
 from acemq.testing.conformance import JobStoreConformance
 from acemq.testing.conformance.jobs.bench import MINUTE, OPERATOR, SECOND, Bench, retry

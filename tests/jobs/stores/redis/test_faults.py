@@ -5,8 +5,8 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import Jobs, Place, Retention, StoreUnavailableError
-from acemq.jobs import Breaker
+from acemq import StoreUnavailableError
+from acemq.jobs import Breaker, Jobs, Place, Retention
 from tests.jobs.cluster import ProgramsOnRedis, end_of, state_of
 from tests.jobs.program import IN_AN_HOUR, SHORT_LEASES, times
 from tests.jobs.stores.redis.server import until_up

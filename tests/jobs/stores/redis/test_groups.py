@@ -4,7 +4,8 @@ import asyncio
 
 import pytest
 
-from acemq import NotWaitingError, Retention
+from acemq import NotWaitingError
+from acemq.jobs import Retention
 from acemq.jobs.stores.signals import as_entry, signals_for
 from acemq.jobs.values import GROUP_HEADER, EncodedResult, Rate, RateLimit, Signal
 from acemq.testing.conformance.jobs.bench import DAY, HOUR, OPERATOR, SECOND

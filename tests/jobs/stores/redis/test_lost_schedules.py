@@ -3,7 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from acemq import Jobs
+from acemq.jobs import Jobs
 from acemq.jobs.values.schedules import ScheduleChange
 from tests.jobs.program import times
 from tests.jobs.stores.redis.server import until_up

@@ -11,17 +11,14 @@ import acemq
 from acemq import (
     CapabilityError,
     ConfigurationError,
-    JobFilter,
     JobRefusedError,
-    Jobs,
-    Place,
     RedisJobStore,
-    Retention,
     SchemaMissingError,
     StoreFullError,
     StoreUnavailableError,
     Tls,
 )
+from acemq.jobs import JobFilter, Jobs, Place, Retention
 from acemq.jobs.values import CompletedKey, Dedupe, EncodedResult, KeptResult, Rate, Signal, Snooze, Succeed, Until
 from acemq.testing.conformance.jobs.bench import DAY, HOUR, OPERATOR, SECOND
 from tests.cli.job_commands import run

@@ -5,7 +5,7 @@ import asyncio
 import pytest
 import sqlalchemy as sa
 
-from acemq import Dedupe, Until
+from acemq.jobs import Dedupe, Until
 from acemq.jobs.values import Heartbeat
 from acemq.testing.conformance.jobs.bench import HEARTBEAT_TIMEOUT, SECOND
 from tests.jobs.databases import async_engine

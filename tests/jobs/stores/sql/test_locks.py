@@ -5,7 +5,8 @@ import asyncio
 import pytest
 import sqlalchemy as sa
 
-from acemq import DbJobStore, Dedupe, JobContext, Jobs, Until
+from acemq import DbJobStore
+from acemq.jobs import Dedupe, JobContext, Jobs, Until
 from tests.jobs.databases import async_engine, new_database
 from tests.waiting import LIMIT, until, until_async
 

@@ -7,14 +7,8 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import (
-    ConfigurationError,
-    DbJobStore,
-    FatalError,
-    Jobs,
-    MissingExtraError,
-    StoreUnavailableError,
-)
+from acemq import ConfigurationError, DbJobStore, FatalError, MissingExtraError, StoreUnavailableError
+from acemq.jobs import Jobs
 from tests.jobs.databases import execute, new_database
 from tests.pooler import is_listening
 from tests.waiting import until

@@ -3,7 +3,7 @@
 import pytest
 import sqlalchemy as sa
 
-from acemq import Jobs, Place, Retention
+from acemq.jobs import Jobs, Place, Retention
 from acemq.jobs.values import EncodedResult, Purged
 from acemq.testing.conformance.jobs.bench import DAY, OPERATOR, SECOND
 from tests.jobs.cluster import on

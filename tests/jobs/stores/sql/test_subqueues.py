@@ -3,7 +3,7 @@
 import pytest
 import sqlalchemy as sa
 
-from acemq import Retention
+from acemq.jobs import Retention
 from acemq.testing.conformance.jobs.bench import DAY, HOUR
 from tests.jobs.cluster import SERVERS, on
 from tests.jobs.databases import async_engine, execute
