@@ -8,6 +8,7 @@ from functools import partial
 import typer
 from msgspec.structs import replace
 
+from acemq._util.durations import duration_text
 from acemq.cli.command import command
 from acemq.cli.exit_codes import ExitCode
 from acemq.cli.output import to_json
@@ -60,13 +61,8 @@ def _with_options(entry: Entry, access: SourcesAccess) -> Entry:
 def _detail(entry: Entry) -> str:
     if entry.age is None:
         return entry.detail
-    return f"{entry.detail}, {'' if entry.what in _EVENTS else 'since '}{_age(entry.age)} ago"
-
-
-def _age(age: timedelta) -> str:
-    seconds = max(int(age.total_seconds()), 0)
-    units = (("d", 86_400), ("h", 3_600), ("m", 60))
-    return next((f"{seconds // size} {unit}" for unit, size in units if seconds >= 2 * size), f"{seconds} s")
+    age = duration_text(timedelta(seconds=int(entry.age.total_seconds())))
+    return f"{entry.detail}, {'' if entry.what in _EVENTS else 'since '}{age} ago"
 
 
 def check_any_source(has_source: bool) -> None:

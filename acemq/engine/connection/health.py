@@ -11,6 +11,7 @@ from typing import Any, Literal, TypeAlias
 
 import msgspec
 
+from acemq._util.durations import duration_text
 from acemq._util.urls import without_secrets
 from acemq.core.clock import Clock
 from acemq.core.transport import Phase, SubscriptionPhase, TimedOut, Transport, TransportError
@@ -115,7 +116,7 @@ class Checks:
         return Health(max((part.status for part in parts), key=_SEVERITY.__getitem__), parts)
 
     def _unanswered(self, name: str, within: timedelta) -> HealthPart:
-        silence = f"no answer within {_seconds(within)}"
+        silence = f"no answer within {duration_text(within)}"
         server = self._servers.get(name)
         return HealthPart(name, "down", f"{server} gives {silence}" if server else silence)
 
@@ -130,7 +131,9 @@ class Checks:
             away = self._clock.now() - state.since
             if state.terminal:
                 return _status("down", f"{state.endpoint} refuses the connection{reason}")
-            return _status("down" if away >= AWAY_LIMIT else "degraded", f"no connection for {_seconds(away)}{reason}")
+            return _status(
+                "down" if away >= AWAY_LIMIT else "degraded", f"no connection for {duration_text(away)}{reason}"
+            )
         if state.blocked is not None:
             return _status("degraded", f"blocked, no publishes now: {state.blocked}")
         found = await self._probe(min(within, PROBE_LIMIT))
@@ -149,7 +152,7 @@ class Checks:
             state = self._transport.state
             if state.last_error_at is not None and state.last_error_at > began:  # The call was repeated, as after 503.
                 return _status("down", f"the broker could not be asked: {state.last_error}")
-            return _status("down", f"the broker has not answered within {_seconds(within)}")
+            return _status("down", f"the broker has not answered within {duration_text(within)}")
         except TransportError as error:
             if error.code is None or isinstance(error, TimedOut):
                 return _status("down", f"the broker could not be asked: {error}")
@@ -189,7 +192,7 @@ class Checks:
             is_refused = is_linked and bool(subscription.error) and without >= REFUSAL_LIMIT
             is_down = (is_refused or without >= IDLE_LIMIT) and not subscription.is_queue_unavailable
             status: Status = "down" if is_down else "degraded"
-            return _status(status, f"{where}: no subscription for {_seconds(without)}{reason}")
+            return _status(status, f"{where}: no subscription for {duration_text(without)}{reason}")
         if subscription.phase is SubscriptionPhase.WAITING:
             # Another consumer is active. Its part tells whether messages wait.
             others = f": {subscription.error}" if subscription.error else ""
@@ -289,7 +292,3 @@ def _part(name: str, task: asyncio.Future[Any]) -> HealthPart:
         return HealthPart(name, "down", f"the check returned {type(part).__name__}, expected HealthPart")
     detail = without_secrets(part.detail)
     return HealthPart(name, part.status, detail or ("" if part.status == "up" else "no detail given"))
-
-
-def _seconds(length: timedelta) -> str:
-    return f"{length.total_seconds():g} s" if length < timedelta(seconds=10) else f"{length.total_seconds():.0f} s"

@@ -3,6 +3,7 @@
 import re
 from datetime import timedelta
 
+from acemq._util.durations import duration_text
 from acemq._util.urls import without_secrets
 
 MAX_QUOTED_CHARACTERS = 200
@@ -46,9 +47,4 @@ def class_and_text(error_type: str | None, text: str) -> str:
 def offset(since: timedelta) -> str:
     """`+40 ms`, `+1.5 s`, `+3 h`: the time of a part of a tree since that of its root."""
     seconds = since.total_seconds()
-    for unit, size in (("d", 86_400), ("h", 3_600), ("m", 60)):
-        if seconds >= 2 * size:
-            return f"+{seconds // size:.0f} {unit}"
-    if seconds < 1:
-        return f"+{seconds * 1000:.0f} ms"
-    return f"+{seconds:.1f} s" if seconds < 10 else f"+{seconds:.0f} s"
+    return f"+{seconds * 1000:.0f} ms" if seconds < 1 else f"+{duration_text(since)}"
