@@ -10,6 +10,8 @@ from tests.transports.kafka.client import SECONDS, results
 FILE = "kafka.json"
 PREFIX = "stored."
 _SETTINGS = ("cleanup.policy", "retention.ms", "retention.bytes", "max.message.bytes", "message.timestamp.type")
+_FOR_EVER = {"retention.ms": "-1"}
+"""The records keep their old timestamps, so the broker would delete them."""
 _ID_IN_NOTE = 8
 """The note of a commit has so many characters of its topic's id."""
 
@@ -27,7 +29,7 @@ def dump(other):
 def load(other, text):
     """Kafka gives each new topic an id, which takes the place of the dumped one."""
     for name, topic in json.loads(text).items():
-        other.create(name, settings=topic["settings"])
+        other.create(name, settings=topic["settings"] | _FOR_EVER)
         new_id = _id_of(other, name)
         text = text.replace(topic["id"], new_id).replace(topic["id"][:_ID_IN_NOTE], new_id[:_ID_IN_NOTE])
     for name, topic in json.loads(text).items():

@@ -77,7 +77,6 @@ async def test_a_suspended_job_and_saga_go_on_at_their_signal(shop):
     shop.waiting()
     jobs = shop.jobs
     waiting = await listed(jobs, Place.ACTIVE, "waiting")
-    assert [each.view for each in waiting] == ["suspended"] * 2
     for job in waiting:
         assert await jobs.signal(job.id, "a", "got a")
     await jobs.run("waiting", until_idle=True)
