@@ -110,7 +110,6 @@ Timeout = Annotated[
 Json = Annotated[bool, typer.Option("--json", help="Print one JSON object instead of tables.")]
 Wide = Annotated[bool, typer.Option("--wide", help="Print whole lines, even if the terminal is narrower.")]
 Yes = Annotated[bool, typer.Option("--yes", "-y", help="Do not ask for confirmation.")]
-"""`--limit` by its older name, for scripts that give it."""
 Names = Annotated[
     list[str] | None, typer.Argument(metavar="[QUEUE]...", help="Names of queues. Default: those of the topology.")
 ]

@@ -1,4 +1,4 @@
-"""The first claim of a process looks for claims of released versions. That must not make it fail on SQLite."""
+"""The first claim of a process looks for legacy claims. That must not make it fail on SQLite."""
 
 import asyncio
 
@@ -72,3 +72,13 @@ async def test_a_marker_that_another_process_has_just_written_is_not_logged(plac
         assert (await store.claim_within(StepKey("p.a:m-2", "a:m-2"), late)).answer == "claimed"
         await late.commit()
     assert not caplog.messages
+
+
+@pytest.mark.parametrize("place", ["mariadb"], indirect=True)
+async def test_the_look_for_a_legacy_claim_blocks_no_other_claim(place):
+    store = await place.claims()
+    async with place.session() as session, session.begin():
+        await store.claim_within("order-0", session)  # It may be a legacy claim, so the next ones look for theirs.
+    async with place.session() as first, first.begin(), place.session() as second, second.begin():
+        for session, id in ((first, "order-1"), (second, "order-2")):
+            assert (await store.claim_within(ClaimKey(f"shipping:{id}", f"z-{id}"), session)).answer == "claimed"

@@ -390,8 +390,6 @@ class DbIdempotencyStore(TableStore):
         legacy: str | None,
     ) -> IdempotencyClaim | None:
         """Claim the key once. `None`: the claim that was in the way is gone; try again."""
-        if legacy is not None and (earlier := self._legacy_claim(connection, sql, legacy, given["fingerprint"], key)):
-            return earlier
         token = self._upsert(connection, sql, taking, given)
         is_sent_again = False
         if token is None:
@@ -408,17 +406,17 @@ class DbIdempotencyStore(TableStore):
                 return None
             if (claimant := claimant_of(key)) is not None:
                 is_sent_again = StoredRefusal.read(bytes(row.fingerprint)).is_sent_again_as(claimant)
+        if legacy is not None and (earlier := self._legacy_claim(connection, sql, legacy, given, key)):
+            connection.execute(sql.undo, {"key": given["key"], "token": token})
+            return earlier
         return OnceClaim("claimed", token, is_sent_again=True) if is_sent_again else IdempotencyClaim("claimed", token)
 
     def _legacy_claim(
-        self, connection: Connection, sql: IdempotencyStatements, legacy: str, fingerprint: bytes | None, key: str
+        self, connection: Connection, sql: IdempotencyStatements, legacy: str, given: dict[str, Any], key: str
     ) -> IdempotencyClaim | None:
         """Return the answer of the claim under the legacy key, or `None` if there is none."""
-        row = connection.execute(sql.read_claim, {"key": sql.key_parameter(connection, legacy)}).first()
-        # A negative token marks a copy of a claim under the present key, which versions up to 0.7 have written.
-        if row is None or row.token < 0 or row.state == REFUSED:
-            return None
-        return _answer_by(row, _legacy_fingerprint(fingerprint), key)
+        row = connection.execute(sql.read_legacy, {"key": sql.key_parameter(connection, legacy)}).first()
+        return None if row is None else _answer_by(row, _legacy_fingerprint(given["fingerprint"]), key)
 
     def _upsert(
         self, connection: Connection, sql: IdempotencyStatements, taking: Upsert, given: dict[str, Any]

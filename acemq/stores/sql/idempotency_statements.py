@@ -114,6 +114,12 @@ class IdempotencyStatements:
             # Reads the current row, not the one that the caller's transaction saw first.
             + (" LOCK IN SHARE MODE" if kind == "mysql" else "")
         )
+        # A negative token marks the copy of a claim under its present key, which versions up to 0.7 have written.
+        # On MySQL, a lock on the missing row would cover a gap, and block the claims of other messages.
+        self.read_legacy = sql(
+            f"SELECT state, fingerprint FROM {t} "
+            f"WHERE message_id = :key AND expires_at > {now} AND token >= 0 AND state <> '{REFUSED}'"
+        )
         self.read_many = text(
             f"SELECT message_id, state, fingerprint, recorded_at, ABS(expires_at) > {now} AS is_live "
             f"FROM {t} WHERE message_id IN :wanted"

@@ -1,4 +1,4 @@
-"""The pytest plugin by its older name, for `-p` and `pytest_plugins` where acemq is not installed as a package."""
+"""The pytest plugin, for `-p` and `pytest_plugins` where acemq is not installed as a package."""
 
 from _acemq_pytest import (
     pytest_addoption,

@@ -42,7 +42,7 @@ _IN_JSON = "x-acemq-json"
 _ODDITIES = RECORD_HEADER
 """Only a delivery has this header. With it, a copy keeps a null value, a binary key and repeated headers."""
 _CHECKSUM = _ODDITIES
-"""In a record, that name holds the checksum. Earlier releases drop it, and would carry any other on to a new body."""
+"""In a record, that name holds the checksum. Every consumer drops it, and so never carries it on to a new body."""
 _INHERITED = (_IN_JSON, _OWN_CONTENT_TYPE, ROUTING_KEY, h.TYPE, h.VERSION, h.CORRELATION)
 """Reserved headers that still apply to a derived record."""
 

@@ -50,7 +50,7 @@ def catch_up(tx: JobTransaction) -> bool:
 
 
 def find_missed(tx: JobTransaction) -> dict[Followup, set[str]]:
-    """Return the follow-ups of jobs that were deleted by hand, or ended by a worker of an older version."""
+    """Return the follow-ups of jobs that are gone without them, as after a deletion by hand."""
     j = tx.tables.jobs
     t = tx.tables.locks
     w = tx.tables.waits

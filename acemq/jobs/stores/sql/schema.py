@@ -17,7 +17,7 @@ from acemq.errors import SchemaMissingError
 from acemq.jobs.stores.sql.tables import MYSQL, Column, JobTables
 
 VERSION = 2
-"""Version 2.1 adds groups. Its row still says 2, because older workers refuse a higher number."""
+"""Version 2.1 adds groups. Its row still says 2, and workers refuse a higher number than their own."""
 _LOCK_SECONDS = 2
 """How long an upgrade waits for open transactions. Meanwhile all other statements on its table wait behind it."""
 

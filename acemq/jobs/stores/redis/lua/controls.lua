@@ -52,7 +52,7 @@ queue_step('cap_groups', function(queue, request)
       end
     end
   end
-  queue.group_cap, queue.has_groups = request.most, true -- an older version stores jobs without setting it
+  queue.group_cap, queue.has_groups = request.most, true -- versions up to 0.2 have stored jobs without it
   return is_changed
 end)
 

@@ -1,6 +1,6 @@
 -- Keeps the indexes of groups in line with the sub-queues, and counts the jobs of groups.
 --
--- A job that is due later enters `turns` at a fetch. Older versions move jobs and touch none of these indexes. So the
+-- A job that is due later enters `turns` at a fetch. Versions up to 0.2 have moved jobs without these indexes. So the
 -- sub-queues and the jobs are the truth, and fetches repair the indexes in bounded batches.
 
 local REPAIR_BATCH_SIZE, MAX_REPAIRS_PER_STEP = 250, 2000

@@ -68,7 +68,7 @@ local function index_member(job, change)
   end
 end
 
--- `waiting` is `busy`, a view that older versions know. They leave `suspended_by` as it is, so it names its run.
+-- `waiting` is `busy`. Early versions have left `suspended_by` as it was, so it names its run.
 local function is_suspended(job)
   return job.waiting == 'busy' and job.suspended_by == job.fence
 end
@@ -156,7 +156,7 @@ local function count_active(more)
   counts.active = counts.active + more
 end
 
--- Suspended jobs are no backlog. The entries that an older version leaves behind count only until they are due.
+-- Suspended jobs are no backlog. The entries that a version up to 0.3 has left behind count only until they are due.
 local function check_room(max_active)
   local beyond = Store:edit('counts').active - max_active
   if beyond > 0 and beyond > index.suspended:count({ first = stamp[now + 1], before = LAST_BYTE }) then

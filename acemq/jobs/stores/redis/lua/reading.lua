@@ -165,7 +165,7 @@ end
 local function show_queue(queue)
   local shown, field = copy(queue), queue.paused_since and 'oldest_paused' or 'oldest_due'
   local suspended = index['suspended:' .. queue.name]:count({ first = stamp[now + 1], before = LAST_BYTE })
-  shown.suspended = math.min(suspended, queue.pending) -- An older version leaves entries behind.
+  shown.suspended = math.min(suspended, queue.pending) -- Versions up to 0.3 have left entries behind.
   for _, subqueue in ipairs(subqueues_of(queue.name)) do
     local first = subqueue.jobs:first()
     if first and time_of(first) <= now then
