@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Iterable
 from typing import NamedTuple
 
 import sqlalchemy as sa
@@ -36,16 +36,14 @@ def leave_unique_unnamed(table: sa.Table) -> None:
             constraint.name = None
 
 
-def creating(
-    tables: Iterable[sa.Table], database: str, *, if_not_exists: bool, existing: Collection[sa.Table] = ()
-) -> list[str]:
+def creating(tables: Iterable[sa.Table], database: str, *, if_not_exists: bool) -> list[str]:
     """Return the statements that create tables and their indexes. On MySQL they work once, as it has no IF NOT EXISTS
-    for an index. `existing`: tables that keep their storage parameters."""
+    for an index."""
     may_repeat_index = if_not_exists and find_dialect(database).kind != "mysql"
     made: list[ExecutableDDLElement] = []
     for table in tables:
         indexes = sorted(table.indexes, key=lambda each: str(each.name))
-        made += [] if table in existing else table_statements(table, database, if_not_exists=if_not_exists)
+        made += table_statements(table, database, if_not_exists=if_not_exists)
         made += [CreateIndex(index, if_not_exists=may_repeat_index) for index in indexes]
     return [compiled(each, database) for each in made]
 

@@ -16,6 +16,7 @@ from sqlalchemy.exc import DBAPIError
 from acemq._drivers.sql.borrowed_connection import borrow
 from acemq._drivers.sql.dialects import ErrorKind
 from acemq._drivers.sql.notifying import UNSENT, notify_later_in_django
+from acemq._drivers.sql.upgrades import upgrade
 from acemq._util.write_watches import note_write
 from acemq.contrib.django.address import VENDORS, driver_connection
 from acemq.contrib.django.history import History
@@ -149,13 +150,12 @@ class DjangoJobDatabase:
 
     def create_tables(self) -> bool:
         """Create, complete or upgrade the tables. Returns whether something was missing."""
-        changes: list[bool] = []
-        upgrades = [partial(schema.upgrade, column=each) for each in self._tables.added]
-        for step in [*upgrades, partial(schema.create)]:
-            with transaction.atomic(self.alias), self._connection() as connection:
-                changes.append(step(connection, self._tables))
+        with transaction.atomic(self.alias), self._connection() as connection:
+            is_created = schema.create(connection, self._tables)
+        with self._connection() as connection:
+            is_upgraded = upgrade(connection, self._tables.all)
         self._layout = TableLayout(self._tables)
-        return any(changes)
+        return is_created or is_upgraded
 
     def empty_tables(self) -> None:
         with self._writing() as tx:

@@ -38,7 +38,7 @@ from acemq.stores.sql.held import DbHeldStore
 
 S = TypeVar("S", DbOutboxStore, DbIdempotencyStore, DbHeldStore)
 
-_HOUSEKEEPING = ("purge_periodically",)
+_HOUSEKEEPING = ("purge_periodically", "purge_source")
 """Calls that a test leaves out. They would use its connection at any time, also while a handler waits for them."""
 
 
@@ -109,6 +109,10 @@ class DjangoStore(Generic[S]):
 
     def create_table_sql(self, dialect: str | None = None) -> str:
         return self._writer.create_table_sql(dialect)
+
+    def upgrade(self) -> bool:
+        """Add what the table and the tenants' copies of it lack, on Django's connection."""
+        return self._writer.upgrade_on(borrow(driver_connection(self.alias)))
 
     async def close(self) -> None:
         if self._own is not None:

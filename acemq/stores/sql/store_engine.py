@@ -5,14 +5,14 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 from typing import Any, TypeVar
 
 import msgspec
-from sqlalchemy import Connection, Engine, MetaData, Table, inspect
+from sqlalchemy import Connection, Engine, MetaData, Table
 from sqlalchemy.engine.interfaces import IsolationLevel
-from sqlalchemy.exc import DBAPIError, NoSuchTableError
+from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncEngine
 from sqlalchemy.pool import QueuePool, SingletonThreadPool, StaticPool
 
@@ -29,6 +29,7 @@ from acemq._drivers.sql.isolation import begin_at
 from acemq._drivers.sql.joining import GIVEN, CallerTransactions, check_same_database, database_identity
 from acemq._drivers.sql.own_pool import with_own_pool
 from acemq._drivers.sql.pool_gate import PoolGate, keep_one_idle
+from acemq._drivers.sql.upgrades import find_parts, is_added, lacking_parts
 from acemq._drivers.sql.watch.engines import watch_of
 from acemq.errors import ConfigurationError, TopologyError
 from acemq.stores.sql.kept_connection import KeptConnection
@@ -52,8 +53,8 @@ class StoreEngine:
     def __init__(self, engine: AsyncEngine | Engine, part: str) -> None:
         """`part`: the store's name in `acemq tables create --only`."""
         self._create_advice = (
-            f"Create it: `acemq tables create --only {part} --app module:app` (or --database URL), create_table_sql(), "
-            f"table(metadata) for Alembic, or await create(). {OTHER_SCHEMA_ADVICE}"
+            f"Create or upgrade it: `acemq tables create --only {part} --app module:app` (or --database URL), "
+            f"create_table_sql(), table(metadata) for Alembic, or await create(). {OTHER_SCHEMA_ADVICE}"
         )
         self.sync_engine = engine.sync_engine if isinstance(engine, AsyncEngine) else engine
         self.dialect = self.sync_engine.dialect
@@ -164,11 +165,11 @@ class StoreEngine:
         Raises `TopologyError` if a table of that name has other columns.
         """
 
-        def check_those_there(connection: Connection) -> list[Table]:
-            missing = {table: _missing_columns(connection, table) for table in metadata.sorted_tables}
-            for table, columns in missing.items():
-                _check_columns(table, columns or [])
-            return [table for table, columns in missing.items() if columns is not None]
+        def find_missing(connection: Connection) -> list[Table]:
+            found = {table: _parts_of(connection, table) for table in metadata.sorted_tables}
+            for table, parts in found.items():
+                _check_is_ours(table, parts)
+            return [table for table, parts in found.items() if not parts]
 
         def work(connection: Connection) -> None:
             if self.kind == "sqlite":
@@ -178,30 +179,40 @@ class StoreEngine:
                     connection.exec_driver_sql("ROLLBACK")
                 connection.exec_driver_sql("BEGIN IMMEDIATE")
             with install_lock(connection, *lock_of(name)):
-                existing = check_those_there(connection)
+                missing = find_missing(connection)
                 create_schema(connection, metadata.schema if self.kind == "postgresql" else None)
                 if self.kind == "mysql":
                     metadata.create_all(connection)
                     if fill is not None:
                         fill(connection)
                 else:
-                    for statement in creating(metadata.sorted_tables, self.kind, if_not_exists=True, existing=existing):
+                    for statement in creating(missing, self.kind, if_not_exists=True):
                         connection.exec_driver_sql(statement)
 
         # PostgreSQL needs one transaction, too: otherwise the lock would end with the statement that takes it.
         await self.run(work, "READ COMMITTED" if self.kind == "postgresql" else None)
 
+    async def run_unbegun(self, work: Work[R]) -> R:
+        """Run work that begins its own transactions."""
+        if (of_test := connection_behind(self.sync_engine)) is not None:
+            return work(borrow(of_test))
+        if self._kept is not None:
+            await self._kept.give_back()
+        return await run_transaction(self.engine, nullcontext, work)
+
     async def check_table(self, table: Table, home: HomeSchema | None = None) -> None:
-        """Raise `TopologyError` if the table is missing or lacks columns; it names all of them."""
+        """Raise `TopologyError` if the table is missing, needs an upgrade, or belongs to another program."""
 
-        def read(connection: Connection) -> list[str] | None:
-            return _missing_columns(connection, table, None if home is None else home.search_again(connection))
+        def read(connection: Connection) -> set[str]:
+            return _parts_of(connection, table, None if home is None else home.search_again(connection))
 
-        missing = await self.run(read)
-        if missing is None:
+        if not (parts := await self.run(read)):
             advice = f"Is the name right, and is this its database? {self._create_advice}"
             raise TopologyError(f"there is no table {table.fullname!r}", advice=advice)
-        _check_columns(table, missing)
+        _check_is_ours(table, parts)
+        if lacking := [str(each.name) for each in lacking_parts(table, parts) if is_added(each)]:
+            text = f"table {table.fullname!r} needs an upgrade, as it has no {', '.join(lacking)}"
+            raise TopologyError(text, advice=self._create_advice)
 
     def translate_errors(self, table: Table) -> AbstractContextManager[None, None]:
         """Raise `TopologyError` for a driver's error about a missing table or column."""
@@ -253,18 +264,15 @@ def store_metadata(schema: str | None) -> MetaData:
     return MetaData(schema=None if schema is None else check_identifier("schema", schema))
 
 
-def _missing_columns(connection: Connection, table: Table, schema: str | None = None) -> list[str] | None:
-    """Return the columns that the table lacks; `None` if there is no such table."""
-    try:
-        found = {each["name"] for each in inspect(connection).get_columns(table.name, schema=table.schema or schema)}
-    except NoSuchTableError:
-        return None
-    return [column.name for column in table.columns if column.name not in found] if found else None
+def _parts_of(connection: Connection, table: Table, schema: str | None = None) -> set[str]:
+    """Return the names of its columns and indexes. There are none if the table is missing."""
+    return {each.name for each in find_parts(connection, [table.name], table.schema or schema)}
 
 
-def _check_columns(table: Table, missing: list[str]) -> None:
-    if missing:
+def _check_is_ours(table: Table, parts: set[str]) -> None:
+    missing = [each.name for each in table.columns if each.name not in parts and not is_added(each)]
+    if parts and missing:
         raise TopologyError(
-            f"table {table.fullname!r} belongs to an old version or to another program: it has no {', '.join(missing)}",
-            advice="Rename it, or give the store a table= of its own",
+            f"table {table.fullname!r} belongs to another program: it has no {', '.join(missing)}",
+            advice="Give the store a table= of its own",
         )

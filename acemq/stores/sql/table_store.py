@@ -7,6 +7,7 @@ from collections.abc import Callable
 from sqlalchemy import Connection, MetaData, Table
 
 from acemq._drivers.sql.ddl import TableLocation, creating, script
+from acemq._drivers.sql.upgrades import upgrade
 from acemq._util.deferred import DeferrableStore
 from acemq._util.guesses import advising
 from acemq.stores.sql.source import EngineSource
@@ -52,14 +53,20 @@ class TableStore(DeferrableStore):
         """Return the table, for Alembic and for queries."""
         return self._define(self.name, metadata, self._metadata.schema)
 
-    async def create(self) -> None:
-        """Create the table if it is missing. Safe when many processes do it at once. Raises `TopologyError` if a table
-        of that name has other columns."""
+    async def create(self) -> bool:
+        """Create or upgrade the table. Safe when many processes do it at once, and while others use it. Raises
+        `TopologyError` if a table of that name has other columns. Returns whether a table was upgraded."""
         await self._engine.create_tables(self._metadata, self._table.fullname)
+        is_upgraded = await self._engine.run_unbegun(self.upgrade_on)
         await self.check()
+        return is_upgraded
+
+    def upgrade_on(self, connection: Connection, /) -> bool:
+        """Called by `create`, and by Django's `migrate`. It returns whether the table has lacked something."""
+        return upgrade(connection, [self._table])
 
     async def check(self) -> None:
-        """Raise `TopologyError` if the table is missing or lacks columns."""
+        """Raise `TopologyError` if the table is missing or needs an upgrade."""
         await self._engine.check_table(self._table)
 
     async def is_read_only(self) -> bool:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine, Generator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
@@ -124,6 +124,12 @@ class JobDatabase:
             if not has_responded:
                 self.end_idle()
             await drop_idle(self.engine)
+
+    async def run_without_limit(self, work: Work[R]) -> R:
+        """Run work that may take minutes. On a server, it begins its own transactions."""
+        if self._of_test is not None or self.writer is not None:
+            return await self.run(work)
+        return await run_transaction(self.engine, nullcontext, work)
 
     def end_idle(self) -> None:
         """End the idle connections without waiting for the server. Each could cost its next user a time limit."""

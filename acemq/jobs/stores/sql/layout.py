@@ -9,9 +9,10 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers.sql.dialects import find_dialect
 from acemq._drivers.sql.home_schema import HomeSchema
+from acemq._drivers.sql.upgrades import MAX_TRIES, upgrade
 from acemq.errors import SchemaMissingError
 from acemq.jobs.stores.sql import schema
-from acemq.jobs.stores.sql.tables import Column, JobTables
+from acemq.jobs.stores.sql.tables import JobTables
 from acemq.jobs.stores.sql.transaction import JobTransaction
 
 UPGRADE_CHECK_SECONDS = 5.0
@@ -41,8 +42,8 @@ class TableLayout:
     def create(self, connection: sa.Connection) -> bool:
         return schema.create(connection, self.latest, self._home.name)
 
-    def upgrade(self, connection: sa.Connection, column: Column) -> bool:
-        return schema.upgrade(connection, self.latest, column, self._home.name)
+    def upgrade(self, connection: sa.Connection, tries: int = MAX_TRIES) -> bool:
+        return upgrade(connection, self.latest.variant(self._home.name, has_groups=True).all, tries=tries)
 
     def tables(self, connection: sa.Connection) -> JobTables:
         """Return the tables as they are."""

@@ -18,6 +18,7 @@ from acemq._drivers.sql.database import retry_transaction
 from acemq._drivers.sql.dialects import SQLITE, ErrorKind
 from acemq._drivers.sql.joining import GIVEN, AsyncTransaction, CallerTransactions, SyncTransaction, is_same_database
 from acemq._drivers.sql.sqlite_file import Durability, SqliteFile
+from acemq._drivers.sql.upgrades import MAX_TRIES
 from acemq._util.aio import run_in_driver_loop
 from acemq._util.checks import check_switch
 from acemq.core.clock import SYSTEM, Clock
@@ -32,11 +33,13 @@ from acemq.jobs.stores.sql.layout import TableLayout
 from acemq.jobs.stores.sql.notifications import Notifications
 from acemq.jobs.stores.sql.postgresql import FastSteps, can_use
 from acemq.jobs.stores.sql.rows import to_microseconds
-from acemq.jobs.stores.sql.tables import Column, shared_tables
+from acemq.jobs.stores.sql.tables import shared_tables
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.stores.sql.turns import Turns
 
 R = TypeVar("R")
+_TRIES_AT_OPENING = 3
+"""Only groups need the upgrade, so a start does not wait long for it."""
 
 log = logging.getLogger("acemq")
 
@@ -86,13 +89,13 @@ class Runner:
             found.check(self.dialect)
         if (writer := self.database.writer) is not None:
             await self._retry(lambda: writer.call(SqliteFile.use_write_ahead_log))
-        if self._creates and not found.has_groups:
-            try:
-                await self._upgrade()
-            except StoreUnavailableError as error:  # only groups need it
-                log.warning("the tables of the job store were not upgraded: %s. Run `acemq tables create`", error)
         if not found.is_complete:
             await self._transact(lambda tx: self._layout.create(tx.connection))
+        if self._creates and not found.has_groups:
+            try:
+                await self._upgrade(_TRIES_AT_OPENING)
+            except StoreUnavailableError as error:  # only groups need it
+                log.warning("the job store has no groups yet: %s", error)
         if not (found.is_complete and found.has_groups):
             found = await self._find()
         self._layout.note(found)
@@ -112,16 +115,13 @@ class Runner:
                 await self.fast.close()
 
     async def create(self) -> bool:
-        is_upgraded = await self._upgrade()
         is_created = await self._transact(lambda tx: self._layout.create(tx.connection))
+        is_upgraded = await self._upgrade(MAX_TRIES)
         self._layout.has_groups = True
         return is_upgraded or is_created
 
-    async def _upgrade(self) -> bool:
-        def add(column: Column, tx: JobTransaction) -> bool:
-            return self._layout.upgrade(tx.connection, column)
-
-        return sum([await self._transact(partial(add, column)) for column in self.tables.added]) > 0
+    async def _upgrade(self, tries: int) -> bool:
+        return await self._retry(lambda: self.database.run_without_limit(partial(self._layout.upgrade, tries=tries)))
 
     async def check(self) -> None:
         (await self._find()).check(self.dialect)

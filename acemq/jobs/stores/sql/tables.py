@@ -13,6 +13,7 @@ import sqlalchemy as sa
 from sqlalchemy.dialects import mysql
 
 from acemq._drivers.sql.storage_parameters import storage_parameters
+from acemq._drivers.sql.upgrades import added_column
 from acemq.errors import ConfigurationError
 from acemq.jobs.stores.sql.rows import DELAY_VIEWS, DELAYED
 
@@ -200,10 +201,8 @@ class JobTables:
         self._add_rates()
         self._add_schedules()
         self._add_records()
-        self.added: list[Column] = []
-        """The columns that version 2 lacks, in the order in which an upgrade adds them."""
         self.added_parts: set[tuple[str, str]] = set()
-        """The names of these columns and of their indexes, each with that of its table."""
+        """The names of the columns and indexes that version 2 lacks, each with that of its table."""
         if has_groups:
             self._add_groups()
 
@@ -246,14 +245,13 @@ class JobTables:
             sa.Index(f"{self.jobs.name}_{name}", *columns_, postgresql_where=where, sqlite_where=where)
 
     def _add_groups(self) -> None:
-        self.added = [_maybe("turn", BIG), _maybe("group_cap", INT)]
-        for table, column in zip((self.jobs, self.queues), self.added, strict=True):
-            table.append_column(column)
+        self.jobs.append_column(added_column("turn", BIG))
+        self.queues.append_column(added_column("group_cap", INT))
         c = self.jobs.c
         zero = sa.literal_column("0", sa.Integer)
         subqueue = (c.queue, c.task, c.node, c.rank_key)
         indexes = {"turns": (*subqueue, c.turn, c.due_at, c.created_at, c.id), "later": (*subqueue, c.due_at)}
-        self.added_parts = {(each.table.name, each.name) for each in self.added}
+        self.added_parts = {(self.jobs.name, "turn"), (self.queues.name, "group_cap")}
         self.added_parts |= {(self.jobs.name, f"{self.jobs.name}_{name}") for name in indexes}
         self.conditions: dict[str, tuple[sa.ColumnElement[bool], ...]]
         """The conditions on the jobs for which each index is read.

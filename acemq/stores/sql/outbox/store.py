@@ -26,6 +26,7 @@ from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction, autofl
 from acemq._drivers.sql.notifications import PostgresListener
 from acemq._drivers.sql.notifying import UNSENT, NotifyLater, notify_later_in_django, notify_later_on
 from acemq._drivers.sql.old_snapshots import SnapshotWatch
+from acemq._drivers.sql.upgrades import upgrade
 from acemq._drivers.sql.watch.engines import note_worker
 from acemq._util.checks import check_switch
 from acemq._util.deferred import DeferrableStore
@@ -482,7 +483,12 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
                     connection.exec_driver_sql(statement)
 
         await self._engine.create_tables(self._metadata, self._table.fullname, fill)
+        await self._engine.run_unbegun(self.upgrade_on)
         await self.check()
+
+    def upgrade_on(self, connection: Connection, /) -> bool:
+        """Called by `create`, and by Django's `migrate`. It returns whether the table has lacked something."""
+        return upgrade(connection, [self._table])
 
     async def check(self) -> None:
         """Raise `TopologyError` if the table is missing or lacks columns."""

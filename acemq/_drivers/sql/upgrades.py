@@ -1,0 +1,260 @@
+"""Adds the columns and indexes of a newer version to tables that other processes are using.
+
+A change of a table waits for the open transactions on it, and all later statements wait behind the change. So each try
+waits for a second at most, and then pauses. Each statement commits by itself, and the next is chosen from what the
+database has then. So an upgrade can be killed and repeated, and several can run at once.
+
+    database     column                      index
+    PostgreSQL   under `lock_timeout`        built concurrently; one that a kill has left invalid is built again
+    MySQL        under `lock_wait_timeout`   built online, under the same limit
+    SQLite       at once                     built while the other writers wait
+"""
+
+from __future__ import annotations
+
+import logging
+import random
+from collections import defaultdict
+from collections.abc import Collection, Generator, Iterable
+from contextlib import AbstractContextManager, contextmanager, nullcontext
+from typing import Any, NamedTuple
+
+import sqlalchemy as sa
+from sqlalchemy.exc import DBAPIError
+from sqlalchemy.schema import CreateColumn, CreateIndex
+from sqlalchemy.util import await_only
+
+from acemq.errors import StoreUnavailableError
+
+from .borrowed_connection import is_borrowed
+from .dialects import DatabaseKind, ErrorKind, find_dialect
+from .errors import error_code
+from .isolation import begin_at
+from .statements import decode_text
+
+log = logging.getLogger("acemq")
+
+MAX_TRIES = 60
+"""Waits for a table in use. With their pauses, they take two to three minutes."""
+_DONE_BY_ANOTHER = ("42701", "42P07", "42704", "1060", "1061", "1")
+"""The codes of PostgreSQL, MySQL and SQLite if another upgrade has just added the part, or dropped the invalid one."""
+_MAX_RACES = 5
+_IS_ADDED = "acemq_is_added"
+
+
+def added_column(name: str, kind: sa.types.TypeEngine[Any]) -> sa.Column[Any]:
+    """Return a column that the first version of its table lacks. The last release leaves it empty."""
+    return sa.Column(name, kind, nullable=True, info={_IS_ADDED: True})
+
+
+def is_added(part: sa.Column[Any] | sa.Index) -> bool:
+    """Whether this is an `added_column`, or an index on one."""
+    columns = part.columns if isinstance(part, sa.Index) else [part]
+    return any(_IS_ADDED in each.info for each in columns)
+
+
+# What a database has
+
+
+class TablePart(NamedTuple):
+    """A column, or an index that can be used."""
+
+    table: str
+    name: str
+    place: str
+    """Database and schema of the table, in the server's words."""
+    schema: str
+
+
+_IN_MYSQL = """SELECT table_name, {}, table_schema, table_schema FROM information_schema.{}
+    WHERE table_name IN :names AND {{}}"""
+_PARTS: dict[DatabaseKind, list[str]] = {
+    "sqlite": [
+        """SELECT tbl_name, coalesce(c.name, t.name), '', ''
+        FROM sqlite_master t LEFT JOIN pragma_table_info(t.name) c WHERE tbl_name IN :names"""
+    ],
+    "mysql": [_IN_MYSQL.format("column_name", "columns"), _IN_MYSQL.format("index_name", "statistics")],
+    "postgresql": [
+        """SELECT relname, attname, current_database() || '.' || nspname, nspname
+        FROM pg_class t JOIN pg_namespace n ON n.oid = relnamespace, LATERAL (
+          SELECT attname FROM pg_attribute WHERE attrelid = t.oid UNION ALL
+          SELECT i.relname FROM pg_index JOIN pg_class i ON i.oid = indexrelid WHERE indrelid = t.oid AND indisvalid
+        ) part WHERE relname IN :names AND {}"""
+    ],
+}
+_IN_SCHEMA: dict[DatabaseKind, str] = {
+    "sqlite": "",
+    "mysql": "table_schema = COALESCE(:schema, DATABASE())",
+    "postgresql": "COALESCE(nspname = :schema, pg_table_is_visible(t.oid))",
+}
+_IN_ANY_SCHEMA: dict[DatabaseKind, str] = {
+    "sqlite": "",
+    "mysql": "true",
+    "postgresql": "relkind IN ('r', 'p') AND has_table_privilege(t.oid, 'INSERT')",
+}
+
+
+def find_parts(connection: sa.Connection, names: Collection[str], schema: str | None) -> list[TablePart]:
+    """Return the parts of the tables with these names. SQLAlchemy's reflection would take several statements each."""
+    return _read_parts(connection, names, _IN_SCHEMA[_kind_of(connection)], schema)
+
+
+def _read_parts(connection: sa.Connection, names: Collection[str], where: str, schema: str | None) -> list[TablePart]:
+    wanted: sa.BindParameter[list[str]] = sa.bindparam("names", list(names), expanding=True)
+    queries = [sa.text(each.format(where)).bindparams(wanted) for each in _PARTS[_kind_of(connection)]]
+    rows = (row for query in queries for row in connection.execute(query, {"schema": schema}).all())
+    return [TablePart(*map(decode_text, row)) for row in rows]
+
+
+def lacking_parts(table: sa.Table, names: Collection[str]) -> list[sa.Column[Any] | sa.Index]:
+    """Return what an upgrade adds to a table that has these parts. It leaves a missing or foreign table alone."""
+    columns = [each for each in table.columns if each.name not in names]
+    indexes = sorted((each for each in table.indexes if each.name not in names), key=lambda each: str(each.name))
+    return [*columns, *indexes] if all(map(is_added, columns)) else []
+
+
+# The upgrade
+
+
+def upgrade(connection: sa.Connection, tables: Iterable[sa.Table], *, tries: int = MAX_TRIES) -> bool:
+    """Add what these tables lack, and return whether there was any. On a server, no transaction may be open.
+
+    Raises `StoreUnavailableError` if other transactions keep a table in use.
+    """
+    tables = list(tables)
+    with _short_transaction(connection):
+        parts = find_parts(connection, [each.name for each in tables], tables[0].schema)
+    outdated = [each for each in tables if lacking_parts(each, {one.name for one in parts if one.table == each.name})]
+    for table in outdated:
+        _upgrade_table(connection, table, tries)
+    return bool(outdated)
+
+
+def upgrade_copies(connection: sa.Connection, table: sa.Table) -> bool:
+    """Upgrade the tables of this name in all schemas, or on MySQL in all databases, as tenants have them."""
+    by_schema = defaultdict[str, set[str]](set)
+    with _short_transaction(connection):
+        for part in _read_parts(connection, [table.name], _IN_ANY_SCHEMA[_kind_of(connection)], None):
+            by_schema[part.schema].add(part.name)
+    is_changed = False
+    for schema in sorted(schema for schema, names in by_schema.items() if lacking_parts(table, names)):
+        try:
+            _upgrade_table(connection, table.to_metadata(sa.MetaData(), schema=schema), MAX_TRIES)
+            is_changed = True
+        except DBAPIError as error:
+            if _error_kind(connection, error) is not ErrorKind.DENIED:
+                raise
+            # It may belong to another service. A tenant's messages would wait, and their error names the command.
+            log.warning("this user may not upgrade %s.%s; if a tenant uses it, repeat as its owner", schema, table.name)
+    return is_changed
+
+
+def _upgrade_table(connection: sa.Connection, table: sa.Table, tries: int) -> None:
+    races = 0
+    while (statement := _next_statement(connection, table)) is not None:
+        try:
+            _run_alone(connection, statement)
+        except DBAPIError as error:
+            if _error_kind(connection, error) is ErrorKind.TRANSIENT:
+                tries -= 1
+            elif error_code(error.orig) in _DONE_BY_ANOTHER and races < _MAX_RACES:
+                races += 1
+            else:
+                raise
+            if not tries:
+                raise StoreUnavailableError(
+                    f"the table {table.fullname!r} was not upgraded, as open transactions keep it in use. End them, or "
+                    "stop its workers for a moment, and repeat `acemq tables create`"
+                ) from error
+            _run_alone(connection, _pause(connection))
+    if _kind_of(connection) == "postgresql":  # The planner would guess that few rows have an empty new column.
+        _run_alone(connection, f"ANALYZE {connection.dialect.identifier_preparer.format_table(table)}")
+
+
+_IS_BEING_CHANGED = sa.text("""
+SELECT count(*) > 0 FROM pg_locks JOIN pg_stat_activity USING (pid)
+WHERE database = datid AND datname = current_database() AND relation = to_regclass(:table)
+  AND mode = 'ShareUpdateExclusiveLock' AND usesysid IS NOT NULL""")
+"""Whether a session builds an index, perhaps that of a killed upgrade. Autovacuum has no user, and gives way."""
+_IS_INVALID = sa.text("""
+SELECT CAST(CAST(indexrelid AS regclass) AS text) FROM pg_index JOIN pg_class i ON i.oid = indexrelid
+WHERE indrelid = to_regclass(:table) AND relname = :index AND NOT indisvalid""")
+
+
+def _next_statement(connection: sa.Connection, table: sa.Table) -> str | None:
+    name = connection.dialect.identifier_preparer.format_table(table)
+    is_postgresql = _kind_of(connection) == "postgresql"
+    with _short_transaction(connection):
+        # Two builds at once would deadlock. This comes first, because an index is invalid during its build.
+        is_being_changed = is_postgresql and connection.scalar(_IS_BEING_CHANGED, {"table": name})
+        lacking = lacking_parts(table, {each.name for each in find_parts(connection, [table.name], table.schema)})
+        if not lacking:
+            return None
+        if is_being_changed:
+            return _pause(connection)
+        if isinstance(part := lacking[0], sa.Column):
+            add = f"ALTER TABLE {name} ADD {CreateColumn(part).compile(connection)}"
+            return _with_short_wait(name, add) if is_postgresql else add
+        create = str(CreateIndex(part).compile(connection))
+        if not is_postgresql:
+            return create
+        invalid = connection.scalar(_IS_INVALID, {"table": name, "index": part.name})
+        return f"DROP INDEX CONCURRENTLY {invalid}" if invalid else create.replace("INDEX", "INDEX CONCURRENTLY", 1)
+
+
+def _with_short_wait(table: str, statement: str) -> str:
+    """The first lock holds up no writer, and waits long enough for PostgreSQL to end an autovacuum."""
+    return (
+        f"DO $acemq$ BEGIN SET LOCAL lock_timeout = '3s'; LOCK TABLE {table} IN SHARE UPDATE EXCLUSIVE MODE; "
+        f"SET LOCAL lock_timeout = '1s'; {statement}; END $acemq$"
+    )
+
+
+def _pause(connection: sa.Connection) -> str:
+    """Return a statement that sleeps, which serves in a thread and on an event loop. SQLite has waited by itself."""
+    seconds = random.uniform(1, 2)
+    sleeps = {"postgresql": f"SELECT pg_sleep({seconds:.2f})", "mysql": f"DO SLEEP({seconds:.2f})"}
+    return sleeps.get(_kind_of(connection), "SELECT 1")
+
+
+def _run_alone(connection: sa.Connection, statement: str) -> None:
+    """Run a statement outside of a transaction, as a concurrent build demands."""
+    kind = _kind_of(connection)
+    if connection.dialect.driver == "asyncpg":
+        # SQLAlchemy would prepare it first, and a pooler can hand the session on between the two.
+        driver: Any = connection.connection.driver_connection
+        try:
+            await_only(driver.execute(statement))
+        except Exception as error:
+            if _error_kind(connection, error) is ErrorKind.LOST:
+                connection.invalidate()
+            raise DBAPIError.instance(statement, None, error, Exception) from error
+    elif kind == "postgresql" and not is_borrowed(connection.engine):
+        with begin_at("AUTOCOMMIT", connection):
+            connection.exec_driver_sql(statement)
+    else:
+        with _short_transaction(connection), _short_waits_of_mysql(connection) if kind == "mysql" else nullcontext():
+            connection.exec_driver_sql(statement)
+
+
+@contextmanager
+def _short_waits_of_mysql(connection: sa.Connection) -> Generator[None]:
+    connection.exec_driver_sql("SET @acemq_lock_wait = @@lock_wait_timeout, lock_wait_timeout = 1")
+    try:
+        yield
+    finally:
+        if not connection.invalidated:
+            connection.exec_driver_sql("SET lock_wait_timeout = @acemq_lock_wait")
+
+
+def _short_transaction(connection: sa.Connection) -> AbstractContextManager[object]:
+    """Return a short transaction, unless the connection's owner begins and ends them."""
+    return nullcontext() if connection.in_transaction() or is_borrowed(connection.engine) else connection.begin()
+
+
+def _kind_of(connection: sa.Connection) -> DatabaseKind:
+    return find_dialect(connection.dialect.name).kind
+
+
+def _error_kind(connection: sa.Connection, error: Exception) -> ErrorKind:
+    return find_dialect(connection.dialect.name).error_kind(error)
