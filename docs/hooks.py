@@ -26,8 +26,8 @@ INTERNAL = {
     "Consumer": "halts stage handler queues fetched_at stuck settler idempotency_guard handler_task_name "
     "halted orphaned_handlers running_tasks is_prefetch_exhausted start within workers_ended exclude_current_task "
     "wait_for_others waits hold_handlers_until held_reading registry_problem",
-    "DbIdempotencyStore": "read_claims check_same",
-    "DbOutboxStore": "check_same add_through add_on position_of position_after position_before find_linked",
+    "DbIdempotencyStore": "read_claims check_same purge_source upgrade_on",
+    "DbOutboxStore": "upgrade_on check_same add_through add_on position_of position_after position_before find_linked",
     "Draft": "given delay written_headers differs_from complete options options_without_envelope",
     "Jobs": "of add_health_to",
     "Task": "kept result_codec",

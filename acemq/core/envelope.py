@@ -130,10 +130,7 @@ class Envelope(msgspec.Struct, frozen=True, kw_only=True):
         text = _text
         integer = h.integer
         identity = message_id_in(headers, message_id) or new_id()
-        seen = integer(get(h.FIRST_SEEN))
-        if seen and h.DUE_AT in headers and attempt_in(headers) == 1:
-            seen = max(seen, h.count(headers, h.DUE_AT))  # It was delayed for longer than its broker can.
-        known = seen is not None and 0 < seen < MAX_EPOCH_MS
+        seen = first_seen_in(headers)
         return cls(
             id=identity,
             type=type_in(headers, routing_key),
@@ -141,8 +138,8 @@ class Envelope(msgspec.Struct, frozen=True, kw_only=True):
             correlation_id=correlation_id_in(headers) or identity,
             causation_id=text(get(h.CAUSATION)),
             attempt=attempt_in(headers),
-            first_seen=from_millis(seen if seen is not None and known else to_millis(now or datetime.now(UTC))),
-            age_known=known,
+            first_seen=from_millis(seen or to_millis(now or datetime.now(UTC))),
+            age_known=seen is not None,
             origin=text(get(h.ORIGIN)),
             error=text(get(h.ERROR)),
             claim=text(get(h.CLAIM)),
@@ -188,6 +185,14 @@ def attempt_in(headers: Headers) -> int:
     """The attempt of a message that arrived, from 1."""
     found = h.integer(headers.get(h.ATTEMPT))
     return found if found is not None and found > 1 else 1
+
+
+def first_seen_in(headers: Headers) -> int | None:
+    """The time at which a message that arrived was first due, in milliseconds of the epoch. `None` if it has none."""
+    seen = h.integer(headers.get(h.FIRST_SEEN))
+    if seen and h.DUE_AT in headers and attempt_in(headers) == 1:
+        seen = max(seen, h.count(headers, h.DUE_AT))  # It was delayed for longer than its broker can.
+    return seen if seen is not None and 0 < seen < MAX_EPOCH_MS else None
 
 
 def replayed_at(headers: Headers) -> datetime | None:

@@ -63,6 +63,15 @@ def action_for(later: Later, *, after: Ending) -> Action:
     return _ROWS[later][_COLUMNS.index(after)]
 
 
+class Arrival(msgspec.Struct, frozen=True):
+    """The facts by which the claim of a message outlasts the wait of its duplicates."""
+
+    source: int
+    """A hash of its queue, partition or reader."""
+    sent_at: int
+    """Milliseconds of the epoch."""
+
+
 class Claimant(msgspec.Struct, frozen=True):
     """The message for which `once` claims a key."""
 
@@ -73,6 +82,7 @@ class Claimant(msgspec.Struct, frozen=True):
     headers: Headers
     note: bytes | None
     """What its claim stores about its body. `None`: a skip is never reported."""
+    arrival: Arrival | None = None
 
 
 class Send(msgspec.Struct, frozen=True):

@@ -31,7 +31,7 @@ INTERNAL = {
     *("Ack", "Consumer", "ConsumerGroup", "MessageStream", "Ordered", "OutboxRelay", "Replay"),
     *("AnyConsumer.within", "Profile.with_terms", "RetryPolicy.decide", "RetryPolicy.jittered", "Task.with_timeout"),
     *("OutboxOperatorCalls.is_unattended", "MemoryOutboxStore.is_unattended", "Worker.within"),
-    *("DbIdempotencyStore.refuse", "DbIdempotencyStore.refuse_on"),
+    *("DbIdempotencyStore.refuse", "DbIdempotencyStore.refuse_on", "DbIdempotencyStore.purge_source"),
     *("DbOutboxStore.postpone", "MemoryOutboxStore.postpone"),
     *("DbIdempotencyStore.claim_new_on", "DbIdempotencyStore.renew_apart", "RedisIdempotencyStore.renew_apart"),
 }

@@ -14,6 +14,7 @@ import acemq
 from tests.simulation.choosing import choose_again
 from tests.simulation.disks_and_queues import DrawnDisksAndQueues
 from tests.simulation.held_keys import DrawnHeldKeys
+from tests.simulation.long_waits import DrawnLongWaits
 from tests.simulation.same_messages import DrawnSameMessages
 from tests.simulation.search import AWS, JOBS, MESSAGES
 from tests.simulation.ways import DrawnWays
@@ -37,7 +38,7 @@ def main():
     parser.add_argument("--minutes", type=float, default=inf, help="stop after this time (default: never)")
     parser.add_argument(
         "--of",
-        choices=("messages", "aws", "jobs", "workflows", "ways", "held", "same", "disks"),
+        choices=("messages", "aws", "jobs", "workflows", "ways", "held", "same", "waits", "disks"),
         help="simulate only these (default: all in turn)",
     )
     which = parser.add_mutually_exclusive_group()
@@ -61,6 +62,8 @@ def main():
         simulations.append(DrawnHeldKeys())
     if options.of in (None, DrawnSameMessages.name):
         simulations.append(DrawnSameMessages())
+    if options.of in (None, DrawnLongWaits.name):
+        simulations.append(DrawnLongWaits())
     if options.of in (None, DrawnDisksAndQueues.name):
         simulations.append(DrawnDisksAndQueues())
     seeds = itertools.count(options.first) if options.seed is None else [options.seed]

@@ -102,7 +102,7 @@ async def test_what_has_run_out_is_deleted_by_the_way(somewhere: Place, monkeypa
     store = await somewhere.claims()
     if not isinstance(store, DbIdempotencyStore):
         return
-    monkeypatch.setattr(idempotency, "_CLAIMS_PER_PURGE", 4)
+    monkeypatch.setattr(idempotency, "CLAIMS_PER_PURGE", 4)
     for n in range(4):
         await store.claim(f"over-{n}", lease=timedelta(milliseconds=1))
     await somewhere.advance(timedelta(seconds=1))

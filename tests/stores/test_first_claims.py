@@ -45,7 +45,7 @@ async def test_a_short_lived_process_purges_more_than_it_claims(place):
     store = await place.claims()
     await place.execute(
         "INSERT INTO acemq_idempotency WITH RECURSIVE n (i) AS (SELECT 1 UNION SELECT i + 1 FROM n WHERE i < 2500) "
-        "SELECT i, 'CONFIRMED', 1, NULL, 0, 0 FROM n"
+        "SELECT i, 'CONFIRMED', 1, NULL, 0, 0, NULL FROM n"
     )
     for _ in range(50):
         await store.purge_periodically()

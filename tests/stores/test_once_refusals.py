@@ -182,7 +182,7 @@ async def test_the_duplicate_of_a_skipped_entry_of_a_stream_is_not_handled(shop)
 
 
 @on_all
-async def test_a_refusal_outlasts_a_purge_and_ends_with_the_retention(shop):
+async def test_a_refusal_holds_for_what_was_sent_within_its_retention(shop):
     app, calls = paying(shop, Ack.reject(), Ack.reject())
     inbox = DbIdempotencyStore(shop.engine)
     async with running(app) as h:
@@ -190,7 +190,10 @@ async def test_a_refusal_outlasts_a_purge_and_ends_with_the_retention(shop):
         assert await inbox.purge() == 0
         execute(shop.url, "UPDATE acemq_idempotency SET expires_at = expires_at + 86400001 WHERE state = 'REFUSED'")
         await send(h, 5)
-        assert (sorted(calls), await inbox.purge()) == ([5, 5, 6], 1)
+        assert (sorted(calls), await inbox.purge()) == ([5, 6], 0)
+        await h.mq.send("pay", 5, envelope=Envelope.of("pay", id="m-5"))
+        await h.run_until_idle(60)
+        assert sorted(calls) == [5, 5, 6]
 
 
 async def test_a_refusal_does_not_hold_for_other_users_of_the_store(shop):

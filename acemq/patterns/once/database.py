@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Mapping, Sequence
 from functools import cached_property
 from typing import cast
 
@@ -19,6 +20,7 @@ from acemq.patterns.once.session_work import SessionWork
 from acemq.patterns.once.work import check_inbox
 from acemq.patterns.outbox import Outbox
 from acemq.stores.sql import DbIdempotencyStore
+from acemq.stores.sql.claim_sources import SourceProgress
 
 
 class OnceDatabase:
@@ -46,6 +48,7 @@ class OnceDatabase:
             inbox.check_same(bind.engine, "session= is on")
         self.inbox, self._given_sessions, self._outbox_on = inbox, sessions, outbox_on
         self._inboxes_of_tenants: dict[object, DbIdempotencyStore] = {}
+        self.progress: Mapping[DbIdempotencyStore, SourceProgress] = defaultdict(SourceProgress)
         self.files_to_purge: list[DbIdempotencyStore] = []
         """Inboxes on SQLite, once for each claim that no purge has counted yet."""
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, nullcontext, suppress
 from datetime import timedelta
 from typing import Any, Self, TypeVar
@@ -22,6 +23,7 @@ from acemq.patterns.once.work import check_inbox, mark_behind_pooler
 from acemq.patterns.outbox import Outbox
 from acemq.stores import IdempotencyClaim, OutboxRecord
 from acemq.stores.sql import DbIdempotencyStore
+from acemq.stores.sql.claim_sources import SourceProgress
 
 T = TypeVar("T")
 
@@ -43,6 +45,7 @@ class DjangoWorkSource:
         self._alias, self.inbox = alias, inbox
         self._find_outbox = find_outbox
         self.django_alias: str | None = alias
+        self.progress: Mapping[DbIdempotencyStore, SourceProgress] = defaultdict(SourceProgress)
         self.files_to_purge: list[DbIdempotencyStore] = []
 
     def check_function(self, function: OnceFunction) -> None:

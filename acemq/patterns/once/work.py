@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from datetime import timedelta
 from typing import Any, Protocol, Self, TypeVar
 
@@ -16,6 +16,7 @@ from acemq.patterns.once.unit import UnitOfWork
 from acemq.patterns.outbox import Outbox
 from acemq.stores import IdempotencyClaim, OutboxRecord
 from acemq.stores.sql import DbIdempotencyStore
+from acemq.stores.sql.claim_sources import SourceProgress
 
 T = TypeVar("T")
 
@@ -91,6 +92,8 @@ class WorkSource(Protocol):
     failures_to: str | None
     """The queue that gets a notice of each final failure of a message."""
     files_to_purge: list[DbIdempotencyStore]
+    progress: Mapping[DbIdempotencyStore, SourceProgress]
+    """It has an entry for any inbox."""
 
     def check_function(self, function: OnceFunction) -> None:
         """Refuse a function that cannot write in the transactions of this database."""

@@ -19,6 +19,7 @@ from acemq._drivers.sql.errors import is_duplicate_key, is_lock_timeout, is_roll
 from acemq._drivers.sql.home_schema import HomeSchema, visible_schema
 from acemq._drivers.sql.install_lock import stable_hash
 from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
+from acemq._drivers.sql.upgrades import upgrade_copies
 from acemq._drivers.sql.watch.engines import note_worker
 from acemq._drivers.sql.watch.statements import CLAIM_MARK
 from acemq._util.checks import check_range
@@ -29,16 +30,18 @@ from acemq.core.security import CredentialsSource, Tls
 from acemq.errors import IdempotencyConflictError
 from acemq.stores import RETENTION, ClaimKey, Fingerprint, IdempotencyClaim, check_claim_key
 from acemq.stores.sql.claim_rows import StoredClaim, read_claims
+from acemq.stores.sql.claim_sources import CLAIMS_PER_PURGE, GRACE_SHARE, SENT_NOW, SourcePurge
 from acemq.stores.sql.idempotency_statements import (
     CLAIMED,
     CONFIRMED,
     REFUSED,
     IdempotencyStatements,
+    Purge,
     Upsert,
     short_lock_waits,
 )
 from acemq.stores.sql.legacy_claims import LegacyClaims
-from acemq.stores.sql.refusals import OnceClaim, StoredRefusal, claimant_of
+from acemq.stores.sql.refusals import OnceClaim, StoredRefusal, arrival_in, claimant_of
 from acemq.stores.sql.source import EngineSource
 from acemq.stores.sql.table_store import TableStore
 from acemq.stores.sql.tables import claims_table
@@ -46,8 +49,6 @@ from acemq.stores.sql.tenant_claims import TenantClaims
 
 _MILLISECOND = timedelta(milliseconds=1)
 _PURGE_BATCH_SIZE = 1_000
-_CLAIMS_PER_PURGE = 500
-"""Fewer than a purge deletes, so that the table does not grow."""
 _CLAIMS_PER_FULL_PURGE = 20
 """Claims until the next purge, if the last one has left expired claims."""
 _MYSQL_FINGERPRINT_BYTES = 255
@@ -89,8 +90,13 @@ class DbIdempotencyStore(TableStore):
         self._legacy_claims = LegacyClaims(self._statements)
 
     async def check(self) -> None:
-        """Raise `TopologyError` if the table is missing or lacks columns."""
+        """Raise `TopologyError` if the table is missing or needs an upgrade."""
         await self._engine.check_table(self._table, self._home)
+
+    def upgrade_on(self, connection: Connection, /) -> bool:
+        """Called by `create`, and by Django's `migrate`. It also upgrades the copies in tenants' schemas."""
+        is_upgraded = super().upgrade_on(connection)
+        return (self._table.schema is None and upgrade_copies(connection, self._table)) or is_upgraded
 
     async def read_claims(self, keys: Collection[str], /) -> dict[str, StoredClaim]:
         """Called by `acemq explain`. It returns the rows of these keys, without the copies in tenants' schemas."""
@@ -110,7 +116,7 @@ class DbIdempotencyStore(TableStore):
         if self._needs_age(key):
             await retry_transaction(self._note_age, _is_blocked)
         await self.purge_periodically()
-        given = self._parameters(CLAIMED, check_duration("lease", lease), fingerprint)
+        given = self._parameters(key, CLAIMED, check_duration("lease", lease), fingerprint)
 
         def attempt(connection: Connection) -> IdempotencyClaim | None:
             with self._engine.translate_errors(self._table):
@@ -151,32 +157,55 @@ class DbIdempotencyStore(TableStore):
         self._claims_until_purge -= 1
         if self._claims_until_purge > 0:
             return
-        self._claims_until_purge = _CLAIMS_PER_PURGE
+        self._claims_until_purge = CLAIMS_PER_PURGE
         note_worker(self._engine.sync_engine)  # A process that claims messages consumes them.
         with suppress(DBAPIError):  # the next purge deletes them
-            # On SQLite, even a purge that deletes nothing would wait for the transactions of all handlers.
-            if not self._tenants.to_purge and not await self._engine.run_urgently(self._has_expired):
-                return
             if await self.purge() == _PURGE_BATCH_SIZE:
                 self._claims_until_purge = _CLAIMS_PER_FULL_PURGE
 
-    def _has_expired(self, connection: Connection) -> bool:
-        self._use_home_schema(connection)
-        return bool(connection.execute(self._statements.has_expired).scalar())
-
     async def purge(self, *, batch: int = _PURGE_BATCH_SIZE) -> int:
-        """Delete at most `batch` expired claims and return their number. It only saves room: correctness does not
-        depend on it."""
+        """Delete at most `batch` claims that are no longer needed, and return their number.
+
+        It only saves room. A claim of `once` is deleted here 30 days after its end, and usually sooner by its queue.
+        """
         check_range("batch", batch, 1)
 
-        def delete(connection: Connection) -> int:
-            return connection.execute(self._statements.purge, {"most": batch}).rowcount
+        def find_tables(connection: Connection) -> list[tuple[str | None, IdempotencyStatements]]:
+            self._use_home_schema(connection)
+            return [(None, self._statements), *self._tenants.take_used(connection).items()]
 
-        deleted = await self._engine.run_urgently(delete)
-        if self._tenants.to_purge:
-            most = batch - deleted
-            deleted += await self._engine.run_urgently(lambda connection: self._tenants.purge(connection, most))
+        deleted = 0
+        for schema, sql in await self._engine.run_urgently(find_tables):
+            for purge in sql.purges_by_clock:
+                deleted += await self._run_purge(purge, {"most": batch - deleted})
+            if schema is not None and deleted == batch:
+                self._tenants.to_purge.add(schema)
         return deleted
+
+    async def purge_source(self, due: SourcePurge, retention: timedelta, /) -> bool:
+        """Called by `once`. It deletes the claims that a queue has left behind, and returns whether more are left."""
+        length = retention // _MILLISECOND
+        given = {"source": due.source, "length": length, "grace": int(length * GRACE_SHARE), "most": _PURGE_BATCH_SIZE}
+
+        def find_limits(connection: Connection) -> list[tuple[Purge, int | None]]:
+            if due.is_waiting is not None and due.is_waiting(connection):
+                return []
+            self._use_home_schema(connection)
+            tables = [(self._copy_in(connection, each) or self._legacy_claims).statements for each in due.schemas]
+            return [(sql.purge_of_source, connection.scalar(sql.last_claim_before_grace, given)) for sql in tables]
+
+        deleted = [0]
+        with suppress(DBAPIError):  # the next purge deletes them
+            for purge, worked_at in await self._engine.run_urgently(find_limits):
+                if worked_at is not None:
+                    deleted.append(await self._run_purge(purge, {**given, "sent": min(due.oldest, int(worked_at))}))
+        return max(deleted) == _PURGE_BATCH_SIZE
+
+    async def _run_purge(self, purge: Purge, given: dict[str, int]) -> int:
+        run = self._engine.run_urgently
+        if not given["most"] or await run(lambda connection: connection.execute(purge.find, given).first()) is None:
+            return 0
+        return await run(lambda connection: connection.execute(purge.delete, given).rowcount)
 
     # Claims in the caller's transaction
 
@@ -197,7 +226,7 @@ class DbIdempotencyStore(TableStore):
         deadlock raises the driver's error: the database has then rolled back the caller's whole transaction.
         """
         key = check_claim_key(key)
-        given = self._parameters(CONFIRMED, check_duration("retention", retention), fingerprint)
+        given = self._parameters(key, CONFIRMED, check_duration("retention", retention), fingerprint)
         # On SQLite, a second transaction could wait for the caller's. There, the claim itself writes the note.
         if self._engine.kind != "sqlite" and self._needs_age(key):
             await self._note_age()
@@ -216,7 +245,7 @@ class DbIdempotencyStore(TableStore):
     ) -> IdempotencyClaim:
         """Claim as `claim_within` does, in a synchronous session or connection."""
         key = check_claim_key(key)
-        given = self._parameters(CONFIRMED, check_duration("retention", retention), fingerprint)
+        given = self._parameters(key, CONFIRMED, check_duration("retention", retention), fingerprint)
         return self._engine.callers.join_sync(
             within, lambda connection, _: self._claim_in_transaction(connection, given, key)
         )
@@ -233,7 +262,9 @@ class DbIdempotencyStore(TableStore):
             stored = {sql.key_parameter(connection, key): key for key in plain}
             locks = [stable_hash(self._table.fullname, key) for key in stored.values()]
             notes = [_note_of(key) for key in stored.values()]
-            given = {"keys": list(stored), "locks": locks, "notes": notes, "length": retention // _MILLISECOND}
+            sources = [arrival and arrival.source for arrival in map(arrival_in, stored.values())]
+            given: dict[str, Any] = {"keys": list(stored), "locks": locks, "notes": notes, "sources": sources}
+            given["length"] = retention // _MILLISECOND
             rows = connection.execute(sql.claim_new, given | sql.table_names).all() if stored else ()
         return {stored[key]: IdempotencyClaim("claimed", token) for key, token in rows}
 
@@ -276,7 +307,7 @@ class DbIdempotencyStore(TableStore):
             sql = claims.statements
             if not self._try_lock(connection, sql, key):
                 return "later"
-            given = {**self._parameters(CLAIMED, retention, None), "key": sql.key_parameter(connection, key)}
+            given = {**self._parameters(key, CLAIMED, retention, None), "key": sql.key_parameter(connection, key)}
             claim = self._try_claim(connection, sql, sql.claim, given, key, None)
             if claim is None or claim.answer == "in_progress":
                 return "later"
@@ -321,10 +352,17 @@ class DbIdempotencyStore(TableStore):
             await self._engine.run_urgently(note)
         self._has_noted_age = True
 
-    def _parameters(self, state: str, length: timedelta, fingerprint: bytes | None) -> dict[str, Any]:
+    def _parameters(self, key: str, state: str, length: timedelta, fingerprint: bytes | None) -> dict[str, Any]:
         if fingerprint is not None and self._engine.kind == "mysql":
             fingerprint = _shortened(fingerprint)
-        return {"state": state, "length": length // _MILLISECOND, "fingerprint": fingerprint}
+        arrival = arrival_in(key)
+        return {
+            "state": state,
+            "length": length // _MILLISECOND,
+            "fingerprint": fingerprint,
+            "source": None if arrival is None else arrival.source,
+            "sent": SENT_NOW if arrival is None else arrival.sent_at,
+        }
 
     def _claim_in_transaction(self, connection: Connection, given: dict[str, Any], key: str) -> IdempotencyClaim:
         self._use_home_schema(connection)
@@ -393,7 +431,7 @@ class DbIdempotencyStore(TableStore):
         token = self._upsert(connection, sql, taking, given)
         is_sent_again = False
         if token is None:
-            row = connection.execute(sql.read_claim, {"key": given["key"]}).first()
+            row = connection.execute(sql.read_claim, given).first()
             if row is None:
                 return None
             if (existing := _answer_by(row, given["fingerprint"], key)) is not None:
@@ -431,7 +469,7 @@ class DbIdempotencyStore(TableStore):
                 raise
             # All transactions that met the row now share its lock, and two that want it alone would deadlock. So only a
             # transaction that sees an expired claim asks for that.
-            if connection.execute(sql.read_claim, {"key": given["key"]}).first() is not None:
+            if connection.execute(sql.read_claim, given).first() is not None:
                 return None
             made = connection.execute(taking.update, given)
         if made.rowcount != 1:

@@ -31,17 +31,11 @@ class TenantClaims:
         self.to_purge.add(schema)
         return self._copies[schema]
 
-    def purge(self, connection: Connection, most: int) -> int:
-        """Delete up to `most` expired claims, and return their number."""
-        deleted = 0
-        for schema in tuple(self.to_purge):
-            self.to_purge.discard(schema)
-            if self._exists(connection, schema):  # The tenant may have been removed.
-                deleted += connection.execute(self._copies[schema].statements.purge, {"most": most - deleted}).rowcount
-            if deleted == most:
-                self.to_purge.add(schema)
-                break
-        return deleted
+    def take_used(self, connection: Connection) -> dict[str, IdempotencyStatements]:
+        """Return the statements of the copies that have had a claim since the last call."""
+        used, self.to_purge = self.to_purge, set()
+        # The tenant may have been removed.
+        return {each: self._copies[each].statements for each in tuple(used) if self._exists(connection, each)}
 
     def _exists(self, connection: Connection, schema: str) -> bool:
         return self._table.name in inspect(connection).get_table_names(schema)

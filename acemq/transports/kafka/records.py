@@ -242,6 +242,7 @@ def to_delivery(message: Message, origin: Origin, receipt: object, count: int, *
         deliveries=count,
         enqueued_at=_time_of(message.timestamp()[1]),
         ordering_key=key_text,
+        partition=origin.id_prefix,
         fault=fault,
         inherits_type=is_derived,
         receipt=receipt,

@@ -1,5 +1,3 @@
-from datetime import timedelta
-
 from bank_db import Transfer, book, engine
 from sqlalchemy.ext.asyncio import AsyncSession
 
@@ -23,6 +21,6 @@ async def request(transfer: Transfer, session: AsyncSession) -> None:
 
 
 @transfers.consume(retry=RetryPolicy.exponential(5, first=1))
-@app.once(retention=timedelta(days=7))
+@app.once()
 async def settle(transfer: Transfer, unit: UnitOfWork) -> None:
     await book(transfer, unit.session)

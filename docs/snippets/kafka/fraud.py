@@ -1,6 +1,5 @@
 import os
 from dataclasses import dataclass
-from datetime import timedelta
 
 from sqlalchemy.ext.asyncio import create_async_engine
 
@@ -22,7 +21,7 @@ payments = app.ordered("checks", Payment).reading("payments")
 
 
 @payments.consume(concurrency=8)
-@app.once(retention=timedelta(days=7))
+@app.once()
 async def check(payment: Payment, unit: UnitOfWork) -> None:
     if payment.cents > 1_000_000:
         await outbox.bind(unit.session).send(

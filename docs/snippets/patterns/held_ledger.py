@@ -1,5 +1,4 @@
 from dataclasses import dataclass
-from datetime import timedelta
 
 from shop_db import Session, engine
 from sqlalchemy import text
@@ -26,6 +25,6 @@ ledger = (
 
 
 @ledger.consume()
-@app.once(retention=timedelta(days=14))
+@app.once()
 async def book(entry: Entry, session: Session) -> None:
     await session.execute(ADD, {"account": entry.account, "cents": entry.cents})

@@ -99,6 +99,9 @@ class Database:
         """Let the relays send all records again, as they do with a batch after a crash."""
         self._own.executescript("UPDATE acemq_outbox SET published_at = NULL")
 
+    def claims(self):
+        return self._column("SELECT message_id FROM acemq_idempotency")
+
     def held(self):
         """Return the ids of the messages of held keys."""
         return self._column("SELECT message_id FROM acemq_held")

@@ -1,0 +1,126 @@
+"""A table of claims from 0.7 gets its new column and index, while other processes use it."""
+
+import asyncio
+from datetime import timedelta
+
+import pytest
+import sqlalchemy as sa
+from alembic.autogenerate import produce_migrations, render_python_code
+from alembic.migration import MigrationContext
+from alembic.operations import Operations
+
+from acemq import App, DbIdempotencyStore, StoreUnavailableError, TopologyError, UnitOfWork
+from acemq._drivers.sql import upgrades
+from acemq.stores.sql.tables import claims_table
+from tests.waiting import until_async
+
+LEASE = timedelta(minutes=1)
+SERVERS = ["postgresql", "psycopg", "mariadb"]
+OLD_CLAIM = "INSERT INTO acemq_idempotency (message_id, state, token, recorded_at, expires_at) VALUES "
+OLD_CLAIM += "(:key, 'CONFIRMED', 1, 0, 9000000000000)"
+
+
+async def create_old_table(place, schema=None):
+    columns = [each._copy() for each in claims_table("new", sa.MetaData()).columns if each.name != "source"]
+    expiry = sa.Index("acemq_idempotency_expiry", "expires_at")
+    async with place.engine.begin() as connection:
+        await connection.run_sync(sa.Table("acemq_idempotency", sa.MetaData(), *columns, expiry, schema=schema).create)
+
+
+async def until_upgrade_waits(place):
+    if place.name == "mariadb":
+        query = "SELECT 1 FROM information_schema.processlist WHERE state LIKE '%metadata lock' AND db = DATABASE()"
+    else:
+        query = "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()"
+    await until_async(lambda: place.execute(query))
+
+
+@pytest.fixture
+async def store(place):
+    await create_old_table(place)
+    await place.execute(OLD_CLAIM, key="done")
+    return DbIdempotencyStore(place.engine)
+
+
+async def test_a_start_names_the_command_which_keeps_the_claims(place, store):
+    app = App("memory://", database=place.engine)
+
+    @app.subscribe("events", "#", str, group="g")
+    @app.once()
+    async def handle(text: str, unit: UnitOfWork) -> None: ...
+
+    with pytest.raises(TopologyError, match=r"needs an upgrade, as it has no source.*`acemq tables create --app"):
+        async with app.lifespan():
+            pass
+    with pytest.raises(TopologyError, match="upgrade it: `acemq tables create"):
+        await store.claim("new", lease=LEASE)
+    assert [await store.create(), await store.create()] == [True, False]
+    assert (await store.claim("done", lease=LEASE)).answer == "duplicate"
+
+
+async def test_several_processes_may_upgrade_at_once(place, store):
+    assert any(await asyncio.gather(*(DbIdempotencyStore(place.engine).create() for _ in range(4))))
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("place", SERVERS, indirect=True)
+async def test_writers_go_on_while_the_upgrade_waits_for_a_long_transaction(place, store):
+    async with place.engine.begin() as slow:
+        await slow.execute(sa.text(OLD_CLAIM), {"key": "slow"})
+        upgrading = asyncio.create_task(store.create())
+        await until_upgrade_waits(place)
+        await place.execute(OLD_CLAIM, key="behind")
+        assert not upgrading.done()
+    assert await upgrading
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("place", SERVERS, indirect=True)
+async def test_it_gives_up_on_a_transaction_that_never_ends(place, store):
+    async with place.engine.begin() as slow, place.engine.connect() as connection:
+        await slow.execute(sa.text(OLD_CLAIM), {"key": "slow"})
+        with pytest.raises(StoreUnavailableError, match="open transactions keep it in use"):
+            await connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())], tries=1)
+
+
+@pytest.mark.parametrize("place", ["postgresql", "psycopg"], indirect=True)
+async def test_an_index_whose_build_was_cut_short_is_built_again(place, store):
+    await place.execute("ALTER TABLE acemq_idempotency ADD source bigint")
+    async with place.engine.begin() as slow:
+        await slow.execute(sa.text(OLD_CLAIM), {"key": "slow"})
+        upgrading = asyncio.create_task(store.create())
+        await until_upgrade_waits(place)
+        await place.execute(OLD_CLAIM, key="beside the build")
+        builder = "wait_event_type = 'Lock' AND datname = current_database()"
+        await place.execute(f"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE {builder}")
+        with pytest.raises(sa.exc.DBAPIError):
+            await upgrading
+    assert await place.execute("SELECT count(*) FROM pg_index WHERE NOT indisvalid") == [(1,)]
+    with pytest.raises(TopologyError, match="has no acemq_idempotency_source"):
+        await store.check()
+    assert await store.create()
+    assert await place.execute("SELECT count(*) FROM pg_index WHERE NOT indisvalid") == [(0,)]
+
+
+@pytest.mark.parametrize("place", SERVERS, indirect=True)
+async def test_the_copies_of_tenants_are_upgraded_too(place, store):
+    tenant = f"{place.engine.url.database}_Tenant"
+    async with place.engine.begin() as connection:
+        await connection.execute(sa.schema.CreateSchema(tenant))
+    await create_old_table(place, tenant)
+    await store.create()
+    await DbIdempotencyStore(place.engine, schema=tenant).check()
+
+
+async def test_alembic_generates_the_same_change(place, store):
+    store.table(metadata := sa.MetaData())
+
+    def migrate(connection):
+        context = MigrationContext.configure(connection)
+        code = render_python_code(produce_migrations(context, metadata).upgrade_ops, migration_context=context)
+        exec(f"if True:\n    {code}", {"sa": sa, "op": Operations(context)})
+
+    async with place.engine.begin() as connection:
+        await connection.run_sync(migrate)
+    await store.check()
+    assert (await store.claim("done", lease=LEASE)).answer == "duplicate"
