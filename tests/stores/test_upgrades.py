@@ -2,16 +2,19 @@
 
 import asyncio
 from datetime import timedelta
+from uuid import uuid4
 
 import pytest
 import sqlalchemy as sa
 from alembic.autogenerate import produce_migrations, render_python_code
 from alembic.migration import MigrationContext
 from alembic.operations import Operations
+from sqlalchemy.ext.asyncio import create_async_engine
 
 from acemq import App, DbIdempotencyStore, StoreUnavailableError, TopologyError, UnitOfWork
 from acemq._drivers.sql import upgrades
 from acemq.stores.sql.tables import claims_table
+from tests.pooler import pooler_of
 from tests.waiting import until_async
 
 LEASE = timedelta(minutes=1)
@@ -124,3 +127,20 @@ async def test_alembic_generates_the_same_change(place, store):
         await connection.run_sync(migrate)
     await store.check()
     assert (await store.claim("done", lease=LEASE)).answer == "duplicate"
+
+
+@pytest.fixture
+def pooled(postgres_url):
+    yield from pooler_of(postgres_url)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("place", ["postgresql", "psycopg"], indirect=True)
+async def test_it_works_behind_a_pooler(place, store, pooled):
+    unprepared = {
+        "asyncpg": {"prepared_statement_cache_size": 0, "prepared_statement_name_func": lambda: f"s{uuid4().hex}"},
+        "psycopg": {"prepare_threshold": None},
+    }
+    url = f"{place.engine.url.drivername}://{place.engine.url.username}@{pooled}"
+    engine = create_async_engine(url, connect_args=unprepared[place.engine.driver], poolclass=sa.NullPool)
+    assert await DbIdempotencyStore(engine).create()
