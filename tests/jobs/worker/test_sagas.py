@@ -302,6 +302,51 @@ async def test_a_lost_answer_leaves_the_outcome_of_a_step_unknown_until_it_answe
     assert (job.reason, str(shop)) == (end, "a b b -a")
 
 
+def wrapped(cause, kind=RuntimeError):
+    error = kind("the payment has failed")
+    error.__cause__ = cause
+    return error
+
+
+@pytest.mark.parametrize(
+    ("error", "end"),
+    [
+        (wrapped(TimeoutError()), "unresolved"),
+        (wrapped(TimeoutError(), FatalError), "compensated"),
+        (wrapped(TimeoutError(), KeyError), "compensated"),
+        (wrapped(ValueError()), "compensated"),
+    ],
+    ids=["wrapped", "fatal", "excepted", "ordinary"],
+)
+async def test_the_cause_of_an_error_counts_unless_the_error_is_fatal(jobs, harness, shop, error, end):
+    shop.troubles = {"b": [error]}
+    job = await harness.run(await jobs.saga(shop.saga(), retry=ONCE.except_for(KeyError)).enqueue(ORDER))
+    assert (job.reason, str(shop)) == (end, "a b -a")
+
+
+async def test_a_wrapped_timeout_among_the_retries_of_an_inner_step_leaves_a_doubt(jobs, harness):
+    async def call() -> None:
+        raise errors.pop(0)
+
+    async def charge(order: Order) -> None:
+        await current_job().step("call", call, retry=TWICE)
+
+    errors = [wrapped(TimeoutError()), ConnectionRefusedError()]
+    job = await harness.run(await jobs.saga(Saga("s", Order).step("charge", charge)).enqueue(ORDER))
+    assert (job.reason, errors) == ("unresolved", [])
+
+
+async def test_an_error_for_a_missing_approval_is_a_refusal(jobs, harness):
+    async def approve(order: Order) -> None:
+        try:
+            await current_job().wait_for("approval", None, timeout=HOUR)
+        except TimeoutError as error:
+            raise LookupError("nobody has approved") from error
+
+    job = await harness.run(await jobs.saga(Saga("s", Order).step("approve", approve), retry=ONCE).enqueue(ORDER))
+    assert (job.reason, job.error_type) == ("compensated", "LookupError")
+
+
 async def test_neither_a_snooze_nor_a_policy_ends_the_doubt_after_a_timeout(jobs, harness, shop):
     async def charge(order: Order) -> JobSnooze | None:
         if isinstance(answer := answers.pop(0), Exception):

@@ -109,7 +109,7 @@ class SagaCall:
     has_worked: bool = False
     has_failed: bool = False
     """By an error or at a time limit, and not because its run was to end."""
-    answer: Literal["result", "error", "fatal"] | None = None
+    answer: Literal["result", "error", "fatal", "lost"] | None = None
     """`None`: a time limit, a stop or a crash has cut it off."""
 
 

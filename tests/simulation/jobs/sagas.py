@@ -50,6 +50,9 @@ class SagaSteps:
         try:
             await asyncio.sleep(times.HANG_SECONDS if trouble == "hang" else source.work_seconds / 2)
             match trouble:
+                case "fail" if number % 2 and not is_undo:
+                    call.has_worked = True
+                    raise RuntimeError("the client has no answer") from ConnectionResetError()
                 case "fail":
                     raise ConnectionError("the service is away")
                 case "fatal":
@@ -61,7 +64,9 @@ class SagaSteps:
             call.answer = "result"
         except BaseException as error:
             call.has_failed = job.cancelled is None
-            if isinstance(error, Exception):
+            if isinstance(error.__cause__, ConnectionResetError):
+                call.answer = "lost"
+            elif isinstance(error, Exception):
                 call.answer = "fatal" if trouble == "fatal" else "error"
             raise
         finally:
@@ -156,13 +161,13 @@ def _wrong_ends(scenario, history, label, calls):
 
 
 def _has_unknown_step(scenario, history, end, calls):
-    """Whether the last step was cut off, also in a wait, and no later attempt has returned or failed fatally."""
+    """Whether the last step has lost its answer or was cut off, also in a wait, and has given no answer since."""
     forward, task = [call for call in calls if not call.is_undo and call.at < end.at], scenario.task_of(end.label)
     has_waited = any(each.label == end.label and each.at < end.at for each in history.waits)
     if has_waited and all(call.step < task.waiting_step for call in forward):
         return True
     answers = [call.answer for call in forward if call.step == forward[-1].step and call.answer != "error"]
-    return answers[-1:] == [None]
+    return answers[-1:] in ([None], ["lost"])
 
 
 def _wrong_attempts(scenario, history, label, calls):

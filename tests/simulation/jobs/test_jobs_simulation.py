@@ -161,7 +161,11 @@ def ignore_group_caps(patch):
 
 
 def take_timeouts_for_failures(patch):
-    patch.setattr(saga_run, "is_unanswered", lambda error: False)
+    patch.setattr(saga_run, "leaves_doubt", lambda error, is_fatal: False)
+
+
+def ignore_the_causes_of_errors(patch):
+    patch.setattr("acemq.core.doubt.error_chain", lambda error: [error])
 
 
 def look_back_only_a_second(patch):
@@ -203,6 +207,7 @@ FAULTS = [
     (15, forget_turns, lambda scenario: any(job.group for job in scenario.jobs)),
     (15, ignore_group_caps, lambda scenario: has_event(scenario, "cap_groups")),
     (11, take_timeouts_for_failures, lambda scenario: has_trouble(scenario, "hang")),
+    (11, ignore_the_causes_of_errors, lambda scenario: has_trouble(scenario, "fail")),
     (16, look_back_only_a_second, has_hook),
     (16, give_each_hook_a_new_id, has_hook),
 ]

@@ -18,7 +18,8 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq.core.ack import Ack, Verdict
-from acemq.core.reasons import contains_error, is_unanswered
+from acemq.core.doubt import leaves_doubt
+from acemq.core.reasons import contains_error
 from acemq.engine.telemetry import SAGA_COMPENSATING, SAGA_UNRESOLVED, Diagnostic, SagaSpans
 from acemq.engine.telemetry.diagnostics import Level
 from acemq.errors import (
@@ -301,7 +302,7 @@ class SagaJobRun:
             is_unknown = step.undo is not None
         else:  # A fatal error is the step's own answer, which ends the doubt about earlier attempts too.
             is_fatal = isinstance(outcome, Bury) and outcome.reason is DeadReason.FATAL
-            is_unknown = is_unanswered(error) or (is_in_doubt and not is_fatal)
+            is_unknown = leaves_doubt(error, is_fatal=is_fatal) or (is_in_doubt and not is_fatal)
         failure = describe(self._plan.rules, f"failed {step.name}", error)
         failure = _with_text(failure, _about(step.name, _UNKNOWN if is_unknown else _FAILED) + failure.text)
         is_in_time = isinstance(outcome, Retry) and (deadline is None or self._clock.now() + outcome.delay < deadline)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import msgspec
 from msgspec.structs import replace
 
-from acemq.core.reasons import is_unanswered
+from acemq.core.doubt import leaves_doubt
 from acemq.core.retry import RetryPolicy
 from acemq.errors import (
     FatalError,
@@ -72,7 +72,7 @@ class StepRetries:
                 text = cut(retry.failure.text, MAX_RETRY_TEXT_CHARACTERS)
                 period = _period_of(policy, len(earlier) + 1, retry.delay)
                 planned = StepRetry(
-                    self._journal.job.fence, now, now + retry.delay, is_unanswered(error), period, overdue, text
+                    self._journal.job.fence, now, now + retry.delay, leaves_doubt(error), period, overdue, text
                 )
                 if not _only_repeats(planned, earlier):
                     self._journal.note("retry", step.name, as_entry(planned), error_type=type(error).__qualname__)
