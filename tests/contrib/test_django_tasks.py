@@ -69,6 +69,16 @@ def test_the_jobs_can_be_in_redis(tmp_path, redis_url):
 
 
 @pytest.mark.full
+def test_a_task_that_sees_a_stop_and_returns_nothing_is_dead_and_rolled_back(tmp_path):
+    url = f"sqlite:///{tmp_path}/depot.db"
+    manage(url, "migrate", "--run-syncdb")
+    program = "from django.core.management import call_command; from depot.stopped import load\n"
+    program += "load.enqueue('half'); load.enqueue('handed on')\n"
+    shell(url, program + "call_command('acemq_worker', '--until-idle', '--concurrency', '1')")
+    assert (labels(url), execute(url, "SELECT reason FROM acemq_jobs_dead")) == (["handed on"], ["fatal"])
+
+
+@pytest.mark.full
 def test_a_task_runs_in_a_child_process_that_its_time_limit_kills(postgres_url, monkeypatch):
     manage(postgres_url, "migrate", "--run-syncdb")
     ids = shell(postgres_url, "print(pack_apart.enqueue('quick').id, pack_apart.enqueue('slow', 100).id)").split()

@@ -23,7 +23,7 @@ from acemq.core.ack import Ack, Verdict
 from acemq.errors import FatalError
 from acemq.jobs import JobContext
 from acemq.jobs import Task as JobTask
-from acemq.jobs.tasks.context import run_of
+from acemq.jobs.tasks.context import CURRENT_JOB, run_of
 from acemq.jobs.tasks.snooze import is_snooze, warn_of_snoozed_writes
 from acemq.jobs.values import FencedId
 from acemq.jobs.worker.children.soft_timeouts import call_interruptibly
@@ -64,6 +64,8 @@ class _Call:
         return [TaskContext(task_result=result), *args] if self._task.takes_context else args
 
     def _checked(self, value: object) -> object:
+        if (job := CURRENT_JOB.get()) is not None and isinstance(run := run_of(job), JobRun):
+            run.check_return(value)
         if isinstance(value, Ack):
             if value.verdict is Verdict.RETRY and self.job_task.defaults.retry.max_attempts == 1:
                 text = "%s has returned Ack.retry, but has only one attempt; give it @task_options(retry=…)"

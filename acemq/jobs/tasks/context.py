@@ -113,6 +113,7 @@ class RunControl(Protocol):
     def has_lease(self) -> bool: ...
     @property
     def steps(self) -> StepControl: ...
+    def note_seen_stop(self) -> None: ...
     def report_progress(self, progress: Progress) -> None: ...
     async def finish_in(self, within: AsyncSession | AsyncConnection, result: object) -> None: ...
     def finish_in_sync(self, within: Session | Connection, result: object) -> None: ...
@@ -228,8 +229,14 @@ class JobContext:
 
     @property
     def cancelled(self) -> CancelReason | None:
-        """Why the job is to stop. To stop, call `raise_if_cancelled()`: a handler that returns has succeeded."""
-        return self._run.cancelled
+        """Why the job is to stop. To stop, call `raise_if_cancelled()`.
+
+        If the handler has read a reason here and returns `None`, its job is dead, because it may be half done. If it
+        has finished or handed on the rest, return `Ack.accept()` or its result.
+        """
+        if (reason := self._run.cancelled) is not None:
+            self._run.note_seen_stop()
+        return reason
 
     @property
     def has_lease(self) -> bool:
@@ -238,7 +245,7 @@ class JobContext:
 
     def raise_if_cancelled(self) -> None:
         """Raise `JobStoppedError` if the job is to stop. Plain functions call it, as nothing can cancel a thread."""
-        if (reason := self.cancelled) is not None:
+        if (reason := self._run.cancelled) is not None:
             raise JobStoppedError(reason)
 
     def progress(self, percent: int | None = None, note: str | None = None) -> None:
@@ -541,6 +548,7 @@ class DirectCall:
         self.steps = _UnrecordedSteps(context)
         return context
 
+    def note_seen_stop(self) -> None: ...
     def report_progress(self, progress: Progress) -> None: ...
     async def finish_in(self, within: AsyncSession | AsyncConnection, result: object) -> None: ...
     def finish_in_sync(self, within: Session | Connection, result: object) -> None: ...

@@ -11,7 +11,7 @@ import pytest
 from starlette.applications import Starlette
 
 import acemq
-from acemq import App, ClosedError, DbJobStore, MemoryJobStore
+from acemq import Ack, App, ClosedError, DbJobStore, MemoryJobStore
 from acemq.contrib.starlette import health_routes
 from acemq.jobs import JobContext, Jobs
 from tests.jobs.simulation import Link
@@ -32,6 +32,7 @@ async def cleans_up():
 def polls(job: JobContext):
     while not job.cancelled:
         time.sleep(0.01)
+    return Ack.accept()
 
 
 @pytest.fixture

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from acemq import Ack, Depends, JobStoppedError
 from acemq.jobs import Failure, JobContext
 from tests.jobs.newsletters import MAILS, SLOW_MAIL, program
 from tests.waiting import until
@@ -75,10 +76,10 @@ async def stop_during(jobs, then, **options):
     began = []
 
     @jobs.task("export", **options)
-    def export(job: JobContext) -> None:
+    def export(job: JobContext) -> object:
         began.append(job)
         asyncio.run(until(lambda: job.cancelled))
-        then(job)
+        return then(job)
 
     handle = await export.enqueue()
     async with jobs.work("default", **AT_ONCE):
@@ -92,8 +93,47 @@ async def test_a_stop_is_not_classified(jobs):
     assert (job.state, job.attempt) == ("pending", 0)
 
 
-async def test_a_return_after_a_stop_leaves_a_note_and_a_warning(jobs, told):
+async def test_a_task_that_sees_a_stop_and_returns_nothing_is_dead(jobs):
     job = await stop_during(jobs, lambda job: None)
+
+    assert (job.state, job.reason) == ("dead", "fatal")
+    assert "was 'shutdown', so it may be half done; to stop, call job.raise_if_cancelled()" in job.last_error
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+@pytest.mark.parametrize("looks", [False, True])
+async def test_dependencies_commit_unless_the_task_has_seen_its_time_limit(jobs, is_async, looks):
+    ends = []
+
+    def session():
+        try:
+            yield
+            ends.append("commit")
+        except Exception:
+            ends.append("rollback")
+            raise
+
+    async def load(job: JobContext, _: None = Depends(session)) -> None:
+        with suppress(JobStoppedError):
+            while not (looks and job.cancelled):
+                if not looks:
+                    job.raise_if_cancelled()
+                with suppress(asyncio.CancelledError):
+                    await asyncio.sleep(0.01)
+
+    def load_sync(job: JobContext, _: None = Depends(session)) -> None:
+        asyncio.run(load(job))
+
+    handle = await jobs.task("load", timeout=0.5)(load if is_async else load_sync).enqueue()
+    async with jobs.work("default"):
+        job = await handle.wait()
+
+    assert (job.state, ends) == (("dead", ["rollback"]) if looks else ("succeeded", ["commit"]))
+
+
+@pytest.mark.parametrize("result", [Ack.accept(), 0], ids=repr)
+async def test_another_return_after_a_stop_leaves_a_note_and_a_warning(jobs, told, result):
+    job = await stop_during(jobs, lambda job: result)
 
     assert (job.state, job.note) == ("succeeded", "ended by itself after a request to stop with its worker")
     assert [(each.name, each.message_id) for each in told if each.level == "warning"] == [

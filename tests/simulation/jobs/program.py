@@ -8,6 +8,7 @@ from datetime import timedelta
 
 from acemq import Ack, FatalError, RetryPolicy, StoreUnavailableError, ThrottledError
 from acemq.jobs import Dedupe, JobContext, JobIdempotency, Jobs, JobSnooze, Misfire, Overlap, Scope, Until
+from acemq.jobs.tasks.context import run_of
 from acemq.jobs.worker.workflow.branches import Suspended
 from tests.simulation.jobs import scenario as times
 from tests.simulation.jobs.history import Enqueued, Run, Step
@@ -145,7 +146,7 @@ class Program:
             run.result = "suspended"
             raise
         finally:
-            run.ended, run.cancelled = self._clock.stamp(), job.cancelled and job.cancelled.value
+            run.ended, run.cancelled = self._clock.stamp(), (reason := run_of(job).cancelled) and reason.value
             if run.result == "running":
                 run.result = "stopped"
 

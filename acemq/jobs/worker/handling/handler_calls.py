@@ -149,6 +149,7 @@ class ThreadCall(JobHandlerCall):
             if context.coroutines and inspect.isawaitable(result):
                 context.coroutines.clear()  # The worker awaits the result, which may await them.
             context.check_all_awaited()
+            run.check_return(result)
             return result
         except Suspended:
             return None

@@ -23,7 +23,7 @@ from acemq.core.ack import Ack
 from acemq.core.clock import Timer, sleep
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT
 from acemq.engine.telemetry import JOB_RETRYING, JOB_SIGNAL_UNREAD, Diagnostic
-from acemq.errors import LeaseLostError, StoreError
+from acemq.errors import FatalError, LeaseLostError, StoreError
 from acemq.jobs.tasks.context import CURRENT_JOB, CancelReason, JobContext
 from acemq.jobs.tasks.signals import describe_unread
 from acemq.jobs.tasks.store_calls import try_again
@@ -108,6 +108,7 @@ class JobRun:
     cancelled_at = 0.0
     is_cancel_requested = False
     """A saga was cancelled, or another job has done its work. Its run goes on, as it must undo the steps."""
+    _has_seen_stop = False
     _grace: Timer | None = None
     _left: asyncio.Future[object] | None = None
 
@@ -368,6 +369,8 @@ class JobRun:
             self.branches = None
             if self.workflow is not None:
                 await self._end_call(branches, None)
+            if self._has_seen_stop:
+                self.check_return(result)
             return result
         finally:
             self.branches = None
@@ -379,6 +382,15 @@ class JobRun:
         if self.workflow is not None:
             await self.workflow.turns.end_call(branches, error)
             self.raise_fault()
+
+    def check_return(self, result: object) -> None:
+        """Raise if the handler may have left its work because of `job.cancelled`. Call it before any commit."""
+        if result is None and self._has_seen_stop and not self.is_suspended and self.own_end.transaction is None:
+            raise FatalError(
+                f"the task has returned None after job.cancelled was '{self.cancelled}', so it may be half done; "
+                "to stop, call job.raise_if_cancelled(), or return Ack.accept() if no work is left; "
+                "then requeue the job"
+            )
 
     @property
     def is_suspended(self) -> bool:
@@ -456,6 +468,9 @@ class JobRun:
     @property
     def step_results(self) -> Mapping[str, Any]:
         return self.findings.step_results
+
+    def note_seen_stop(self) -> None:
+        self._has_seen_stop = True
 
     def report_progress(self, progress: Progress) -> None:
         if not self.is_over:

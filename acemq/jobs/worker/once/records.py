@@ -135,6 +135,7 @@ class TaskRecord(Record):
 
     def write(self, result: object, within: Any) -> None:
         run = self.run
+        run.check_return(result)
         kept = None if isinstance(result, Ack) else run.task.kept(result)
         done = Succeed(job=run.job.job, completed=run.completed, result=kept)
         with run.own_end.writing():
