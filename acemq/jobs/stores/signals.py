@@ -37,7 +37,7 @@ LEFT = f"{_OF_WAIT}-left "
 RESUMED = f"{_OF_WAIT}-resumed "
 """The handler has come back to a wait that it had left."""
 RENEWED = f"{_OF_WAIT}-again "
-"""The timeout of the wait has made the job dead. After a requeue, the wait begins anew."""
+"""A timeout of the wait, or around it, has made the job dead. After a requeue, the wait begins anew."""
 
 VERSION = f"{PREFIX}version "
 """The version of the task whose number follows has run the job."""

@@ -82,6 +82,10 @@ class WaitRequest(NamedTuple):
     """It has the name of its signal, and is the only wait for it."""
     jobs: Sequence[object] | None = None
 
+    @property
+    def is_endless(self) -> bool:
+        return self.limit is None and (bool(self.signals) or self.jobs is not None)
+
 
 class StepControl(Protocol):
     async def run(self, name: str, call: Callable[[], Any], retry: RetryPolicy | None) -> Any: ...

@@ -122,7 +122,7 @@ async def test_a_wait_that_is_cancelled_during_its_record_suspends_nothing(world
     async def handler(job: JobContext):
         with suppress(TimeoutError):
             async with asyncio.timeout(0.1):
-                await job.wait_for("approval", None)
+                await job.wait_for("approval", None, timeout=60)
         await response_after(0.5)
         await job.step("refuse", world.do, "refuse")
 

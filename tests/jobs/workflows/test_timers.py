@@ -172,19 +172,3 @@ async def test_a_replay_that_departs_before_any_outcome_begins_nothing(world, st
     await world.advance(61)
     assert world.calls == [effect]
     assert "race" in (await world.link.attempts(handle.id))[1].text
-
-
-@pytest.mark.parametrize("join", [lambda wait: wait, asyncio.gather], ids=["alone", "in a branch"])
-async def test_a_timeout_around_a_wait_gets_a_warning_and_one_around_a_step_does_not(world, start, caplog, join):
-    async def handler(job: JobContext):
-        async with asyncio.timeout(60):
-            await job.step("ask", world.do, "ask")
-        await job.sleep("nap", 1)
-        async with asyncio.timeout(60):
-            await join(job.wait_for("approval", None))
-
-    handle = await start(handler)
-    await world.advance(5)
-    (warning,) = [each for each in caplog.messages if "timeout=" in each]
-    assert f"job {handle.id} is suspended in wait 'approval'" in warning
-    assert (await handle.get()).view == "suspended"

@@ -57,6 +57,8 @@ class Branch:
     name: str = ""
     """Unlike the number, it does not depend on what other branches have started."""
     timers: Sequence[BranchTimer] = ()
+    outer_timers: Sequence[BranchTimer] = ()
+    """The timers that its parent had when it started this branch."""
     has_unrecorded_timeout: bool = False
     open_calls: int = 0
     """The number of steps and waits that it or its descendants are in."""
@@ -71,7 +73,13 @@ class Branch:
     @property
     def has_time_limit(self) -> bool:
         """Whether a timeout of asyncio or anyio is running for this branch, or for one that has started it."""
-        return any(timer.is_pending and not timer.is_sleep for each in self.lineage() for timer in each.timers)
+        return any(timer.is_time_limit for each in self.lineage() for timer in each.timers)
+
+    @property
+    def is_within_time_limit(self) -> bool:
+        """Like `has_time_limit`, but without the later timeouts of its parents, which may limit their other work."""
+        outer = (timer for each in self.lineage() for timer in each.outer_timers)
+        return any(timer.is_time_limit for timer in (*self.timers, *outer))
 
     def name_child(self, task: AnyTask) -> str:
         function = getattr(task.get_coro(), "__name__", "")
@@ -130,7 +138,9 @@ class Branches:
     def note_new(self, task: AnyTask) -> None:
         if not IS_IN_CALL.get() and (creator := asyncio.current_task(task.get_loop())) is not None:
             parent = self.of(creator)
-            self.of(task, parent).parent = parent
+            branch = self.of(task, parent)
+            branch.parent = parent
+            branch.outer_timers = parent.timers
 
     def add_unannounced(self, left_behind: Container[AnyTask]) -> None:
         """Under an eager task factory, anyio makes its tasks without `create_task`. Their context shows the job."""

@@ -49,6 +49,10 @@ class BranchTimer:
         return self._call.func.__module__ == "asyncio.futures"
 
     @property
+    def is_time_limit(self) -> bool:
+        return self.is_pending and not self.is_sleep
+
+    @property
     def can_race(self) -> bool:
         return not self.branch.task.done() and any(self._branches.others())
 

@@ -45,7 +45,7 @@ from acemq.jobs.worker.workflow.open_failures import OpenFailures
 from acemq.jobs.worker.workflow.replay import HandlerReplay, WorkflowCall
 from acemq.jobs.worker.workflow.timer_order import RecordedTimers, TimerOrder
 from acemq.jobs.worker.workflow.unknown_records import pass_unknown_records
-from acemq.jobs.worker.workflow.waits import LOOK_SECONDS, Wait, Waits
+from acemq.jobs.worker.workflow.waits import LOOK_SECONDS, Wait, Waits, outer_timeout_error
 
 if TYPE_CHECKING:
     from acemq.jobs.worker.handling.job_run import JobRun
@@ -97,6 +97,7 @@ class BranchTurns:
         )
         self._replay: HandlerReplay | None = None
         self._suspension: Suspension | None = None
+        self._wait_in_timeout: Wait | None = None
         self._has_branched = False
 
     # For steps and waits
@@ -379,18 +380,13 @@ class BranchTurns:
             snooze = await self._waits.prepare_suspension(list(callers))
             if not self._changed.is_set():
                 self.snooze = snooze
-                self._warn_of_time_limit()
+                self._wait_in_timeout = self._find_wait_in_timeout()
                 self._leave()
 
-    def _warn_of_time_limit(self) -> None:
-        for (call, _), wait in self._waiting.items():
-            if wait.key and call.branch is not None and call.branch.has_time_limit:
-                text = (
-                    "job %s is suspended in wait %r, so the asyncio timeout around that wait will not end it; "
-                    "give the wait timeout= instead, as in `await job.wait_for(name, type, timeout=60)`"
-                )
-                log.warning(text, self._journal.job.id, wait.request.name)
-                return
+    def _find_wait_in_timeout(self) -> Wait | None:
+        """A parent may set its timeout after the start of a branch, as in `asyncio.wait_for(asyncio.gather(…), 60)`."""
+        limited = (wait for (call, _), wait in self._waiting.items() if call.branch and call.branch.has_time_limit)
+        return next((wait for wait in limited if wait.lacks_limit), None)
 
     def _has_free_branches(self) -> bool:
         return (plan := self._plan_suspension()) is not None and bool(plan.parents or plan.busy)
@@ -491,6 +487,10 @@ class BranchTurns:
             self._journal.note("cut off", "")
             await self._journal.flush()
             return replace(snooze, delay=timedelta())
+        if not cut_off and (wait := self._wait_in_timeout) is not None:
+            await self._waits.renew(wait.key)
+            self.fail(outer_timeout_error(wait))
+            return None
         if not (late := cut_off or suspension.busy):
             return snooze
         function = getattr(late[0].task.get_coro(), "__qualname__", "a task")
