@@ -264,3 +264,37 @@ async def test_a_step_does_not_share_its_jobs_with_a_saga_step_of_its_name(world
     await jobs.saga(Saga("s", int).step("notify", notify)).enqueue(1)
     await world.advance(1)
     assert world.calls == ["a", "a"]
+
+
+async def test_a_wait_for_a_child_with_the_own_lock_is_fatal_and_frees_the_lock(world, jobs):
+    post = jobs.task("post")(world.do)
+
+    @jobs.task("close")
+    async def close(job: JobContext):
+        calls = [post.options(delay=HOUR).call("other"), post.options(lock="SE-1").call("fee")]
+        await job.wait_for_jobs("fee", await job.step("book", jobs.enqueue_many, calls))
+
+    handle = await close.options(lock="SE-1").enqueue()
+    job = await world.run(handle, 0)
+    await post.options(lock="SE-1").enqueue("deposit")
+    await world.advance(1)
+    assert (job.reason, world.calls) == ("fatal", ["fee", "deposit"])
+    assert f"of 'post' needs the lock 'SE-1', which job {handle.id} keeps" in job.last_error
+    await jobs.dead.requeue(handle.id, by="amy")
+    assert (await world.run(handle)).state == "succeeded"
+
+
+async def test_a_child_may_have_the_own_lock_if_no_wait_for_it_is_endless(world, jobs):
+    post = jobs.task("post")(world.do)
+
+    @jobs.task("close")
+    async def close(job: JobContext):
+        follow_up = await job.step("follow up", post.options(lock="SE-1").enqueue, "follow-up")
+        await job.wait_for_jobs("other", [await job.step("other", post.options(lock="SE-2").enqueue, "child")])
+        with pytest.raises(TimeoutError):
+            await job.wait_for_jobs("follow-up", [follow_up], timeout=DAY)
+        await world.do("closed")
+
+    await close.options(lock="SE-1").enqueue()
+    await world.advance(2 * DAY)
+    assert world.calls == ["child", "closed", "follow-up"]

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from acemq._util.inspection import implements
 from acemq.errors import (
+    FatalError,
     JobRefusedError,
     NotWaitingError,
     StoreFullError,
@@ -109,6 +110,23 @@ class AwaitedJobs:
                     f"give task {job.task!r} a longer keep_result="
                 )
         await self._journal.write_all({CHILD_RESULT + job.id: _NO_RESULT for job in without})
+
+    async def check_lock(self) -> None:
+        """Raise if an awaited job needs the lock that this one keeps while it waits."""
+        own = await self._get(self._journal.job.id)
+        if own is None or own.lock is None:
+            return
+        for job_id in self._left():
+            job = await self._get(job_id)
+            if job is not None and job.lock == own.lock and job.finished_at is None:
+                raise FatalError(
+                    f"wait {self._wait!r} would never end: job {job_id} of {job.task!r} needs the lock {own.lock!r}, "
+                    f"which job {own.id} keeps while it waits. Enqueue that task without the lock, or do its work in "
+                    "a step; requeue this job to let it continue after the other one"
+                )
+
+    async def _get(self, job_id: str) -> JobRecord | None:
+        return await self._journal.ask(lambda store: store.get(job_id))
 
     async def ask_for_wake(self) -> str:
         """Store the job that will wake this one, unless it exists. Returns the name of its signal."""
