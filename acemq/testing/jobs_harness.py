@@ -42,7 +42,8 @@ class JobsHarness:
     for `patience` of real time at most. Then it moves on, so that the handler's `timeout` can end it.
 
     A `Jobs` can be in one harness at a time, and the harness replaces no other store. Enter it before your program
-    starts a worker. It deletes no old jobs, but its memory store keeps only the newest 100,000 that have succeeded.
+    starts a worker. It applies the `Retention` of the jobs, up to a hundredth of `done` later than a worker would. Its
+    memory store keeps only the newest 100,000 jobs that have succeeded.
     """
 
     def __init__(
@@ -137,7 +138,7 @@ async def worker_on(
     async with AsyncExitStack() as stack:
         stack.callback(setattr, schedules, "node", schedules.node)
         schedules.node = schedules.node or "harness"
-        worker = kind(runtime, middlewares, schedules, patience, **options)
+        worker = kind(runtime, middlewares, schedules, jobs.retention, patience, **options)
         stack.push_async_callback(worker.close)
         await worker.open()
         yield worker

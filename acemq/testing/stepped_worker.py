@@ -15,16 +15,19 @@ from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.stores.memory import MemoryJobStore
 from acemq.jobs.tasks.context import Middleware
 from acemq.jobs.tasks.runtime import JobRuntime
-from acemq.jobs.values import Fetched, JobRecord, WorkerRecord
+from acemq.jobs.values import Fetched, JobRecord, Retention, WorkerRecord
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.handling.threads import HandlerThreads
 from acemq.jobs.worker.loop_hooks import follow_handlers
 from acemq.jobs.worker.options import WorkerSettings
 from acemq.jobs.worker.settling.death_hooks import DeathHooks
+from acemq.jobs.worker.upkeep.maintenance import PURGED_AT_ONCE
 from acemq.jobs.worker.worker import worker_parts
 from acemq.testing.patience import Patience
 
 MAX_RUNS_PER_INSTANT = 100_000
+MAX_PURGES_PER_RETENTION = 100
+"""The memory store looks at each old job, which would slow a test that runs a schedule for weeks."""
 NEVER = timedelta(days=3_650)
 _SETTINGS = WorkerSettings(heartbeat_timeout=NEVER)
 """No lease expires, however far the clock moves without a heartbeat."""
@@ -53,6 +56,7 @@ class SteppedWorker:
         runtime: JobRuntime,
         middlewares: Sequence[Middleware],
         schedules: DeclaredSchedules,
+        retention: Retention,
         patience: timedelta,
         *,
         queues: Sequence[str] | None = None,
@@ -67,11 +71,12 @@ class SteppedWorker:
         """Grows when jobs start or end."""
         self._patience = Patience(patience, self._busy)
         self._fetching = asyncio.Lock()
+        self._purged_at = runtime.clock.now()
         self._record = WorkerRecord(
             id=_free_id(), node=schedules.node, host="harness", pid=os.getpid(), version="", queues=(), tasks=(),
             concurrency=concurrency, in_flight=0, started_at=runtime.clock.now(),
         )  # fmt: skip
-        self._context = WorkerContext(runtime, middlewares, _SETTINGS, lambda: self._record, _interrupt_test)
+        self._context = WorkerContext(runtime, middlewares, _SETTINGS, retention, lambda: self._record, _interrupt_test)
         self._context.threads = threads or self._context.threads
         self._runs, self._heartbeats, self._fetcher, self._ticker = worker_parts(self._context, schedules)
         self._runs.concurrency = concurrency
@@ -138,12 +143,24 @@ class SteppedWorker:
 
     async def _tick(self) -> None:
         async with self._fetching:
+            await self._purge()
             # It is set after each run of a task with a circuit breaker, for example.
             if self._runs.may_be_due.is_set():
                 self._runs.may_be_due.clear()
                 await self._runs.breakers.flush()
             while (occurrence := self._ticker.next_due) is not None and occurrence <= self.clock.now():
                 await self._ticker.tick()
+
+    async def _purge(self) -> None:
+        """Delete what a real worker would have deleted by now, before the jobs of this instant run."""
+        retention = self._context.retention
+        pause = max(retention.every, (retention.done or timedelta()) / MAX_PURGES_PER_RETENTION)
+        if self.clock.now() - self._purged_at >= pause:
+            self._purged_at = self.clock.now()
+            has_more = True
+            while has_more:
+                purged = await self._context.store.purge_expired(retention, PURGED_AT_ONCE)
+                has_more = purged.total >= PURGED_AT_ONCE or purged.is_cut_short
 
     async def _fetch(self) -> Fetched:
         async with self._fetching:

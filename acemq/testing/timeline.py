@@ -93,7 +93,10 @@ class Timeline:
 
         async def read() -> JobRecord:
             if (job := await handle.get()) is None:
-                raise AssertionError(f"{handle!r} is not in the store of this harness; enqueue it within the block")
+                raise AssertionError(
+                    f"{handle!r} is not in the store of this harness; enqueue it within the block, "
+                    "and run it before the retention deletes it"
+                )
             return job
 
         async def unfinished(end: datetime) -> Sequence[JobRecord]:

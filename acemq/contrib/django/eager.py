@@ -24,6 +24,7 @@ from acemq.jobs.jobs import workers_of
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.tasks.context import Middleware
 from acemq.jobs.tasks.runtime import JobRuntime
+from acemq.jobs.values import Retention
 from acemq.jobs.values.schedules import ScheduleRecord
 from acemq.jobs.worker.children.pool import ChildPool
 from acemq.testing.jobs_harness import worker_on
@@ -180,6 +181,7 @@ class _EagerWorker(InlineWorker):
         runtime: JobRuntime,
         middlewares: Sequence[Middleware],
         schedules: DeclaredSchedules,
+        retention: Retention,
         patience: timedelta,
         errors: dict[str, BaseException],
     ) -> None:
@@ -191,7 +193,12 @@ class _EagerWorker(InlineWorker):
                 errors[job.id] = error
                 raise
 
-        super().__init__(runtime, [note_error, *middlewares], _NoSchedules(runtime, schedules.node), patience)
+        super().__init__(
+            runtime, [note_error, *middlewares], _NoSchedules(runtime, schedules.node), retention, patience
+        )
+
+    async def _purge(self) -> None:
+        """Its clock skips delays, and its store may be the real one."""
 
     async def close(self) -> None:
         await super().close()

@@ -24,7 +24,7 @@ from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.tasks.context import Middleware
 from acemq.jobs.tasks.runtime import JobRuntime
-from acemq.jobs.values import Actor, JobEdit
+from acemq.jobs.values import Actor, JobEdit, Retention
 from acemq.jobs.worker.handling.threads import HandlerThreads
 from acemq.testing.stepped_worker import SteppedWorker
 
@@ -99,9 +99,14 @@ class InlineWorker(SteppedWorker):
     """Runs one job at a time, as the store and the tasks share a connection. It raises the errors of the store."""
 
     def __init__(
-        self, runtime: JobRuntime, middlewares: Sequence[Middleware], schedules: DeclaredSchedules, patience: timedelta
+        self,
+        runtime: JobRuntime,
+        middlewares: Sequence[Middleware],
+        schedules: DeclaredSchedules,
+        retention: Retention,
+        patience: timedelta,
     ) -> None:
-        super().__init__(runtime, middlewares, schedules, patience, concurrency=1, threads=_ThreadOfCaller())
+        super().__init__(runtime, middlewares, schedules, retention, patience, concurrency=1, threads=_ThreadOfCaller())
         self._context.outages.failed = _raise  # type: ignore[method-assign]
         self._context.life.add_done_callback(lambda _: self._runs.changed.set())
 

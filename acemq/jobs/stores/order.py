@@ -3,7 +3,7 @@
 Dependencies. A job is `waiting` until each job in its `after` has succeeded, or with `after_end` has ended. Otherwise
 one dead dependency makes it dead with the reason `dependency`. It comes back once all dead ones are requeued, if its
 dedupe key is free. An operator's requeue skips it while a dependency is dead, and forgets those that were deleted.
-A job whose wait has ended never waits again.
+A job whose wait has ended never waits again. The result of a dependency lasts until that job is deleted.
 
 Locks. A job keeps its lock until it ends. A free lock goes to its oldest unfinished job, by creation time and id; if
 that one is `waiting`, the lock stays free. A job is never older than its dependencies, so no circle can form.
@@ -35,6 +35,7 @@ def unknown_dependency(job_id: str) -> JobRefusedError:
     )
 
 
-def dependency_failure(job_id: str) -> FailureText:
+def dependency_failure(job_id: str, *, is_deleted: bool) -> FailureText:
     """Return the error of a job that is dead because of this dependency."""
-    return FailureText(error_type="JobFailedError", text=f"its dependency {job_id} did not succeed", fault="dependency")
+    why = "is deleted, so its end is unknown; a requeue runs this job without it" if is_deleted else "did not succeed"
+    return FailureText(error_type="JobFailedError", text=f"its dependency {job_id} {why}", fault="dependency")

@@ -15,7 +15,7 @@ from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.tasks.runtime import JobRuntime
 
 CHILD_RESULT = f"{PREFIX}result "
-"""Begins the name of the entry for a job that has succeeded while it was awaited. Its id follows."""
+"""Begins the name of the entry for a child or an awaited job that has succeeded. Its id follows."""
 _HANDLE = "acemq.job"
 """The only key of a recorded handle."""
 _HANDLES = "acemq.jobs"

@@ -218,7 +218,7 @@ class JobContext:
 
     @property
     def results(self) -> Mapping[str, Any]:
-        """Kept results of the jobs in `after`, by id. Those of dead jobs and those past `keep_result` are missing."""
+        """Kept results of the jobs in `after`, by id. Those of dead and of deleted jobs are missing."""
         return self._run.results
 
     @property

@@ -12,7 +12,7 @@ from acemq.jobs.tasks.context import Middleware
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.store_calls import Outages
 from acemq.jobs.tasks.task import Task
-from acemq.jobs.values import WorkerRecord
+from acemq.jobs.values import Retention, WorkerRecord
 from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.handling.threads import HandlerThreads
 from acemq.jobs.worker.options import WorkerSettings
@@ -32,12 +32,14 @@ class WorkerContext:
         runtime: JobRuntime,
         middlewares: Sequence[Middleware],
         settings: WorkerSettings,
+        retention: Retention,
         describe: Callable[[], WorkerRecord],
         stop: Callable[[], object],
     ) -> None:
         self.runtime = runtime
         self.store = runtime.store_for_worker()
         self.clock = runtime.clock
+        self.retention = retention
         self.middlewares, self.settings, self.describe, self.stop = middlewares, settings, describe, stop
         self.loop = asyncio.get_running_loop()
         self.loop_thread = threading.get_ident()

@@ -7,7 +7,7 @@ from uuid import uuid4
 import pytest
 
 from acemq import EncryptedCodec, FatalError, JobFailedError, JsonCodec, Keyring, RetryPolicy, Saga
-from acemq.jobs import BlockingJobs, Dedupe, JobContext, Retention, Until, current_job
+from acemq.jobs import BlockingJobs, Dedupe, JobContext, Place, Until, current_job
 from tests.jobs.workflows.kills import open_world
 
 HOUR, DAY = timedelta(hours=1), timedelta(days=1)
@@ -124,7 +124,7 @@ async def test_the_parent_keeps_the_ends_of_children_that_are_deleted_before_the
 
     handle = await start(handler)
     await world.advance(8 * DAY)
-    assert (await world.link.purge_expired(Retention(), 9)).done == 2
+    assert (await jobs.read.count(Place.ARCHIVE)).value == 0
     assert await world.result(handle) == ["late", "early", None]
 
 

@@ -39,6 +39,8 @@ class JobOrder:
                 row.failed.add(job_id)
             if parent is None or parent.state is not JobState.SUCCEEDED:
                 row.unmet.add(job_id)
+            else:
+                parent.keep_result()
             if parent is not None and job_id in row.unmet:
                 parent.dependants = parent.dependants or []
                 parent.dependants.append(row.id)
@@ -95,6 +97,8 @@ class JobOrder:
             self._is_collecting = False
 
     def _update_dependants(self, parent: JobRow) -> None:
+        if parent.dependants:
+            parent.keep_result()
         for row in map(self._data.find, parent.dependants or ()):
             if row is None or row.unmet is None or row.failed is None:
                 continue
@@ -111,7 +115,9 @@ class JobOrder:
             if row.id in self._data.dead and row.reason is DeadReason.DEPENDENCY and not row.failed:
                 self._revive(row, now)
         elif row.failed and not row.after_end:
-            self._data.bury(row, DeadReason.DEPENDENCY, now, dependency_failure(min(row.failed)))
+            failed = min(row.failed)
+            failure = dependency_failure(failed, is_deleted=self._data.find(failed) is None)
+            self._data.bury(row, DeadReason.DEPENDENCY, now, failure)
         elif len(row.unmet or ()) == len(row.failed or ()):
             row.unmet = row.failed = None
             self._move(row, None if row.lock is None else JobView.LOCKED, now)

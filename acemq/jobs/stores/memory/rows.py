@@ -27,6 +27,7 @@ from acemq.jobs.values import (
     NewJob,
     RateLimit,
 )
+from acemq.jobs.values.limits import LONGEST_RETENTION
 
 
 class JobRow(msgspec.Struct, kw_only=True):
@@ -113,6 +114,11 @@ class JobRow(msgspec.Struct, kw_only=True):
     @property
     def run(self) -> FencedId:
         return FencedId(self.id, self.fence)
+
+    def keep_result(self) -> None:
+        """Let the result last as long as the job."""
+        if self.result is not None:
+            self.result = KeptResult(self.result.value, LONGEST_RETENTION)
 
     def has_expired_result(self, now: datetime) -> bool:
         return self.result is not None and self.finished_at is not None and self.finished_at + self.result.keep <= now

@@ -16,6 +16,7 @@ from acemq.jobs.stores.sql.ending import Ends
 from acemq.jobs.stores.sql.groups import restore_turns
 from acemq.jobs.stores.sql.inserting import ensure_subqueues, retake_keys
 from acemq.jobs.stores.sql.locks import due_from_now, make_due
+from acemq.jobs.stores.sql.results import keep_results
 from acemq.jobs.stores.sql.rows import DELAYED, LOCKED, WAITING, Row
 from acemq.jobs.stores.sql.tables import KEPT
 from acemq.jobs.stores.sql.transaction import ROWS_PER_STATEMENT, JobTransaction, chunks
@@ -58,6 +59,7 @@ def update_waits(tx: JobTransaction, parents: Collection[str]) -> set[str]:
         for table, rows in ((tx.tables.jobs, jobs.active), (tx.tables.dead, jobs.dead)):
             if unmarked := [row["id"] for row in rows if not row["awaited"]]:
                 tx.change(sa.update(table).where(tx.by_id(table, unmarked)).values(awaited=1))
+        keep_results(tx, _ids(jobs.done))
         tx.delete_each(w, _outdated(tx, _ids(jobs.done)))
         for failed, ids in ((0, _ids(jobs.active)), (1, [*_ids(jobs.dead), *jobs.deleted])):
             waits = _outdated(tx, ids, w.c.failed == 1 - failed)
@@ -86,9 +88,12 @@ def decide(tx: JobTransaction, ids: Collection[str]) -> set[str]:
         ends = Ends(tx)
         busy |= jobs.busy
         free: list[Row] = []
-        for row in _with_waits(tx, tx.tables.jobs, [row for row in jobs.active if row["state"] == WAITING]):
+        waiting = _with_waits(tx, tx.tables.jobs, [row for row in jobs.active if row["state"] == WAITING])
+        stored = find_jobs(tx, {row["failed"] for row in waiting if row["failed"] and not row["after_end"]})
+        for row in waiting:
             if row["failed"] is not None and not row["after_end"]:
-                ends.bury(row, DeadReason.DEPENDENCY, dependency_failure(row["failed"]))
+                failure = dependency_failure(row["failed"], is_deleted=row["failed"] not in stored)
+                ends.bury(row, DeadReason.DEPENDENCY, failure)
             elif row["unfinished"] is None:
                 free.append(row)
         ends.write()

@@ -1,4 +1,4 @@
-"""Kept results of jobs, and their recorded steps. Each has a table of its own, which other jobs never touch."""
+"""Kept results of jobs, and their recorded steps. Each has a table of its own."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ from acemq.jobs.values import EncodedResult, FencedId, TaskResult
 
 MAX_SHARED_STEPS = 100
 """Most steps in one transaction. Each may have 64 KiB."""
+_NEVER = 2**62
 
 
 class NewStep(NamedTuple):
@@ -33,6 +34,13 @@ def read_results(tx: JobTransaction, ids: Sequence[str]) -> dict[str, TaskResult
         for row in tx.all(sa.select(t).where(tx.by_id(t, chunk, "job_id")))
         if row["expires_at"] > tx.now
     }
+
+
+def keep_results(tx: JobTransaction, ids: Sequence[str]) -> None:
+    """Let the results of these dependencies last as long as their jobs. The caller has locked those."""
+    if ids:
+        t = tx.tables.results
+        tx.change(sa.update(t).where(tx.by_id(t, ids, "job_id"), t.c.expires_at < _NEVER).values(expires_at=_NEVER))
 
 
 def record_steps(tx: JobTransaction, steps: Sequence[NewStep], *, skip_locked: bool) -> list[bool]:

@@ -58,9 +58,9 @@ def link(
         job = by_id[row["id"]]
         after = list(dict.fromkeys(owners.get(each, each) for each in job.after))
         unmet = [each for each in after if each not in known or known[each].get("place") != Place.ARCHIVE]
+        tx.followups["parent"].update(after)  # For one that has succeeded, the follow-up keeps its result.
         for each in unmet:
             waits.append({"job_id": row["id"], "parent": each, "failed": 0})
-            tx.followups["parent"].add(each)
             if each in known:  # the clock may have gone back
                 row["created_at"] = max(row["created_at"], known[each]["created_at"] + (each > row["id"]))
         row.update(lock_key=job.lock, after_ids=to_text(after), after_end=int(job.after_end) if after else None)

@@ -41,7 +41,7 @@ class DependencyResults(Mapping[str, Any]):
     def __getitem__(self, job_id: str) -> Any:
         if job_id not in self._kept:
             raise KeyError(
-                f"job {job_id} has no result here: it must be in after=, succeed, and keep_result long enough"
+                f"job {job_id} has no result here: it must be in after=, succeed, have keep_result, and not be deleted"
             )
         kept = self._kept[job_id]
         task = self._runtime.tasks.get(kept.task)

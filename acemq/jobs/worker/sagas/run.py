@@ -118,9 +118,13 @@ class SagaJobRun:
         for entry in self._log:
             if entry.state == "done":
                 self._check_place(entry.step, len(self._results))
-                self._results[entry.step] = self._plan.codecs[entry.step].decode(recorded[entry.name])
+                self._add_result(entry.step, self._plan.codecs[entry.step].decode(recorded[entry.name]))
             elif entry.state in ("failed", "stopped"):
                 self._cause = FailureText(**self._plan.note_codec.decode(recorded[entry.name]))
+
+    def _add_result(self, step: str, result: object) -> None:
+        self._results[step] = result
+        self._workflow.waits.started_jobs.note_result(result)
 
     def _check_place(self, step: str, place: int) -> None:
         names = [each.name for each in self._plan.steps]
@@ -238,7 +242,7 @@ class SagaJobRun:
                 case Snooze() as wait:
                     return await self._after_wait(step, wait, deadline, is_in_doubt=is_in_doubt)
                 case (result,):
-                    self._results[step.name] = await self._record("done", step.name, result)
+                    self._add_result(step.name, await self._record("done", step.name, result))
         return None
 
     def _why_stop(self, deadline: datetime | None, was_cancelled: bool) -> str | None:

@@ -13,7 +13,7 @@ from acemq.errors import StoreError
 from acemq.jobs.formats.headers import is_reserved
 from acemq.jobs.formats.ids import derived_job_id
 from acemq.jobs.stores.rules import PAGE_LIMIT
-from acemq.jobs.values import Cursor, JobFilter, JobRecord, NewJob, Place, Retention
+from acemq.jobs.values import Cursor, JobFilter, JobRecord, NewJob, Place
 from acemq.jobs.worker.context import WorkerContext
 
 FIRST_LOOK_BACK = timedelta(days=1)
@@ -26,13 +26,13 @@ _OVERLAP_OF_OWN_DEATHS = timedelta(seconds=1)
 class DeathHooks:
     """Reads nothing unless a task has a hook."""
 
-    def __init__(self, worker: WorkerContext, retention: Retention = Retention()) -> None:  # noqa: B008 - frozen
+    def __init__(self, worker: WorkerContext) -> None:
         self._runtime = worker.runtime
         self._store = worker.store
         self._clock = worker.clock
         self._outage = worker.outages.of("death hooks")
         # The job of an older death may be deleted, and would then run again.
-        self._look_back = min(FIRST_LOOK_BACK, retention.done or FIRST_LOOK_BACK)
+        self._look_back = min(FIRST_LOOK_BACK, worker.retention.done or FIRST_LOOK_BACK)
         self._read_at: dict[timedelta, datetime] = {}
         """Maps each overlap to the store's time at the start of the last round that had at least that overlap."""
         self._stored: dict[str, datetime] = {}

@@ -11,7 +11,7 @@ from acemq.core.clock import sleep
 from acemq.errors import StoreError
 from acemq.jobs.formats.saga_log import is_saga
 from acemq.jobs.stores.half_done import HALF_DONE_FAULT
-from acemq.jobs.values import Actor, DeadReason, JobFilter, Place, Requeue, Retention
+from acemq.jobs.values import Actor, DeadReason, JobFilter, Place, Requeue
 from acemq.jobs.values.lag import lag_of
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.settling.reporter import JobReporter
@@ -35,12 +35,12 @@ LAG_INTERVAL = timedelta(seconds=10)
 class Maintenance:
     """A worker's upkeep of the store. Each public method but `catch_up` is an endless loop."""
 
-    def __init__(self, worker: WorkerContext, heartbeats: Heartbeats, retention: Retention) -> None:
+    def __init__(self, worker: WorkerContext, heartbeats: Heartbeats) -> None:
         self._store = worker.store
         self._clock = worker.clock
         self._heartbeats = heartbeats
         self._settings = worker.settings
-        self._retention = retention
+        self._retention = worker.retention
         self._reporter = JobReporter(worker.runtime)
         self.lag: Mapping[str, float] = {}
         """Seconds by queue, at the last read."""

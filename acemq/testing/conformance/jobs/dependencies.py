@@ -191,3 +191,16 @@ class DependencyScenarios(JobStoreHooks):
             runs = await bench.run(9)
             await bench.at_once(5, step)
             assert sum(map(len, await work_off(bench))) == 3
+
+    @job_scenario("J-220", "a job after the duplicate of a deleted job is dead, and says that a requeue runs it")
+    async def test_j220_deleted_holder(self, bench: Bench) -> None:
+        key = Dedupe("k", 2 * DAY)
+        (holder,) = await bench.add(dedupe=key)
+        await bench.succeed(await bench.run_one())
+        bench.purged += (await bench.store.purge(Place.ARCHIVE, [holder], OPERATOR)).affected
+        duplicate = bench.job(dedupe=key)
+        await bench.insert(duplicate, job := bench.job(after=(duplicate.id,)))
+        assert await states(bench, job.id) == ["dependency"]
+        assert "a requeue runs this job" in str((await bench.get(job.id)).last_error)
+        await bench.store.requeue([job.id], Requeue(), OPERATOR)
+        assert await work_off(bench) == [[job.id]]

@@ -27,7 +27,7 @@ JOB_ROWS: tuple[GuaranteeRow, ...] = (
     GuaranteeRow("jobs with one lock run one at a time, in order", ("J-200", "J-202", "J-203", "J-207")),
     GuaranteeRow("a job waits for its dependencies", ("J-210", "J-212", "J-218", "J-219")),
     GuaranteeRow("exact rate limits for all workers", ("J-170", "J-171", "J-172", "J-174")),
-    GuaranteeRow("kept results and recorded steps", ("J-160", "J-161", "J-163", "J-165")),
+    GuaranteeRow("kept results and recorded steps", ("J-160", "J-161", "J-163", "J-165", "J-166")),
     GuaranteeRow("at most one job for an occurrence of a schedule", ("J-081", "J-082", "J-084", "J-092")),
     GuaranteeRow("nothing starts in a paused queue", ("J-027", "J-030")),
     GuaranteeRow("jobs of lost workers are recovered", ("J-054", "J-055", "J-057")),

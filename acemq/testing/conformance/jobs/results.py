@@ -133,3 +133,18 @@ class ResultScenarios(JobStoreHooks):
         bench.purged = 4
         assert [await store.steps(job) for job in ids] == [{}] * 4
         assert await store.results(ids) == {}
+
+    @job_scenario("J-166", "the result of a dependency lasts as long as its job")
+    async def test_j166_dependencies(self, bench: Bench) -> None:
+        ids = await bench.add(3)
+        runs = await bench.run(3)
+        await bench.add(after=(ids[0],))
+        await bench.settle(*map(_success, runs))
+        await bench.add(after=(ids[1],))
+        await bench.fetch(tasks=["none"])
+        await bench.forward(6 * DAY)
+        await bench.store.purge_expired(Retention(), 100)
+        assert await bench.store.results(ids) == dict.fromkeys(ids[:2], TaskResult("t", ONE))
+        await bench.forward(DAY)
+        bench.purged = (await bench.store.purge_expired(Retention(), 100)).done
+        assert (bench.purged, await bench.store.results(ids)) == (3, {})

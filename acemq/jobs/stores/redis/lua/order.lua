@@ -4,6 +4,7 @@
 -- them that are dead), and their sizes in fields of the same names.
 
 local MAX_DEPENDANTS_PER_STEP = 1000
+local NEVER = 2 ^ 53 - 1
 
 local changed_locks = {}
 local followups = {} -- ids of jobs whose dependants this step updates
@@ -54,7 +55,10 @@ local function decide(job)
       Job.activate(job)
     end
   elseif job.failed > 0 and not job.after_end then
-    local text = 'its dependency ' .. index['failed:' .. job.id]:first() .. ' did not succeed'
+    local id = index['failed:' .. job.id]:first()
+    local why = Jobs:get(id) and ' did not succeed'
+      or ' is deleted, so its end is unknown; a requeue runs this job without it'
+    local text = 'its dependency ' .. id .. why
     Job.bury(job, 'dependency', { error_type = 'JobFailedError', text = text, traceback = '', fault = 'dependency' })
   elseif job.unmet == job.failed then
     end_wait(job)
@@ -69,6 +73,14 @@ local function tell_dependants(job)
   Followups:put(job.id, { state = job.state, after = '' })
   index.followups:add(job.id)
   append(followups, job.id)
+end
+
+-- Let the result of a dependency last as long as its job.
+local function keep_result(job)
+  local result = job.has_result and Results:get(job.id)
+  if result and result.expires_at < NEVER then
+    Results:put_dated(job.id, { task = result.task, value = result.value, expires_at = NEVER }, NEVER)
+  end
 end
 
 -- Make a new job known to its dependencies.
@@ -88,6 +100,8 @@ function Order.link(job, parent_ids)
         index['dependants:' .. id]:add(job.id)
         job.created_at = max(job.created_at, parent.created_at + (id > job.id and 1 or 0))
       end
+    else
+      keep_result(parent)
     end
   end
 end
@@ -120,6 +134,7 @@ function Order.ended(job)
     Locks:put(job.lock, nil)
   end
   if job.has_dependants then
+    keep_result(job)
     tell_dependants(job)
   end
 end

@@ -1,0 +1,46 @@
+"""The children whose handles the steps of a run have returned. A wait for them may come long after their ends."""
+
+from __future__ import annotations
+
+from collections.abc import Container
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING, Any
+
+from acemq.jobs.tasks.enqueueing import JobHandle
+from acemq.jobs.worker.workflow.child_results import ChildResults, is_collected
+from acemq.jobs.worker.workflow.journal import Journal
+from acemq.jobs.worker.workflow.step_codec import are_handles
+
+if TYPE_CHECKING:
+    from acemq.jobs.worker.context import WorkerContext
+
+
+class StartedJobs:
+    """Collects their results at each suspension. A dead or deleted child is an error only in a wait for it."""
+
+    def __init__(self, created_at: datetime, worker: WorkerContext, journal: Journal) -> None:
+        self._created_at, self._worker, self._journal = created_at, worker, journal
+        self._handles: list[JobHandle] = []
+
+    def note_result(self, result: Any) -> None:
+        """Take the result of a step, from any thread."""
+        if are_handles(result):
+            self._handles.extend([result] if isinstance(result, JobHandle) else result)
+
+    async def collect(self, awaited: Container[str] = (), *, may_write: bool = True) -> timedelta | None:
+        """Return after what time to collect again, if at all. The jobs in `awaited` are left to their waits."""
+        left = [each for each in self._handles if each.id not in awaited and not is_collected(each.id, self._journal)]
+        if not left:
+            return None
+        children = ChildResults(left, self._worker, self._journal)
+        if not may_write:
+            return children.interval
+        now = await self._journal.now()
+        await children.collect(now, reads_all=await self._is_first_in(children.interval, now))
+        return children.interval if children.has_unfinished else None
+
+    async def _is_first_in(self, interval: timedelta, now: datetime) -> bool:
+        """Whether the job has not been suspended in the present interval of its life. Signals may wake it often."""
+        suspensions = (run for run in await self._journal.earlier_runs() if run.outcome == "snoozed")
+        last = max((run.started_at or run.ended_at for run in suspensions), default=now)
+        return (last - self._created_at) // interval < (now - self._created_at) // interval
