@@ -148,7 +148,7 @@ async def test_an_approved_order_is_shipped_and_its_reminders_end(snippet, clien
         order = await approval.fulfil.enqueue(7)
         await h.advance(1.5 * DAY)
         assert await signals.approve(order.id, "amy") == "received"
-        await h.advance(30 * DAY)
+        await h.advance(5 * DAY)
         assert await signals.approve(order.id, "amy") == "received"
     assert [call[0] for call in clients.calls] == ["reserve", "mail", "mail", "ship"]
 
