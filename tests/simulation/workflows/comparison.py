@@ -27,7 +27,7 @@ async def without_replays(drawing):
         return await program.effect(name)
 
     async def start_children(name, seconds):
-        return [child(f"{name} child {each}", each * seconds) for each in range(2)]
+        return [asyncio.create_task(child(f"{name} child {each}", each * seconds)) for each in range(2)]
 
     clock = MovableClock()
     program = Program(clock, start_children)
@@ -39,7 +39,7 @@ async def without_replays(drawing):
 async def with_replays(drawing, world, kind, transactions):
     jobs, children = world.jobs, []
 
-    @jobs.task("child", keep_result=WEEK)
+    @jobs.task("child", keep_result=timedelta(hours=2))
     async def child(job: JobContext, name: str) -> str:
         children.append(name)
         return await program.effect(name)

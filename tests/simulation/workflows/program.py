@@ -127,7 +127,10 @@ class Program:
             case "timed group":
                 return await self._beside_sleep(job, name, job.wait_for(name, int, signal=parts[0], timeout=seconds))
             case "children":
-                return await job.wait_for_jobs(name, await job.step(name, self._start_children, name, seconds))
+                children = await job.step(name, self._start_children, name, seconds)
+                if seconds % 2:  # Their results may expire meanwhile.
+                    await job.sleep(f"{name} rests", 1.5 * seconds + 1 / 8)
+                return await job.wait_for_jobs(name, children)
             case "turns":
                 return [await asyncio.sleep(0) for _ in range(seconds % 30)]
             case "race":
