@@ -20,9 +20,9 @@ from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.tasks.records import readable
 from acemq.jobs.tasks.runtime import JobRuntime
-from acemq.jobs.values import JobFilter, JobRecord, JobView, Place
+from acemq.jobs.values import JobFilter, JobRecord, JobState, JobView, Place
 from acemq.testing.stand_in_store import StandInStore
-from acemq.testing.stepped_worker import HarnessStore, SteppedWorker
+from acemq.testing.stepped_worker import HarnessStore, SteppedWorker, deleted_jobs
 from acemq.testing.timeline import Timeline, awaited_signal
 
 MAX_JOBS_IN_ERROR = 10
@@ -42,8 +42,10 @@ class JobsHarness:
     for `patience` of real time at most. Then it moves on, so that the handler's `timeout` can end it.
 
     A `Jobs` can be in one harness at a time, and the harness replaces no other store. Enter it before your program
-    starts a worker. It applies the `Retention` of the jobs, up to a hundredth of `done` later than a worker would. Its
-    memory store keeps only the newest 100,000 jobs that have succeeded.
+    starts a worker. Its memory store keeps only the newest 100,000 jobs that have succeeded.
+
+    It applies the `Retention` of the jobs, up to a hundredth of `done` later than a worker would. `run`, `enqueued` and
+    `dead` still show the deleted jobs, unless you give `store`.
     """
 
     def __init__(
@@ -183,4 +185,5 @@ async def dead_jobs(runtime: JobRuntime) -> list[JobRecord]:
     pages = [await reader.page(Place.DEAD, most=PAGE_LIMIT)]
     while pages[-1].next is not None:
         pages.append(await reader.page(Place.DEAD, after=pages[-1].next, most=PAGE_LIMIT))
-    return [job for page in pages for job in page.rows][::-1]
+    deleted = [readable(job, runtime.tasks) for job in deleted_jobs(runtime).values() if job.state is JobState.DEAD]
+    return deleted + [job for page in pages for job in page.rows][::-1]

@@ -5,8 +5,10 @@ from __future__ import annotations
 import asyncio
 import itertools
 import os
-from collections.abc import Hashable, Sequence
+from collections import OrderedDict
+from collections.abc import Hashable, Mapping, Sequence
 from datetime import datetime, timedelta
+from functools import cached_property
 
 from msgspec.structs import replace
 
@@ -15,7 +17,7 @@ from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.stores.memory import MemoryJobStore
 from acemq.jobs.tasks.context import Middleware
 from acemq.jobs.tasks.runtime import JobRuntime
-from acemq.jobs.values import Fetched, JobRecord, Retention, WorkerRecord
+from acemq.jobs.values import Fetched, JobRecord, Purged, Retention, WorkerRecord
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.handling.threads import HandlerThreads
 from acemq.jobs.worker.loop_hooks import follow_handlers
@@ -26,6 +28,7 @@ from acemq.jobs.worker.worker import worker_parts
 from acemq.testing.patience import Patience
 
 MAX_RUNS_PER_INSTANT = 100_000
+MAX_DELETED_JOBS = 100_000
 MAX_PURGES_PER_RETENTION = 100
 """The memory store looks at each old job, which would slow a test that runs a schedule for weeks."""
 NEVER = timedelta(days=3_650)
@@ -35,7 +38,22 @@ _open_workers: list[SteppedWorker] = []
 
 
 class HarnessStore(MemoryJobStore):
-    """A memory store that a test can read without `await`."""
+    """A memory store that a test can read without `await`. It also shows the test what the retention has deleted."""
+
+    @cached_property
+    def deleted(self) -> OrderedDict[str, JobRecord]:
+        """The newest jobs that the retention has deleted. The program cannot see them."""
+        return OrderedDict()
+
+    async def purge_expired(self, retention: Retention, most: int) -> Purged:
+        data = self._data
+        ended = data.archive | data.dead
+        purged = await super().purge_expired(retention, most)
+        if purged.done or purged.dead:
+            self.deleted.update((job_id, row.record()) for job_id, row in ended.items() if data.find(job_id) is None)
+            while len(self.deleted) > MAX_DELETED_JOBS:
+                self.deleted.popitem(last=False)
+        return purged
 
     @property
     def is_idle(self) -> bool:
@@ -44,8 +62,14 @@ class HarnessStore(MemoryJobStore):
 
     def of_task(self, task: str) -> list[JobRecord]:
         data = self._data
-        rows = sorted((data.active.rows | data.archive | data.dead).items())
-        return [self._record(row, data.clock.now()) for _, row in rows if row.task == task]
+        rows = (data.active.rows | data.archive | data.dead).values()
+        jobs = [self._record(row, data.clock.now()) for row in rows if row.task == task]
+        jobs += (job for job in self.deleted.values() if job.task == task)
+        return sorted(jobs, key=lambda job: job.id)
+
+
+def deleted_jobs(runtime: JobRuntime) -> Mapping[str, JobRecord]:
+    return store.deleted if isinstance(store := runtime.store_loop.store, HarnessStore) else {}
 
 
 class SteppedWorker:

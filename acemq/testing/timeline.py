@@ -10,10 +10,11 @@ from acemq.core.clock import Duration, MovableClock, check_duration
 from acemq.jobs import JobHandle
 from acemq.jobs.admin.readers import JobReader
 from acemq.jobs.limits import check_span
+from acemq.jobs.tasks.records import readable
 from acemq.jobs.values import JobRecord, JobView
 from acemq.testing import stepped_worker
 from acemq.testing.message_work import MessageWork
-from acemq.testing.stepped_worker import SteppedWorker
+from acemq.testing.stepped_worker import SteppedWorker, deleted_jobs
 
 
 class Timeline:
@@ -92,11 +93,11 @@ class Timeline:
         """Advance until this job has ended, and return it."""
 
         async def read() -> JobRecord:
+            runtime = handle._runtime  # pyright: ignore[reportPrivateUsage]
+            if deleted := deleted_jobs(runtime).get(handle.id):
+                return readable(deleted, runtime.tasks)
             if (job := await handle.get()) is None:
-                raise AssertionError(
-                    f"{handle!r} is not in the store of this harness; enqueue it within the block, "
-                    "and run it before the retention deletes it"
-                )
+                raise AssertionError(f"{handle!r} is not in the store of this harness; enqueue it within the block")
             return job
 
         async def unfinished(end: datetime) -> Sequence[JobRecord]:

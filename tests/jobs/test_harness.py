@@ -197,3 +197,19 @@ async def test_with_a_database_store_transactions_commit_and_roll_back(jobs, tmp
             kept = await charge.enqueue_in(connection)
         assert ((await h.run(kept)).state, await lost.get()) == ("succeeded", None)
     await engine.dispose()
+
+
+async def test_the_retention_deletes_old_jobs_for_the_program_but_not_for_the_test(jobs, h):
+    @jobs.task("check")
+    async def check(passes: bool) -> Ack:
+        return Ack.accept() if passes else Ack.reject("no")
+
+    good, bad = await check.enqueue(True), await check.enqueue(False)
+    await h.advance(7 * DAY - HOUR)
+    assert await good.get()
+    await h.advance(3 * HOUR)
+    assert (await good.get(), (await bad.get()).state) == (None, "dead")
+    await h.advance(30 * DAY)
+    assert await bad.get() is None
+    assert h.enqueued(check) == [await h.run(good), *await h.dead()]
+    assert [job.arguments for job in h.enqueued(check)] == [{"passes": True}, {"passes": False}]

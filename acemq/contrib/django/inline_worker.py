@@ -12,6 +12,7 @@ from unittest.mock import patch
 
 from asgiref.sync import AsyncToSync, async_to_sync, sync_to_async
 from django.db import connections
+from msgspec.structs import replace
 
 from acemq._util.aio.threads import call_for_future
 from acemq.contrib.django.autocommit import as_in_autocommit
@@ -106,6 +107,7 @@ class InlineWorker(SteppedWorker):
         retention: Retention,
         patience: timedelta,
     ) -> None:
+        retention = replace(retention, dead=None)  # The test reads the dead jobs from the store.
         super().__init__(runtime, middlewares, schedules, retention, patience, concurrency=1, threads=_ThreadOfCaller())
         self._context.outages.failed = _raise  # type: ignore[method-assign]
         self._context.life.add_done_callback(lambda _: self._runs.changed.set())

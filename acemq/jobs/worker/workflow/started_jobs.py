@@ -25,7 +25,7 @@ class StartedJobs:
     def note_result(self, result: Any) -> None:
         """Take the result of a step, from any thread."""
         if are_handles(result):
-            self._handles.extend([result] if isinstance(result, JobHandle) else result)
+            self._handles.extend(result if result.__class__ is list else [result])
 
     async def collect(self, awaited: Container[str] = (), *, may_write: bool = True) -> timedelta | None:
         """Return after what time to collect again, if at all. The jobs in `awaited` are left to their waits."""
