@@ -115,6 +115,14 @@ def dispatch(job: JobContext) -> None:
     job.step_sync("start", start)
 
 
+@task
+def trial():
+    job = current_job()
+    child = job.step_sync("start", echo.enqueue, "workspace")
+    job.sleep_sync("trial", timedelta(days=14))
+    return job.wait_for_jobs_sync("all", [child])
+
+
 def no_task():
     Parcel.objects.create(label="no task")
 

@@ -60,6 +60,12 @@ class Builds(WithHarness):
 
 
 class Waiting(WithHarness):
+    def test_a_task_gets_the_result_of_a_child_that_was_deleted_during_its_sleep(self):
+        result = tasks.trial.enqueue()
+        self.harness.advance(timedelta(days=15))
+        assert self.harness.enqueued(echo) == []
+        assert self.ended(result).return_value == [[["workspace"], {}]]
+
     def test_a_signal_counts_with_its_transaction_and_a_refusal_does_not_end_that(self):
         statuses = []
 
