@@ -35,6 +35,12 @@ def echo(*args, **kwargs):
 
 
 @task
+@task_options(keep_result=MINUTE)
+def quote():
+    return 42
+
+
+@task
 def collect():
     return list(current_job().results.values())
 

@@ -221,8 +221,8 @@ class Results(WithHarness):
             echo.get_result(pack.enqueue("other").id)
 
     def test_a_value_that_has_expired_is_not_taken_for_none(self):
-        result = self.ended(echo.enqueue())
-        self.harness.advance(timedelta(days=7))
+        result = self.ended(tasks.quote.enqueue())
+        self.harness.advance(MINUTE)
         with pytest.raises(errors.TaskResultDoesNotExist, match="has expired"):
             result.refresh()
 
