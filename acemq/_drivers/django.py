@@ -42,7 +42,7 @@ class DjangoConnection(Protocol):
 
 def _call_as_request(call: Callable[[], R]) -> R:
     """Make a call in a thread that acemq owns. The connections of that thread are closed when it ends."""
-    if not _is_set_up():
+    if not is_set_up():
         return call()
     close_old_connections()
     try:
@@ -64,6 +64,11 @@ def database_of(given: object) -> Any:
     return None
 
 
+def is_block_of_test(block: object) -> bool:
+    """Whether an `atomic()` block has Django's own mark, by which it allows a durable block within a `TestCase`."""
+    return getattr(block, "_from_testcase", False)
+
+
 def driver_errors(error: BaseException | None) -> Iterator[BaseException]:
     """Yield the driver's error behind one of Django, and the earlier ones that a failed rollback has replaced."""
     wrapped = getattr(sys.modules.get("django.db"), "Error", ())
@@ -74,7 +79,7 @@ def driver_errors(error: BaseException | None) -> Iterator[BaseException]:
 
 def installed_app() -> Any:
     """Return the `AppConfig` of `acemq.contrib.django`. `None`: this process has set up no project with that app."""
-    if _is_set_up() and (registry := sys.modules["django.apps"].apps).is_installed("acemq.contrib.django"):
+    if is_set_up() and (registry := sys.modules["django.apps"].apps).is_installed("acemq.contrib.django"):
         return registry.get_app_config("acemq")
     return None
 
@@ -88,7 +93,7 @@ class QueryWrapper:
 
     def install(self) -> None:
         """Wrap the connections of this thread, that of `async` functions, and all later ones. Safe to repeat."""
-        if not _is_set_up():
+        if not is_set_up():
             return
         self._wrap_own_thread()
         if not self._is_connected:
@@ -190,7 +195,7 @@ def check_pools(concurrency: int, *, has_async_tasks: bool) -> None:
 
 def _pool_options() -> dict[str, Mapping[str, object]]:
     """Return the options of the pools of PostgreSQL, by the alias of their database."""
-    if not _is_set_up():
+    if not is_set_up():
         return {}
     connections = sys.modules["django.db"].connections
     return {
@@ -200,7 +205,7 @@ def _pool_options() -> dict[str, Mapping[str, object]]:
     }
 
 
-def _is_set_up() -> bool:
+def is_set_up() -> bool:
     # Another thread may be importing these modules.
     registry = getattr(sys.modules.get("django.apps"), "apps", None)
     return registry is not None and registry.ready and hasattr(sys.modules.get("django.db"), "connections")
@@ -256,7 +261,7 @@ class _AsyncRuns:
     def _queue_check(self, most_runs: int) -> None:
         # Closing a connection that works would end the cursors of other runs.
         only_broken = len(self._running) > most_runs
-        if (only_broken and self._is_check_queued) or not _is_set_up():
+        if (only_broken and self._is_check_queued) or not is_set_up():
             return
         executor = _executor()
         if getattr(executor, "_threads", True):  # without its thread, no async function has made a query yet

@@ -1,4 +1,4 @@
-"""A step that writes shares the fate of the `atomic()` block around it, and has a block of its own under `once`."""
+"""A step with `once` shares the fate of the `atomic()` block around it. No other step may write or lock there."""
 
 import pytest
 
@@ -38,7 +38,7 @@ def test_once_is_refused_for_jobs_in_another_store(tmp_path):
 
 
 @pytest.mark.full
-def test_a_step_that_writes_by_a_stored_function_is_rolled_back_with_its_block(postgres_url):
+def test_a_step_with_once_that_writes_by_a_stored_function_is_rolled_back_with_its_block(postgres_url):
     function = (
         "CREATE FUNCTION add_parcel(text) RETURNS void LANGUAGE plpgsql AS "
         "$$ BEGIN INSERT INTO depot_parcel (label) VALUES ($1); END $$"
@@ -58,7 +58,7 @@ SEND_ON_CONNECTION_OF_DRIVER = """
 import os
 import acemq
 from django.db import connection
-from acemq.contrib.django import enqueue, get_jobs
+from acemq.contrib.django import enqueue, get_job, get_jobs
 
 with acemq.blocking.connect(os.environ["DEPOT_URL"] + "?create_schema=true") as mq:
     mq.declare(acemq.Topology().queue("orders"))
@@ -68,34 +68,76 @@ with acemq.blocking.connect(os.environ["DEPOT_URL"] + "?create_schema=true") as 
 
     @get_jobs().task("order", retry=steps.AT_ONCE)
     @steps.transaction.atomic
-    def order():
-        steps.current_job().step_sync("send", send)
+    def order(has_once: bool):
+        steps.current_job().step_sync("send", steps.once(send) if has_once else send)
         steps.write("flaky")
 
-    enqueue(order)
+    refused, repeated = enqueue(order, False), enqueue(order, True)
     work()
-    assert mq.depth("orders").ready == 1, "the message is lost"
+    assert "step 'send' leaves a write" in get_job(refused.id).last_error
+    assert (get_job(repeated.id).state, mq.depth("orders").ready) == ("succeeded", 1)
 """
 
 
 @pytest.mark.full
-def test_a_step_that_sends_on_the_connection_of_the_driver_is_repeated_after_a_rollback(postgres_url):
+def test_a_step_that_sends_on_the_connection_of_the_driver_needs_once(postgres_url):
     run(postgres_url, f"exec({SEND_ON_CONNECTION_OF_DRIVER!r}, {{'steps': steps, 'work': work}})")
 
 
+@pytest.mark.parametrize("database", EACH_DATABASE)
+def test_a_step_that_writes_or_locks_in_a_block_is_refused_and_one_that_reads_is_not_repeated(database, request):
+    run(new_database(request, database), "from depot import step_queries; step_queries.check(work)")
+
+
 @pytest.mark.full
-def test_postgresql_says_which_queries_with_a_function_have_written(postgres_url):
-    for signature, body in {
-        "book(text, OUT id bigint)": "INSERT INTO depot_parcel (label) VALUES ($1) RETURNING id",
-        "count_parcels(OUT total bigint)": "SELECT count(*) FROM depot_parcel",
-        "use_scratch(OUT id int)": "INSERT INTO scratch VALUES (1) RETURNING id",
-    }.items():
-        definition = f"CREATE FUNCTION {signature} LANGUAGE sql AS '{body}'"
-        execute(postgres_url, f"DO $$ BEGIN SET LOCAL check_function_bodies = off; {definition}; END $$")
-    run(postgres_url, "from depot import step_queries; step_queries.check_functions(work)")
+@pytest.mark.parametrize("database", EACH_DATABASE)
+def test_the_harness_refuses_the_same_steps(database, request):
+    assert "Ran 2 tests" in manage(new_database(request, database), "test", "--noinput", "depot.step_queries")
 
 
 @pytest.mark.full
 @pytest.mark.parametrize("database", SERVERS)
-def test_a_step_that_only_locks_stays_recorded_with_a_warning_and_runs_again_under_once(database, request):
+def test_the_task_takes_the_lock_for_a_step_that_charges_and_once_for_one_that_picks(database, request):
     run(new_database(request, database), "from depot import step_queries; step_queries.check_locks(work)")
+
+
+@pytest.mark.full
+def test_a_step_is_recorded_although_its_block_is_aborted_or_lost(postgres_url):
+    run(postgres_url, "from depot import step_queries; step_queries.check_broken_blocks(work)")
+
+
+IN_ANOTHER_DATABASE = """
+from django.core.management import call_command
+from django.db import connections, transaction
+from acemq.contrib.django import enqueue, get_jobs
+from acemq.jobs import BlockingJobs, current_job
+
+call_command("migrate", run_syncdb=True)
+connections.settings["archive"] = {**connections.settings["default"], "NAME": %r}
+
+def write():
+    connections["archive"].cursor().execute("CREATE TABLE notes (text)")
+
+step = get_jobs().once()(write) if %r else write
+
+@get_jobs().task("archive")
+@transaction.atomic("archive")
+def archive():
+    current_job().step_sync("note", step)
+
+async def run(jobs):
+    async with jobs.work("default"):
+        print((await (await archive.enqueue()).wait(30)).last_error)
+
+with BlockingJobs(get_jobs()) as blocking:
+    blocking.run(run)
+"""
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("has_once", [True, False], ids=["with once", "with another store"])
+def test_a_block_without_the_jobs_refuses_each_step_that_writes(tmp_path, has_once):
+    program = IN_ANOTHER_DATABASE % (f"{tmp_path}/archive.db", has_once)
+    options = {} if has_once else {"store": f"sqlite:///{tmp_path}/jobs.db"}
+    output = shell(f"sqlite:///{tmp_path}/depot.db", f"exec({program!r}, {{}})", **options)
+    assert "so a rollback could lose it; give the step a transaction of its own" in output

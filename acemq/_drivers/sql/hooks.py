@@ -19,6 +19,7 @@ from sqlalchemy import Connection, Dialect, Pool, PoolProxiedConnection, event
 Moment: TypeAlias = Literal[
     "before_statement",
     "after_statement",
+    "before_join",
     "before_commit",
     "after_commit",
     "after_savepoint",
@@ -101,6 +102,11 @@ def announce_statement(connection: Connection, cursor: object, statement: str) -
     _meet(connection)
     for hook in vars(connection).get(_HOOKS, _NOTHING).get("before_statement", ()):
         hook(connection, cursor, statement)
+
+
+def announce_join(connection: Connection) -> None:
+    """A store is about to write in a caller's transaction. It may do so past the dialect, or in memory for a test."""
+    _call_hooks(connection, "before_join")
 
 
 def wrap_dialect(dialect: Dialect) -> None:

@@ -21,6 +21,7 @@ from .caller_transaction import driver_name, is_autocommit, is_outside_transacti
 from .commits import Committer
 from .dialects import DIALECTS
 from .errors import error_text
+from .hooks import announce_join
 
 
 class DriverConnection(Protocol):
@@ -125,6 +126,7 @@ class CallerTransactions:
                 + (advice if connection.dialect.name == "sqlite" else "give a session or connection with a transaction")
             )
         self._warn(connection)
+        announce_join(connection)
         return work(connection, given)
 
     def _connection_of(self, given: Session | Connection) -> Connection:

@@ -15,6 +15,7 @@ from unittest.mock import patch
 from django.db import DEFAULT_DB_ALIAS, connections, transaction
 from msgspec.structs import replace
 
+from acemq._drivers.django import is_block_of_test
 from acemq.contrib.django.inline_worker import InlineWorker, OffsetClock, call_inline, make_due, read_all
 from acemq.contrib.django.redirects import redirect
 from acemq.contrib.django.store import is_testing
@@ -59,25 +60,20 @@ def run_at_commit(project: Project) -> None:
         return
     database = connections[project.store.alias]
     vars(database).setdefault(_WAITING, set()).add(project)
-    if not any(map(_is_of_test, database.atomic_blocks)):
+    if not any(map(is_block_of_test, database.atomic_blocks)):
         transaction.on_commit(partial(_run_waiting, database), project.store.alias)
-    elif _is_of_test(database.atomic_blocks[-1]):
+    elif is_block_of_test(database.atomic_blocks[-1]):
         _run_waiting(database)
     elif _UNDO_REDIRECT not in vars(database):
         # Django has no hook for the end of an inner block, and the `with` that is under way has its `__exit__` already.
         vars(database)[_UNDO_REDIRECT] = redirect(transaction.Atomic.__exit__, _leave_block)
 
 
-def _is_of_test(block: object) -> bool:
-    """Django's own mark, by which it allows a durable block within a `TestCase`."""
-    return getattr(block, "_from_testcase", False)
-
-
 def _leave_block(original: Callable[..., None], block: Any, *error: object) -> None:
     """End an `atomic()` block. After the program's outermost block in a test, restore Django and run the jobs."""
     database = connections[block.using or DEFAULT_DB_ALIAS]
     blocks = database.atomic_blocks
-    is_outermost = not _is_of_test(block) and len(blocks) > 1 and _is_of_test(blocks[-2])
+    is_outermost = not is_block_of_test(block) and len(blocks) > 1 and is_block_of_test(blocks[-2])
     if is_outermost and _UNDO_REDIRECT in vars(database):
         undo_redirect = vars(database).pop(_UNDO_REDIRECT)
         undo_redirect()

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from functools import partial
 
-from django.db import transaction
+from django.db import connections, transaction
 
 from acemq.contrib.django.job_database import DjangoJobDatabase
-from acemq.contrib.django.write_watch import AtomicStepWatch, AtomicWatch
 from acemq.jobs.stores.sql.results import NewStep, record_step_without_lock
 from acemq.jobs.values import EncodedResult, FencedId
+from acemq.jobs.worker.guards.atomic_blocks import AtomicWatch
 
 
 class AtomicBlock:
@@ -21,10 +21,7 @@ class AtomicBlock:
         self.holds_store = is_in_test or database.vendor == "sqlite"
 
     def watching(self) -> AtomicWatch:
-        return AtomicWatch()
-
-    def watching_step(self) -> AtomicStepWatch:
-        return AtomicStepWatch()
+        return AtomicWatch(connections[self._database.alias])
 
     def record_step(
         self, job: FencedId, name: str, result: EncodedResult, *, earlier: Mapping[str, EncodedResult]

@@ -11,14 +11,13 @@ from typing import TYPE_CHECKING, Any, cast
 
 from asgiref.sync import sync_to_async
 from django.conf import settings
-from django.db import transaction
+from django.db import DEFAULT_DB_ALIAS, connections, transaction
 from django.utils.module_loading import import_string
 from msgspec import UNSET
 
 from acemq.contrib.django.store import JobAtomic
 from acemq.contrib.django.task_results import ended, running_result
 from acemq.contrib.django.tasks_api import Task, TaskContext, TaskResult, normalize_json, task_finished, task_started
-from acemq.contrib.django.write_watch import AtomicWatch
 from acemq.core.ack import Ack, Verdict
 from acemq.errors import FatalError
 from acemq.jobs import JobContext
@@ -27,6 +26,7 @@ from acemq.jobs.tasks.context import CURRENT_JOB, run_of
 from acemq.jobs.tasks.snooze import is_snooze, warn_of_snoozed_writes
 from acemq.jobs.values import FencedId
 from acemq.jobs.worker.children.soft_timeouts import call_interruptibly
+from acemq.jobs.worker.guards.atomic_blocks import AtomicWatch
 from acemq.jobs.worker.handling.job_run import JobRun
 from acemq.jobs.worker.once.task import run_as_task
 from acemq.jobs.worker.settling.failures import decide, is_unreadable
@@ -133,7 +133,7 @@ class TaskCall(_Call):
         try:
             with transaction.atomic(self._atomic_in):
                 transaction.on_commit(lambda: committed.append(value), self._atomic_in)
-                with AtomicWatch() as watch:
+                with AtomicWatch(connections[self._atomic_in or DEFAULT_DB_ALIAS]) as watch:
                     value = call()
                 if is_snooze(value) and watch.has_written:
                     warn_of_snoozed_writes(job.task)

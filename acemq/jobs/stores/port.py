@@ -345,13 +345,6 @@ class WriteWatch(Protocol):
         ...
 
 
-class StepWatch(WriteWatch, Protocol):
-    @property
-    def has_locked(self) -> bool:
-        """Whether the step has taken a lock of the database."""
-        ...
-
-
 class OpenBlock(Protocol):
     """A transaction that a handler has opened on the database of the jobs."""
 
@@ -359,10 +352,6 @@ class OpenBlock(Protocol):
     """Whether the store's own writes would wait for it, or be rolled back with it."""
 
     def watching(self) -> AbstractContextManager[WriteWatch]: ...
-
-    def watching_step(self) -> AbstractContextManager[StepWatch]:
-        """Like `watching`, but it may query the database, because a missed write of a step would be lost."""
-        ...
 
     def record_step(
         self, job: FencedId, name: str, result: EncodedResult, *, earlier: Mapping[str, EncodedResult]

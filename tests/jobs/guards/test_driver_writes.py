@@ -1,9 +1,10 @@
-"""A step that does not commit on a driver's own connection. No retry may succeed without its writes."""
+"""A step may not leave a driver's connection of its task in a transaction."""
 
 import asyncio
 import inspect
 import io
 import sqlite3
+import sys
 import threading
 from contextlib import AsyncExitStack, closing, suppress
 from types import SimpleNamespace
@@ -15,25 +16,22 @@ import psycopg
 import psycopg2
 import pymysql
 import pytest
-from psycopg2.extras import RealDictConnection
 from sqlalchemy import make_url
 
-from acemq import DbJobStore, Depends, MemoryJobStore, RedisJobStore, RetryPolicy
-from acemq._guards.drivers import transactions
+from acemq import Depends, MemoryJobStore, RetryPolicy
 from acemq._guards.drivers.left_connections import commit_refused, may_have_writes
-from acemq._guards.drivers.listeners import listen_to
-from acemq._guards.drivers.transactions import is_seen_open
+from acemq._guards.drivers.open_transactions import has_transaction
 from acemq._guards.started_work import STARTED_WORK, StartedWork
 from acemq.jobs import JobContext, Jobs
-from acemq.jobs.worker.guards import late_steps, run_writes
+from acemq.testing import override_dependencies
 from tests.jobs.cluster import end_of
-from tests.waiting import LIMIT_SECONDS
+from tests.jobs.guards.entries import is_refused
 
 DEBIT, CREDIT = (f"INSERT INTO entries VALUES ('{side}')" for side in ("debit", "credit"))
 READ = "SELECT side FROM entries"
 PLAIN = ["psycopg", "psycopg2", "pymysql"]
-DRIVERS = [*PLAIN, "aiosqlite", "asyncmy", "asyncpg", "async psycopg"]
-LOST, BOOKED = ("lost", []), ("succeeded", ["debit"])
+DRIVERS = ["default sqlite3", "sqlite3", *PLAIN, "aiosqlite", "asyncmy", "asyncpg", "async psycopg"]
+REFUSED, BOOKED = ("refused", []), ("succeeded", ["debit"])
 
 
 async def result_of(value):
@@ -94,19 +92,15 @@ class Books:
             raise self._errors.pop()
 
     async def run(self, handler):
-        """Return the job's state, or "lost" if its error names the step, and the committed entries."""
+        """Return the job's state, or "refused" if its step was, and the committed entries."""
         jobs = Jobs(MemoryJobStore())
         task = jobs.task("t", retry=RetryPolicy.fixed(2, 0.01), retry_after_crash=True)(handler)
         async with jobs, jobs.work("default"):
             await end_of(handle := await task.enqueue())
             job = await handle.get()
-            requeued = await jobs.dead.requeue(job.id, by="test")
-        self.error = job.last_error
-        is_lost = job.state == "dead" and "step 'book' is recorded, but" in str(job.last_error)
-        assert not is_lost or requeued.skipped == {"needs_inspection": 1}
         with closing(self.connect()) as connection:
             (cursor := connection.cursor()).execute(READ)
-            return "lost" if is_lost else job.state, [side for (side,) in cursor.fetchall()]
+            return "refused" if is_refused(job, "book") else job.state, [side for (side,) in cursor.fetchall()]
 
     async def fail_after(self, before=(), step=(DEBIT,), after=(), database=None):
         async def handler(job: JobContext, connection=Depends(database or self.database)):
@@ -128,159 +122,90 @@ def books(driver, request):
 
 
 @pytest.mark.parametrize("driver", DRIVERS)
-@pytest.mark.parametrize("around", [{}, {"before": [CREDIT], "after": [CREDIT]}, {"after": ["rollback"]}], ids=str)
+@pytest.mark.parametrize("around", [{}, {"before": [CREDIT]}, {"after": ["commit"]}], ids=str)
 @pytest.mark.short(3)
-async def test_a_run_that_drops_the_writes_of_a_step_is_not_retried(books, around):
-    assert await books.fail_after(**around) == LOST
+async def test_a_step_that_leaves_its_write_open_is_refused(books, around):
+    assert await books.fail_after(**around) == REFUSED
 
 
 @pytest.mark.parametrize("driver", DRIVERS)
 @pytest.mark.parametrize(
-    ("statements", "entries"),
-    [
-        ({"step": [DEBIT, "commit", READ]}, ["debit"]),
-        ({"after": ["commit", CREDIT]}, ["debit", "credit"]),
-        ({"before": [CREDIT], "step": [READ, "DELETE FROM entries WHERE side = 'none'"]}, ["credit"]),
-    ],
-    ids=["the step commits", "the handler commits", "only the handler writes"],
+    ("step", "entries"), [([DEBIT, "commit"], ["debit"]), ([DEBIT, "rollback"], []), ([READ, "commit"], [])], ids=str
 )
 @pytest.mark.short(3)
-async def test_a_run_that_drops_no_write_of_a_step_is_retried(books, statements, entries):
-    assert await books.fail_after(**statements) == ("succeeded", entries)
+async def test_a_step_that_ends_its_transaction_is_recorded(books, step, entries):
+    assert await books.fail_after(step=step) == ("succeeded", entries)
+
+
+@pytest.mark.parametrize(("driver", "state"), [("aiosqlite", "succeeded"), ("psycopg", "refused")])
+async def test_a_read_counts_if_it_begins_a_transaction(books, state):
+    assert await books.fail_after(step=[READ]) == (state, [])
 
 
 @pytest.mark.parametrize("driver", DRIVERS)
-@pytest.mark.parametrize(("first", "outcome"), [(DEBIT, LOST), (READ, ("succeeded", []))], ids=["write", "read"])
-@pytest.mark.short(2)
-async def test_only_writes_before_a_savepoint_count_after_its_rollback(books, first, outcome):
-    assert await books.fail_after(step=[first, "SAVEPOINT one", CREDIT, "ROLLBACK TO SAVEPOINT one"]) == outcome
-
-
-@pytest.mark.parametrize("driver", DRIVERS)
-async def test_a_step_that_outlasts_the_failure_of_its_handler_counts(books):
-    async def mail():
-        await has_begun.wait()
-        books.fail_once()
-
-    async def book(connection):
-        has_begun.set()
-        await has_failed.wait()
+async def test_a_step_without_the_connection_may_run_while_its_task_has_written(books):
+    async def handler(job: JobContext, connection=Depends(books.database)):
         await execute(connection, DEBIT)
-
-    async def handler(job: JobContext, connection=Depends(books.database)):
-        try:
-            await asyncio.gather(job.step("book", book, connection), mail())
-        finally:
-            has_failed.set()
-
-    has_begun, has_failed = asyncio.Event(), asyncio.Event()
-    assert await books.run(handler) == LOST
-
-
-@pytest.mark.parametrize("driver", DRIVERS)
-async def test_the_write_of_another_branch_does_not_count(books):
-    async def audit(connection):
-        await has_begun.wait()
-        await execute(connection, DEBIT)
-        has_written.set()
-
-    async def look_up(connection):
-        has_begun.set()
-        await has_written.wait()
-
-    async def handler(job: JobContext, connection=Depends(books.database)):
-        await asyncio.gather(job.step("book", look_up, connection), audit(connection))
-        books.fail_once()
-
-    has_begun, has_written = asyncio.Event(), asyncio.Event()
-    assert await books.run(handler) == BOOKED
-
-
-@pytest.mark.parametrize("driver", DRIVERS)
-async def test_the_commit_at_a_suspension_keeps_the_writes(books):
-    async def handler(job: JobContext, connection=Depends(books.database)):
-        await job.step("book", execute, connection, DEBIT)
-        await job.sleep("pause", 0.01)
+        await job.step("book", asyncio.sleep, 0)
         books.fail_once()
 
     assert await books.run(handler) == BOOKED
 
 
-@pytest.mark.parametrize("driver", DRIVERS)
-@pytest.mark.short(1)
-async def test_a_cleanup_that_fails_before_its_commit_drops_the_writes(books):
-    async def database():
-        async with AsyncExitStack() as stack:
-            yield await books.open(stack)
-            books.fail_once()
-
-    async def handler(job: JobContext, connection=Depends(database)):
-        await job.step("book", execute, connection, DEBIT)
-
-    assert await books.run(handler) == LOST
-
-
-@pytest.mark.parametrize("driver", ["asyncpg", "psycopg", "psycopg2"])
-async def test_the_commit_of_a_failed_transaction_is_a_rollback(books):
-    async def handler(job: JobContext, connection=Depends(books.database)):
-        await job.step("book", execute, connection, DEBIT)
-        with suppress(Exception):
-            await execute(connection, "SELECT 1 / 0")
-        await execute(connection, "commit")
-        books.fail_once()
-
-    assert await books.run(handler) == LOST
-
-
-@pytest.mark.parametrize("driver", PLAIN)
-async def test_a_plain_handler_may_make_the_cursor_of_its_step(books):
-    def book(cursor):
-        cursor.execute(DEBIT)
-
+@pytest.mark.parametrize("driver", ["sqlite3", *PLAIN])
+@pytest.mark.parametrize("given", ["connection", "cursor", "repository"])
+async def test_the_step_of_a_plain_task_is_refused_whatever_leads_it_to_the_connection(books, driver, given):
     def handler(job: JobContext, connection=Depends(books.database)):
-        job.step_sync("book", book, connection.cursor())
-        books.fail_once()
+        cursor, repository = connection.cursor(), SimpleNamespace(books=SimpleNamespace(connection=connection))
+        calls = {
+            "connection": (lambda each: each.cursor().execute(DEBIT) and None, connection),
+            "cursor": (lambda each: each.execute(DEBIT) and None, cursor),
+            "repository": (lambda each: each.books.connection.cursor().execute(DEBIT) and None, repository),
+        }
+        job.step_sync("book", *calls[given])
 
-    assert await books.run(handler) == LOST
+    assert await books.run(handler) == REFUSED
 
 
-@pytest.mark.parametrize("driver", DRIVERS)
-@pytest.mark.short(1)
-async def test_a_test_may_keep_its_transaction_open_for_the_retry(books):
-    def database():
+@pytest.mark.parametrize("driver", ["asyncpg", "psycopg"])
+async def test_a_test_may_keep_its_own_transaction_open(books):
+    def of_test():
         yield connection
 
     async with AsyncExitStack() as stack:
-        connection = await books.open(stack)
-        assert await books.fail_after(database=database) == ("succeeded", [])
+        await execute(connection := await books.open(stack), READ)
+        with override_dependencies({books.database: of_test}):
+            assert await books.fail_after(step=["SAVEPOINT one", DEBIT, "RELEASE one"]) == ("succeeded", [])
 
 
-@pytest.mark.parametrize("driver", ["psycopg2"])
-async def test_a_connection_keeps_its_kind_of_rows(books):
-    def database():
-        with closing(psycopg2.connect(books.url, connection_factory=RealDictConnection)) as connection:
-            yield connection
-
-    def look_up(connection):
-        (cursor := connection.cursor()).execute("SELECT 1 AS one")
-        return cursor.fetchone()["one"]
-
-    def handler(job: JobContext, connection=Depends(database)):
-        job.step_sync("book", look_up, connection)
-
-    assert await books.run(handler) == ("succeeded", [])
-
-
-@pytest.mark.parametrize("driver", DRIVERS)
-@pytest.mark.short(1)
-async def test_a_cleanup_may_commit_after_a_failure(books):
+@pytest.mark.skipif(sys.version_info < (3, 12), reason="sqlite3 has no autocommit=")
+@pytest.mark.parametrize("driver", ["aiosqlite", "default sqlite3"])
+@pytest.mark.parametrize(("step", "outcome"), [([DEBIT], REFUSED), ([DEBIT, "commit"], BOOKED)], ids=str)
+async def test_only_a_write_counts_if_each_commit_begins_a_transaction(books, driver, step, outcome):
     async def database():
-        async with AsyncExitStack() as stack:
-            connection = await books.open(stack)
-            stack.push_async_callback(execute, connection, "commit")
+        connect = aiosqlite.connect if driver == "aiosqlite" else sqlite3.connect
+        connection = await result_of(connect(books.url, autocommit=False))
+        try:
             yield connection
+        finally:
+            await result_of(connection.close())
 
-    assert await books.fail_after(database=database) == BOOKED
+    assert await books.fail_after(step=step, database=database) == outcome
+
+
+@pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
+async def test_a_copy_is_refused_like_any_write(books, driver):
+    async def book(connection):
+        if driver == "psycopg2":
+            connection.cursor().copy_from(io.StringIO("debit\n"), "entries")
+        else:
+            with connection.cursor().copy("COPY entries FROM STDIN") as copy:
+                copy.write_row(["debit"])
+
+    async def handler(job: JobContext, connection=Depends(books.database)):
+        await job.step("book", book, connection)
+
+    assert await books.run(handler) == REFUSED
 
 
 @pytest.mark.parametrize("driver", ["sqlite3"])
@@ -301,83 +226,6 @@ async def test_a_step_does_not_wait_for_a_count_of_changes(books):
 
 
 @pytest.mark.parametrize("driver", ["sqlite3"])
-async def test_a_handler_may_need_the_only_connection_to_its_file(books):
-    before, after = ["PRAGMA journal_mode = WAL"], ["commit", "PRAGMA journal_mode = DELETE"]
-    assert await books.fail_after(before=before, after=after) == BOOKED
-
-
-@pytest.mark.parametrize("driver", [*DRIVERS, "sqlite3"])
-@pytest.mark.short(1)
-async def test_a_write_of_no_rows_after_the_commit_does_not_count(books):
-    assert await books.fail_after(step=[DEBIT, "commit", "DELETE FROM entries WHERE side = 'none'"]) == BOOKED
-
-
-@pytest.mark.parametrize("driver", ["asyncpg", "psycopg", "psycopg2"])
-@pytest.mark.parametrize(("table", "outcome"), [("entries", LOST), ("wanted", ("succeeded", []))])
-async def test_a_copy_counts_unless_its_table_ends_with_the_transaction(books, driver, table, outcome):
-    async def book(connection):
-        await execute(connection, "CREATE TEMP TABLE wanted (side text) ON COMMIT DROP")
-        if driver == "asyncpg":
-            await connection.copy_records_to_table(table, records=[("debit",)])
-        elif driver == "psycopg2":
-            connection.cursor().copy_from(io.StringIO("debit\n"), table)
-        else:
-            with connection.cursor().copy(f"COPY {table} FROM STDIN") as copy:
-                copy.write_row(["debit"])
-
-    async def handler(job: JobContext, connection=Depends(books.database)):
-        await job.step("book", book, connection)
-        books.fail_once()
-
-    assert await books.run(handler) == outcome
-
-
-@pytest.mark.parametrize("driver", ["asyncpg"])
-@pytest.mark.parametrize(("rows", "outcome"), [([("debit",)], LOST), ([], ("succeeded", []))])
-async def test_a_batch_counts_unless_it_is_empty(books, rows, outcome):
-    async def handler(job: JobContext, connection=Depends(books.database)):
-        await execute(connection, READ)
-        await job.step("book", connection.executemany, "INSERT INTO entries VALUES ($1)", rows)
-        books.fail_once()
-
-    assert await books.run(handler) == outcome
-
-
-@pytest.mark.parametrize("driver", ["asyncmy", "pymysql"])
-@pytest.mark.parametrize(("kind", "outcome"), [("TABLE", BOOKED), ("TEMPORARY TABLE", LOST)])
-@pytest.mark.short(1)
-async def test_a_new_table_commits_on_mysql(books, kind, outcome):
-    assert await books.fail_after(step=[DEBIT, f"CREATE {kind} other (id int)"]) == outcome
-
-
-@pytest.mark.parametrize("driver", DRIVERS)
-async def test_a_temporary_table_does_not_count(books):
-    step = ["CREATE TEMPORARY TABLE wanted (side text)", "INSERT INTO wanted VALUES ('debit')"]
-    assert await books.fail_after(step=step) == ("succeeded", [])
-
-
-@pytest.mark.parametrize("driver", DRIVERS)
-async def test_an_empty_transaction_after_the_commit_does_not_count(books):
-    assert await books.fail_after(step=[DEBIT, "commit", "BEGIN"]) == BOOKED
-
-
-@pytest.mark.parametrize("driver", ["aiosqlite", "asyncpg"])
-@pytest.mark.parametrize(
-    ("insert", "state"), [(f"{DEBIT} ON CONFLICT DO NOTHING", "succeeded"), (CREDIT, "lost")], ids=["known", "new"]
-)
-async def test_an_insert_without_a_count_counts_unless_it_may_do_nothing(books, driver, insert, state):
-    async def book(connection):
-        await execute(connection, DEBIT, "CREATE UNIQUE INDEX sides ON entries (side)", "commit", READ)
-        await (connection.fetch(insert) if driver == "asyncpg" else execute(connection, f"{insert} RETURNING side"))
-
-    async def handler(job: JobContext, connection=Depends(books.database)):
-        await job.step("book", book, connection)
-        books.fail_once()
-
-    assert await books.run(handler) == (state, ["debit"])
-
-
-@pytest.mark.parametrize("driver", ["sqlite3"])
 @pytest.mark.parametrize(
     ("version", "is_bound", "is_asked"),
     [((3, 51, 2), False, True), ((3, 53, 0), False, False), ((3, 53, 0), True, True)],
@@ -392,42 +240,8 @@ async def test_sqlite3_is_asked_only_if_no_other_thread_can_block_that(books, mo
 
     asked = []
     monkeypatch.setattr(sqlite3, "sqlite_version_info", version)
-    monkeypatch.setattr(run_writes, "_WARNED", set())
     assert await books.fail_after(step=[DEBIT, "commit"], database=database) == BOOKED
     assert bool(asked) == is_asked
-
-
-@pytest.mark.parametrize("driver", ["aiosqlite", "sqlite3"])
-@pytest.mark.parametrize("statement", ["BEGIN IMMEDIATE", "INSERT INTO entries (rowid) VALUES (1), (1)"])
-async def test_the_lock_of_a_failed_step_does_not_fail_its_sibling(books, statement, monkeypatch):
-    async def database():
-        async with AsyncExitStack() as stack:
-            stack.push_async_callback(execute, connection := await books.open(stack), "rollback")
-            yield connection
-
-    def client():
-        yield SimpleNamespace()
-
-    async def book(connection):
-        if not has_locked.is_set():
-            try:
-                await execute(connection, statement)
-                books.fail_once()
-            finally:
-                has_locked.set()
-
-    def pay(bank):
-        has_locked.wait(LIMIT_SECONDS)
-        payments.append(bank)
-        with closing(books.connect()) as own, own:
-            own.execute(DEBIT)
-
-    async def handler(job: JobContext, connection=Depends(database), bank=Depends(client)):
-        await asyncio.gather(job.step("pay", pay, bank), job.step("book", book, connection))
-
-    payments, has_locked = [], threading.Event()
-    monkeypatch.setattr(late_steps, "_SQLITE_WAIT_SECONDS", 0)
-    assert (await books.run(handler), len(payments)) == (BOOKED, 1)
 
 
 @pytest.fixture
@@ -440,12 +254,8 @@ def askers(monkeypatch):
 
 
 @pytest.mark.parametrize("driver", ["aiosqlite"])
-async def test_the_loop_does_not_ask_aiosqlite_for_the_transaction_of_a_test(books, askers):
-    def database():
-        yield connection
-
-    async with aiosqlite.connect(books.url) as connection:
-        assert await books.fail_after(database=database) == ("succeeded", [])
+async def test_the_loop_does_not_ask_aiosqlite_for_the_transaction_of_a_step(books, askers):
+    assert await books.fail_after() == REFUSED
     assert threading.get_ident() not in askers
 
 
@@ -461,7 +271,7 @@ async def test_the_loop_does_not_ask_aiosqlite_before_it_refuses_a_commit(books,
     assert threading.get_ident() not in askers
 
 
-@pytest.mark.parametrize("check", [may_have_writes, is_seen_open])
+@pytest.mark.parametrize("check", [may_have_writes, has_transaction])
 def test_a_shared_connection_never_gets_the_question_that_holds_the_gil(monkeypatch, check):
     class Connection(sqlite3.Connection):
         in_transaction = property(lambda self: asked.append(self))
@@ -474,31 +284,6 @@ def test_a_shared_connection_never_gets_the_question_that_holds_the_gil(monkeypa
         connection.executescript("BEGIN; CREATE TABLE notes (text)")
         assert check(connection)
     assert not asked
-
-
-@pytest.mark.parametrize("driver", ["aiosqlite"])
-@pytest.mark.parametrize(("after", "expected"), [([], LOST), (["commit"], BOOKED)], ids=str)
-async def test_the_close_of_a_cursor_is_no_rollback(books, after, expected):
-    async def book(connection):
-        await (await connection.execute(DEBIT)).close()
-
-    async def handler(job: JobContext, connection=Depends(books.database)):
-        await job.step("book", book, connection)
-        await execute(connection, *after)
-        books.fail_once()
-
-    assert await books.run(handler) == expected
-
-
-@pytest.mark.parametrize("driver", ["aiosqlite", "default sqlite3"])
-async def test_a_read_lock_from_before_the_first_step_is_seen(books, askers):
-    async def handler(job: JobContext, connection=Depends(books.database)):
-        assert not is_seen_open(connection)
-        await execute(connection, "BEGIN", READ)
-        assert is_seen_open(connection)
-
-    assert await books.run(handler) == ("succeeded", [])
-    assert threading.get_ident() not in askers
 
 
 @pytest.mark.parametrize("driver", ["sqlite3"])
@@ -522,103 +307,3 @@ async def test_a_guard_keeps_a_cancelled_rollback_in_the_queue_of_aiosqlite():
         STARTED_WORK.reset(token)
         await connection.cursor()
         assert not connection.in_transaction
-
-
-@pytest.mark.short(1)
-@pytest.mark.parametrize("driver", ["aiosqlite"])
-@pytest.mark.parametrize("store", ["redis", "sql"])
-async def test_a_job_that_is_safe_to_repeat_needs_an_inspection_if_a_cancel_drops_its_writes(books, store, request):
-    url = request.getfixturevalue("redis_url" if store == "redis" else "postgres_url")
-    jobs = Jobs(RedisJobStore(url) if store == "redis" else DbJobStore(url, create_schema=True))
-    has_booked = asyncio.Event()
-
-    @jobs.task("t", retry_after_crash=True)
-    async def task(job: JobContext, connection=Depends(books.database)):
-        await job.step("book", execute, connection, DEBIT)
-        has_booked.set()
-        await asyncio.Event().wait()
-
-    async with jobs, jobs.work("default"):
-        handle = await task.enqueue()
-        await has_booked.wait()
-        await handle.cancel()
-        await end_of(handle)
-        assert (await jobs.dead.requeue(handle.id, by="test")).skipped == {"needs_inspection": 1}
-
-
-@pytest.mark.parametrize(
-    ("before", "running", "is_open"),
-    [("", "INSERT INTO t SELECT wait()", True), ("BEGIN", "SELECT wait()", True), ("", "SELECT wait()", False)],
-)
-async def test_a_transaction_of_aiosqlite_is_seen_during_its_first_noted_statement(before, running, is_open):
-    has_begun, may_end = threading.Event(), threading.Event()
-    async with aiosqlite.connect(":memory:") as connection:
-        await connection.create_function("wait", 0, lambda: has_begun.set() or may_end.wait(LIMIT_SECONDS))
-        await connection.executescript(f"CREATE TABLE t (k); {before}")
-        listen_to(connection)
-        statement = asyncio.create_task(execute(connection, running))
-        await asyncio.to_thread(has_begun.wait, LIMIT_SECONDS)
-        was_seen = is_seen_open(connection)
-        may_end.set()
-        await statement
-    assert was_seen == is_open
-
-
-@pytest.mark.parametrize("driver", ["aiosqlite", "psycopg"])
-async def test_nested_savepoints_may_have_one_name(books):
-    after = ["SAVEPOINT one", "SAVEPOINT one", "RELEASE one", "ROLLBACK TO one", "commit"]
-    assert await books.fail_after(after=after) == BOOKED
-
-
-@pytest.mark.parametrize("driver", ["sqlite3"])
-async def test_a_slow_answer_of_sqlite3_delays_the_cleanup_but_not_the_loop(books, monkeypatch):
-    def has_write_lock(_):
-        was_asked.set()
-        events.append("answer" if may_answer.wait(LIMIT_SECONDS) else "blocked")
-
-    def database():
-        with closing(books.connect()) as connection:
-            try:
-                yield connection
-            finally:
-                events.append("cleanup")
-
-    async def book(connection):
-        await has_begun.wait()
-        books.fail_once()
-
-    async def pay():
-        has_begun.set()
-        await asyncio.to_thread(was_asked.wait, LIMIT_SECONDS)
-        asyncio.get_running_loop().call_later(0.1, may_answer.set)
-
-    async def handler(job: JobContext, connection=Depends(database)):
-        await asyncio.gather(job.step("book", book, connection), job.step("pay", pay))
-
-    events, has_begun, was_asked, may_answer = [], asyncio.Event(), threading.Event(), threading.Event()
-    monkeypatch.setattr(sqlite3, "sqlite_version_info", (3, 53, 0))
-    monkeypatch.setattr(late_steps, "_LOOK_SECONDS", 0.01)
-    monkeypatch.setattr(transactions, "has_write_lock", has_write_lock)
-    await books.run(handler)
-    assert events[:2] == ["answer", "cleanup"]
-
-
-@pytest.mark.parametrize("driver", ["aiosqlite"])
-async def test_the_error_names_each_lost_step(books):
-    async def handler(job: JobContext, connection=Depends(books.database)):
-        for name, statement in {"book": DEBIT, "look up": READ, "credit": CREDIT, "fee": DEBIT}.items():
-            await job.step(name, execute, connection, statement)
-        books.fail_once()
-
-    assert await books.run(handler) == LOST
-    assert books.error.endswith("the same holds for 2 more: 'credit', 'fee'")
-
-
-@pytest.mark.parametrize("driver", ["aiosqlite"])
-async def test_many_lost_steps_leave_room_for_the_advice(books):
-    async def handler(job: JobContext, connection=Depends(books.database)):
-        for name in ("book", *(f"book the order {number}" for number in range(200))):
-            await job.step(name, execute, connection, DEBIT)
-        raise OSError("long " * 1000)
-
-    assert await books.run(handler) == LOST

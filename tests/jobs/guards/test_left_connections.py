@@ -22,7 +22,6 @@ from acemq._guards.drivers import left_connections
 from acemq._guards.handlers import cleanup_wait, left_work
 from acemq._guards.resources import is_busy
 from acemq.jobs import JobContext, Jobs
-from acemq.jobs.worker.guards import run_writes
 from tests.jobs.cluster import end_of
 from tests.waiting import LIMIT_SECONDS, until
 
@@ -387,23 +386,6 @@ async def test_a_thread_that_is_always_found_busy_commits_no_half(bank, monkeypa
     monkeypatch.setattr(left_connections, "is_busy", lambda _: True)
     await bank.run(handler)
     assert bank.entries() == ["debit", "credit"]
-
-
-@pytest.mark.parametrize("driver", DRIVERS)
-@pytest.mark.parametrize("commits", [False, True])
-async def test_a_step_that_leaves_its_write_open_causes_a_warning(bank, commits, caplog, monkeypatch):
-    def book(connection):
-        connection.cursor().execute(DEBIT)
-        if commits:
-            connection.commit()
-
-    async def handler(job: JobContext, connection=Depends(bank.database)):
-        await job.step("book", book, connection)
-
-    monkeypatch.setattr(run_writes, "_WARNED", set())
-    monkeypatch.setattr(sqlite3, "sqlite_version_info", (3, 51, 0))  # Newer ones are not asked if threads may use them.
-    await run_job(handler)
-    assert ("Commit inside the step" in caplog.text) != commits
 
 
 @pytest.mark.usefixtures("no_wait")

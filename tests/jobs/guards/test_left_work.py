@@ -565,7 +565,8 @@ async def test_a_late_thread_commits_no_half_on_a_driver_that_stays_open(jobs, l
 
     async with jobs, jobs.work("default"):
         await task.enqueue()
-        assert await ledger.entries_after(runs=1) == WHOLE
+        is_refused = shape == "step" and is_caught  # It returns with its thread's writes in the task's transaction.
+        assert await ledger.entries_after(runs=1) == ([] if is_refused else WHOLE)
     sqlite3.Connection.close(pooled)
 
 

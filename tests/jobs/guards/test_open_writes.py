@@ -1,36 +1,33 @@
-"""Steps that leave their writes uncommitted in a session of the handler."""
+"""A step may leave no write and no lock in a session or connection of its task."""
 
 import asyncio
-from contextlib import nullcontext
-from contextvars import Context, copy_context
+import threading
+from contextlib import nullcontext, suppress
 from dataclasses import dataclass
+from types import SimpleNamespace
 
 import pytest
-from sqlalchemy import ForeignKey, create_engine, event, insert, make_url, select, text
+from sqlalchemy import ForeignKey, create_engine, insert, make_url, select, text
 from sqlalchemy.ext.asyncio import create_async_engine
 from sqlalchemy.orm import Mapped, Session, composite, mapped_column, relationship
+from sqlalchemy.pool import StaticPool
 
 from acemq import DbJobStore, Depends, with_savepoints
-from acemq.jobs import JobContext, Jobs
+from acemq.jobs import JobContext, Jobs, current_job
 from acemq.testing import override_dependencies
-from tests.jobs.guards.entries import Base, Entry, fail_once
+from tests.jobs.guards.entries import Base, Entry, fail_once, is_refused
 from tests.jobs.program import AT_ONCE
-from tests.waiting import until_async
-
-
-@pytest.fixture(autouse=True)
-def no_earlier_warning(monkeypatch):
-    monkeypatch.setattr("acemq.jobs.worker.guards.open_writes._WARNED", set())
+from tests.waiting import LIMIT_SECONDS, until, until_async
 
 
 @pytest.fixture
-def run(sim, caplog):
-    """Run a handler whose session commits after it. Return the job, the entries and the number of warnings."""
-    engine = create_engine("sqlite://")
+def run(sim):
+    """Run a handler whose session commits after it. Return the job and the entries."""
+    engine = with_savepoints(
+        create_engine("sqlite://", poolclass=StaticPool, connect_args={"check_same_thread": False})
+    )
     Base.metadata.create_all(engine)
     with engine.begin() as connection:
-        connection.execute(text("PRAGMA foreign_keys = ON"))
-        connection.execute(text("CREATE TABLE notes (cents REFERENCES entries DEFERRABLE INITIALLY DEFERRED)"))
         connection.execute(insert(Entry).values(cents=0))
 
     async def session():
@@ -38,18 +35,27 @@ def run(sim, caplog):
             yield session
             session.commit()
 
+    handles = []
+
     async def run(handler):
         @sim.jobs.task("t", retry=AT_ONCE)
         async def task(job: JobContext, session=Depends(session)):
             await handler(job, session, session.scalar(select(Entry)))
 
-        handle = await task.enqueue()
+        handles.append(await task.enqueue())
         await sim.jobs.work("default")
-        await sim.advance(90)
-        with engine.connect() as connection:
-            entries = sorted(connection.scalars(select(Entry.cents)))
-        return await handle.get(), entries, caplog.text.count("uncommitted changes")
+        return await end()
 
+    async def has_ended():
+        await sim.advance(1)
+        return (await handles[0].get()).state in ("dead", "succeeded")
+
+    async def end():
+        await until_async(has_ended)
+        with engine.connect() as connection:
+            return await handles[0].get(), sorted(connection.scalars(select(Entry.cents)))
+
+    run.end = end
     yield run
     engine.dispose()
 
@@ -71,59 +77,113 @@ async def change(session, entry):
     entry.cents = 5
 
 
+async def delete(session, entry):
+    session.delete(entry)
+
+
+async def in_executor(session, entry):
+    await asyncio.get_running_loop().run_in_executor(None, session.execute, insert(Entry).values(cents=5))
+
+
 each_write = pytest.mark.parametrize("write", [add, flush, execute, change])
 
 
-@each_write
-@pytest.mark.parametrize("then", ["nothing", "savepoint", "other commit"])
-@pytest.mark.short(3)
-async def test_no_retry_succeeds_without_the_writes_of_a_recorded_step(run, write, then):
+async def read(session):
+    session.scalar(select(Entry))
+
+
+@pytest.mark.parametrize("write", [add, flush, execute, change, delete, in_executor])
+@pytest.mark.parametrize("has_task_written", [False, True])
+async def test_a_step_that_leaves_a_write_is_refused_even_if_its_task_catches_all(run, write, has_task_written):
     async def handler(job, session, entry):
-        entry.cents = 1
-        await job.step("book", write, session, entry)
-        if then == "savepoint":
-            session.begin_nested().commit()
-        elif then == "other commit":
-            session.rollback()
-            session.commit()
-        await job.step("ship", fail_once, job)
+        if has_task_written:
+            entry.cents = 1
+        with suppress(BaseException):
+            await job.step("book", write, session, entry)
 
-    job, entries, warnings = await run(handler)
-    assert (job.state, job.reason, entries, warnings) == ("dead", "fatal", [0], 1)
-    assert "step 'book' is recorded, but its writes were not committed" in job.last_error
+    job, entries = await run(handler)
+    assert (is_refused(job, "book"), job.attempt, entries) == (True, 1, [0])
+    assert job.last_error.endswith(
+        "so a rollback could lose it; give the step a transaction of its own, outside of that one, "
+        "or flush before the step; then requeue the job"
+    )
+
+
+@pytest.mark.parametrize("way", ["thread", "lambda", "step_sync", "inner step that fails"])
+async def test_a_refused_step_has_no_record_and_runs_again_after_a_requeue(sim, run, way):
+    is_corrected = False
+
+    def book(session):
+        session.add(Entry(cents=5))
+        if is_corrected:
+            session.commit()
+
+    async def book_async(session):
+        book(session)
+
+    async def fail(session):
+        book(session)
+        raise OSError("the bank has refused")
+
+    async def outer(job, session):
+        with suppress(OSError):
+            await job.step("inner", fail, session)
+
+    async def handler(job, session, entry):
+        if way == "step_sync":
+            await asyncio.to_thread(job.step_sync, "book", book, session)
+        else:
+            calls = {"thread": (book, session), "lambda": (lambda: book_async(session),)}
+            await job.step("book", *calls.get(way, (outer, job, session)))
+
+    job, entries = await run(handler)
+    assert (is_refused(job, "book"), entries) == (True, [0])
+    is_corrected = True
+    await sim.jobs.dead.requeue(job.id, by="test")
+    job, entries = await run.end()
+    assert (job.state, entries) == ("succeeded", [0, 5])
+
+
+async def test_a_thread_that_returns_after_a_timeout_is_not_recorded_with_its_open_write(sim, run):
+    calls = []
+
+    def book(job, session):
+        calls.append(job.attempt)
+        session.add(Entry(cents=5))
+        may_end.wait(LIMIT_SECONDS)
+
+    async def handler(job, session, entry):
+        booking = asyncio.create_task(job.step("book", book, job, session))
+        await until(lambda: calls)
+        booking.cancel()
+        asyncio.get_running_loop().call_soon(may_end.set)
+        await asyncio.wait([booking])
+
+    may_end = threading.Event()
+    job, entries = await run(handler)
+    assert (is_refused(job, "book"), entries, "book" in await sim.jobs.store.steps(job.id)) == (True, [0], False)
 
 
 @each_write
-@pytest.mark.parametrize("committer", ["step", "handler", "wait"])
-@pytest.mark.short(3)
-async def test_a_job_is_retried_if_the_writes_were_committed_in_time(run, write, committer):
+async def test_a_step_may_commit_the_session_of_its_task(run, write):
+    calls = []
+
     async def book(session, entry):
-        await write(session, entry)
-        if committer == "step":
-            session.commit()
+        calls.append(await write(session, entry))
+        session.commit()
+        await read(session)
 
     async def handler(job, session, entry):
         await job.step("book", book, session, entry)
-        if committer == "handler":
-            session.commit()
-        elif committer == "wait":
-            await job.sleep("pause", 60)
         await job.step("ship", fail_once, job)
 
-    job, entries, warnings = await run(handler)
-    assert (job.state, entries[-1], warnings) == ("succeeded", 5, committer != "step")
+    job, entries = await run(handler)
+    assert (job.state, entries[-1], len(calls)) == ("succeeded", 5, 1)
 
 
 @each_write
-@pytest.mark.parametrize("writer", ["handler", "branch", "failed step"])
-@pytest.mark.short(3)
-async def test_writes_that_a_retry_makes_again_are_not_lost(run, sim, write, writer):
-    async def read(session):
-        session.scalar(select(Entry))
-
-    async def mail(entry):
-        await sim.sleep(2)
-
+@pytest.mark.parametrize("writer", ["handler", "flushing handler", "branch", "failed step"])
+async def test_writes_that_a_retry_makes_again_are_no_reason_for_a_refusal(run, sim, write, writer):
     async def write_later(session, entry):
         await sim.sleep(1)
         await write(session, entry)
@@ -136,73 +196,75 @@ async def test_writes_that_a_retry_makes_again_are_not_lost(run, sim, write, wri
     async def handler(job, session, entry):
         if writer == "handler":
             await write(session, entry)
+            await job.step("mail", lambda each: None, (session, entry))
+        elif writer == "flushing handler":
+            await write(session, entry)
+            session.flush()
             await job.step("read", read, session)
         elif writer == "branch":
-            await asyncio.gather(job.step("mail", mail, entry), write_later(session, entry))
+            await asyncio.gather(job.step("mail", sim.sleep, 2), write_later(session, entry))
         else:
             await job.step("book", write_and_fail, job, session, entry)
         await fail_once(job)
 
-    job, entries, warnings = await run(handler)
-    assert (job.state, entries[-1], warnings) == ("succeeded", 5, 0)
+    job, entries = await run(handler)
+    assert (job.state, entries[-1]) == ("succeeded", 5)
 
 
-@each_write
-async def test_a_failed_commit_has_not_kept_the_writes(run, write):
+async def test_a_step_whose_query_flushes_the_changes_of_its_task_is_told_to_flush_first(run):
     async def handler(job, session, entry):
-        await job.step("book", write, session, entry)
-        if job.attempt == 1:
-            session.execute(text("INSERT INTO notes VALUES (99)"))
+        await add(session, entry)
+        await job.step("read", read, session)
 
-    job, _, _ = await run(handler)
-    assert (job.state, "FOREIGN KEY" in job.last_error, "step 'book'" in job.last_error) == ("dead", True, True)
+    job, _ = await run(handler)
+    assert (is_refused(job, "read"), "or flush before the step" in job.last_error) == (True, True)
+
+
+@pytest.mark.parametrize("given", ["session", "object"])
+async def test_a_parallel_step_is_refused_for_a_change_of_what_it_was_given(run, sim, given):
+    async def handler(job, session, entry):
+        call = (add, session, None) if given == "session" else (change, None, entry)
+        await asyncio.gather(job.step("mail", sim.sleep, 2), job.step("book", *call))
+
+    job, entries = await run(handler)
+    assert (is_refused(job, "book"), entries) == (True, [0])
 
 
 @each_write
-@pytest.mark.parametrize(
-    ("savepoint", "expected"), [("around", ("dead", 0)), ("within", ("succeeded", 0)), ("after", ("succeeded", 5))]
-)
-@pytest.mark.short(3)
-async def test_a_savepoint_takes_back_only_its_own_writes(run, write, savepoint, expected):
+@pytest.mark.parametrize("then", ["rollback", "release", "later savepoint"])
+async def test_only_the_rollback_of_its_savepoint_takes_a_write_back(run, write, then):
     async def try_out(session, entry):
         nested = session.begin_nested()
         await write(session, entry)
-        nested.rollback()
+        if then == "later savepoint":
+            nested = session.begin_nested()
+            session.execute(insert(Entry).values(cents=7))
+        nested.commit() if then == "release" else nested.rollback()
 
     async def handler(job, session, entry):
-        if savepoint == "within":
-            await job.step("book", try_out, session, entry)
-        else:
-            nested = session.begin_nested() if savepoint == "around" else None
-            await job.step("book", write, session, entry)
-            nested = nested or session.begin_nested()
-            session.scalar(select(Entry))
-            nested.rollback()
-            session.commit()
-        await fail_once(job)
+        await job.step("book", try_out, session, entry)
 
-    job, entries, _ = await run(handler)
-    assert (job.state, entries[-1]) == expected
+    job, entries = await run(handler)
+    assert (is_refused(job, "book"), entries) == (then != "rollback", [0])
 
 
 @pytest.mark.parametrize(
-    "statement",
+    ("statement", "expected"),
     [
-        "DELETE FROM entries WHERE cents = 99",
-        "DELETE FROM entries WHERE cents = 99 RETURNING cents",
-        "INSERT INTO entries VALUES (0) ON CONFLICT DO NOTHING RETURNING cents",
+        ("DELETE FROM entries WHERE cents = 99", True),
+        ("WITH new AS (SELECT 5) INSERT INTO entries SELECT * FROM new", True),
+        ("SELECT 'for update; delete it' AS \"lock \" -- lock nothing", False),
     ],
 )
-async def test_a_statement_that_changes_no_row_needs_no_commit(run, statement):
-    async def clear(session):
+async def test_the_text_of_a_statement_decides_so_that_a_test_without_rows_shows_the_refusal(run, statement, expected):
+    async def send(session):
         session.execute(text(statement))
 
     async def handler(job, session, entry):
-        await job.step("clear", clear, session)
-        await fail_once(job)
+        await job.step("send", send, session)
 
-    job, _, warnings = await run(handler)
-    assert (job.state, warnings) == ("succeeded", 0)
+    job, _ = await run(handler)
+    assert (is_refused(job, "send"), job.state == "succeeded") == (expected, not expected)
 
 
 @dataclass
@@ -241,7 +303,7 @@ async def test_a_step_that_loads_a_collection_has_not_changed_it(run):
         assert await job.step("count", count, invoice) == 5
         await fail_once(job)
 
-    job, _, _ = await run(handler)
+    job, _ = await run(handler)
     assert job.state == "succeeded"
 
 
@@ -277,7 +339,8 @@ async def test_a_step_may_commit_into_the_transaction_of_a_test(sim, commits, cl
         joined.close()
         entries = list(connection.scalars(select(Entry.cents)))
     engine.dispose()
-    assert (await handle.get()).state == ("succeeded" if commits == "session" else "dead")
+    job = await handle.get()
+    assert job.state == "succeeded" if commits == "session" else is_refused(job, "book")
     assert entries == ([5] if commits == "session" or mode == "conditional_savepoint" else [])
 
 
@@ -313,157 +376,79 @@ async def test_an_open_outer_transaction_counts_only_in_a_test(tmp_path, is_over
     assert job.state == expected
 
 
-PROCEDURES = {
-    "postgresql+psycopg": [
-        "total(INOUT result bigint) LANGUAGE SQL AS 'SELECT count(*) FROM entries'",
-        "book(mail text) LANGUAGE SQL AS 'INSERT INTO entries VALUES (5)'",
-    ],
-    "mysql+pymysql": [
-        "total(OUT result INT) SELECT count(*) INTO result FROM entries",
-        "book(mail TEXT) INSERT INTO entries VALUES (5)",
-    ],
-}
-DRIVERS = {"postgres_url": "postgresql+psycopg", "mariadb_url": "mysql+pymysql"}
-PICKS = "CREATE TEMP TABLE picks(cents INT) {}; INSERT INTO picks(cents) VALUES (1)"
-
-
-@pytest.mark.parametrize(
-    ("server", "statements", "expected"),
-    [
-        ("postgres_url", "CALL total(NULL)", ("succeeded", True)),
-        ("postgres_url", "CALL book('to @ann')", ("dead", True)),
-        ("mariadb_url", "CALL total(@result)", ("succeeded", True)),
-        ("mariadb_url", "CALL book('to @ann')", ("dead", True)),
-        ("postgres_url", PICKS.format(""), ("dead", True)),
-        ("postgres_url", PICKS.format("ON COMMIT DROP"), ("succeeded", False)),
-        ("postgres_url", PICKS.format("ON COMMIT DROP") + "; INSERT INTO entries TABLE picks", ("dead", True)),
-    ],
-)
-@pytest.mark.short(1)
-async def test_which_procedures_and_temporary_tables_need_a_commit(sim, request, caplog, server, statements, expected):
-    driver = DRIVERS[server]
-    engine = create_engine(make_url(request.getfixturevalue(server)).set(drivername=driver))
-    with engine.begin() as connection:
-        connection.execute(text("CREATE TABLE entries (cents INT)"))
-        for each in PROCEDURES[driver]:
-            connection.execute(text(f"CREATE PROCEDURE {each}"))
-
-    async def session():
-        with Session(engine) as session:
-            yield session
-
-    async def make_call(session):
-        for each in statements.split("; "):
-            session.execute(text(each))
-
-    @sim.jobs.task("t", retry=AT_ONCE)
-    async def task(job: JobContext, session=Depends(session)):
-        await job.step("call", make_call, session)
-        await fail_once(job)
-
-    handle = await task.enqueue()
-    await sim.jobs.work("default")
-    await sim.advance(90)
-    engine.dispose()
-    assert ((await handle.get()).state, "uncommitted changes" in caplog.text) == expected
-
-
-async def test_the_warning_for_a_write_in_doubt_does_not_hide_that_for_a_certain_one(sim, postgres_url, caplog):
-    engine = create_engine(make_url(postgres_url).set(drivername="postgresql+psycopg"))
-
-    async def session():
-        with Session(engine) as session:
-            session.execute(text("CREATE TABLE entries (cents INT)"))
-            session.execute(text(f"CREATE PROCEDURE {PROCEDURES['postgresql+psycopg'][0]}"))
-            yield session
-
-    async def count(session):
-        session.execute(text("CALL total(NULL)"))
-
-    @sim.jobs.task("t")
-    async def task(job: JobContext, session=Depends(session)):
-        await job.step("count", count, session)
-        await job.step("book", execute, session, None)
-
-    await task.enqueue()
-    await sim.jobs.work("default")
-    await sim.advance(90)
-    engine.dispose()
-    assert caplog.text.count("uncommitted changes") == 2
-
-
-@pytest.mark.parametrize(("adder", "expected"), [("branch", "succeeded"), ("step", "dead"), ("its thread", "dead")])
-async def test_an_object_that_another_branch_adds_is_no_write_of_a_step(run, sim, adder, expected):
-    async def read(session):
-        await sim.sleep(2)
-        if adder != "branch":
-            (copy_context() if adder == "step" else Context()).run(session.add, Entry(cents=7))
-        session.scalar(select(Entry))
-
-    async def add_later(session):
-        await sim.sleep(1)
-        session.add(Entry(cents=5))
+async def test_a_composite_that_the_task_has_added_is_no_change_of_a_step(run):
+    async def total(invoice) -> int:
+        return invoice.total.cents
 
     async def handler(job, session, entry):
-        await asyncio.gather(job.step("read", read, session), add_later(session))
-        await fail_once(job)
+        session.add(invoice := Invoice(total=Money(5, "EUR")))
+        await job.step("total", total, invoice)
 
-    job, _, _ = await run(handler)
-    assert job.state == expected
-
-
-@pytest.mark.parametrize("has_hook", [False, True])
-async def test_composites_and_flush_hooks_of_the_handler_are_not_taken_for_writes_of_a_step(run, has_hook):
-    async def read(session):
-        session.scalar(select(Entry))
-
-    async def handler(job, session, entry):
-        if has_hook:
-            event.listen(session, "before_flush", lambda *_: session.add(Entry(cents=7)))
-        session.add(Invoice(total=Money(5, "EUR")))
-        await job.step("read", read, session)
-        await fail_once(job)
-
-    job, _, warnings = await run(handler)
-    assert (job.state, warnings) == ("succeeded", has_hook)
+    job, _ = await run(handler)
+    assert job.state == "succeeded"
 
 
-async def test_a_step_among_too_many_changes_to_compare_still_gets_the_warning(run):
+async def test_a_step_is_refused_among_many_changes_of_its_task(run):
     async def handler(job, session, entry):
         session.add_all(Entry(cents=cents) for cents in range(100, 200))
         await job.step("book", add, session, entry)
 
-    job, _, warnings = await run(handler)
-    assert (job.state, warnings) == ("succeeded", 1)
+    job, _ = await run(handler)
+    assert is_refused(job, "book")
 
 
-@each_write
-@pytest.mark.parametrize("then", ["return", "raise", "roll back"])
-@pytest.mark.short(3)
-async def test_the_log_names_a_failed_step_whose_writes_the_handler_commits(run, caplog, write, then):
-    async def book(session, entry):
-        await write(session, entry)
-        if then != "return":
-            raise OSError("the bank has refused")
+@pytest.mark.parametrize("kind", ["repository", "connection", "autocommit"])
+async def test_a_write_counts_in_any_dependency_unless_it_commits_by_itself(sim, kind):
+    engine = create_engine("sqlite://", **({"isolation_level": "AUTOCOMMIT"} if kind == "autocommit" else {}))
+    Base.metadata.create_all(engine)
 
-    async def handler(job, session, entry):
-        try:
-            await job.step("book", book, session, entry)
-        except OSError:
-            if then == "roll back":
-                session.rollback()
+    def service():
+        with Session(engine) if kind == "repository" else engine.connect() as database:
+            yield SimpleNamespace(entries=SimpleNamespace(database=database))
 
-    await run(handler)
-    assert ("that step 'book' left when it failed" in caplog.text) == (then == "raise")
+    async def book(service):
+        await execute(service.entries.database, None)
+
+    @sim.jobs.task("t")
+    async def task(service=Depends(service)):
+        await current_job().step("book", book, service)
+
+    handle = await task.enqueue()
+    await sim.jobs.work("default")
+    await sim.advance(1)
+    engine.dispose()
+    job = await handle.get()
+    assert job.state == "succeeded" if kind == "autocommit" else is_refused(job, "book")
 
 
-async def test_a_task_is_warned_once(run):
-    async def book(session, cents):
-        session.add(Entry(cents=cents))
+@pytest.mark.parametrize(
+    ("server", "driver"),
+    [
+        *(("postgres_url", f"postgresql+{each}") for each in ("psycopg", "psycopg2")),
+        ("mariadb_url", "mysql+pymysql"),
+    ],
+)
+@pytest.mark.parametrize("locker", ["step", "task"])
+async def test_a_lock_of_the_step_is_refused_and_one_of_its_task_is_not(sim, request, server, driver, locker):
+    engine = create_engine(make_url(request.getfixturevalue(server)).set(drivername=driver))
+    Entry.__table__.create(engine)
 
-    async def handler(job, session, entry):
-        await job.step("debit", book, session, -5)
-        await job.step("credit", book, session, 5)
+    async def session():
+        with Session(engine) as session:
+            yield session
 
-    job, entries, warnings = await run(handler)
-    assert (job.state, entries, warnings) == ("succeeded", [-5, 0, 5], 1)
+    async def lock(session):
+        session.scalar(select(Entry).with_for_update())
+
+    @sim.jobs.task("t")
+    async def task(job: JobContext, session=Depends(session)):
+        if locker == "task":
+            await lock(session)
+        await job.step("pick", lock if locker == "step" else read, session)
+
+    handle = await task.enqueue()
+    await sim.jobs.work("default")
+    await sim.advance(1)
+    engine.dispose()
+    job = await handle.get()
+    assert is_refused(job, "pick") if locker == "step" else job.state == "succeeded"

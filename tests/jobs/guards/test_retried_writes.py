@@ -2,8 +2,7 @@
 
 import asyncio
 import sqlite3
-import threading
-from contextlib import closing, suppress
+from contextlib import closing
 from contextvars import ContextVar
 from dataclasses import dataclass
 from io import StringIO
@@ -11,12 +10,10 @@ from types import SimpleNamespace
 
 import httpx
 import pytest
-from sqlalchemy import create_engine, insert, make_url, select
-from sqlalchemy.exc import PendingRollbackError
-from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy import create_engine, insert, select
 from sqlalchemy.orm import Session
 
-from acemq import Depends, MemoryJobStore, RetryPolicy
+from acemq import Depends, RetryPolicy
 from acemq.jobs import JobContext, Jobs
 from tests.jobs.guards.entries import Base, Entry
 from tests.waiting import LIMIT_SECONDS, until_async
@@ -79,6 +76,7 @@ async def test_only_the_attempt_that_succeeds_is_committed(
             (target or SESSION.get()).add(Entry(cents=cents))
         if len(attempts) <= failures:
             raise OSError("the bank did not answer")
+        SESSION.get().commit()
 
     async def mail():
         await sim.sleep(8)
@@ -95,24 +93,6 @@ async def test_only_the_attempt_that_succeeds_is_committed(
     assert (len(attempts), len(mails)) == (3, has_sibling)
 
 
-async def test_no_retry_of_a_step_succeeds_without_the_uncommitted_writes_of_an_earlier_one(sim, engine, session):
-    errors = [OSError("the carrier did not answer")]
-
-    async def book(session):
-        session.add(Entry(cents=5))
-
-    async def ship():
-        if errors:
-            raise errors.pop()
-
-    @sim.jobs.task("t")
-    async def task(job: JobContext, session=Depends(session)):
-        await job.step("book", book, session)
-        await job.step("ship", ship, retry=RetryPolicy.fixed(2, 5))
-
-    assert (await final_state(sim, task), entries_in(engine)) == ("dead", [0])
-
-
 async def test_a_repository_may_own_its_session_and_translate_errors(sim, engine):
     amounts = [3, 2, 1]
 
@@ -124,6 +104,7 @@ async def test_a_repository_may_own_its_session_and_translate_errors(sim, engine
             self.session.add(Entry(cents=amounts.pop()))
             if amounts:
                 raise OSError("the bank did not answer")
+            self.session.commit()
 
     def ledger():
         try:
@@ -138,47 +119,6 @@ async def test_a_repository_may_own_its_session_and_translate_errors(sim, engine
         await job.step("book", ledger.book, retry=RetryPolicy.fixed(3, 5))
 
     assert (await final_state(sim, task), entries_in(engine)) == ("succeeded", [0, 3])
-
-
-async def test_the_session_of_a_repository_cannot_lose_a_recorded_step(sim, engine):
-    errors = [OSError("the carrier did not answer")]
-
-    def service():
-        with Session(engine) as session, session.begin():
-            yield SimpleNamespace(entries=Repository(session))
-
-    async def book(service):
-        service.entries.session.execute(insert(Entry).values(cents=5))
-
-    async def ship():
-        if errors:
-            raise errors.pop()
-
-    @sim.jobs.task("t")
-    async def task(job: JobContext, service=Depends(service)):
-        await job.step("book", book, service)
-        await job.step("ship", ship, retry=RetryPolicy.fixed(2, 5))
-
-    assert await final_state(sim, task) == "dead"
-
-
-@pytest.mark.parametrize("commits", [True, False])
-async def test_the_log_names_a_step_that_leaves_the_transaction_of_a_driver_open(sim, engine, caplog, commits):
-    def connection():
-        with closing(sqlite3.connect(engine.url.database)) as connection, connection:
-            yield connection
-
-    async def book(connection, cents):
-        connection.execute("INSERT INTO entries VALUES (?)", [cents])
-        if commits:
-            connection.commit()
-
-    @sim.jobs.task(f"commits.{commits}")
-    async def task(job: JobContext, connection=Depends(connection)):
-        await job.step("debit", book, connection, -5)
-        await job.step("credit", book, connection, 5)
-
-    assert (await final_state(sim, task), caplog.text.count("an open transaction")) == ("succeeded", not commits)
 
 
 @pytest.fixture
@@ -329,75 +269,6 @@ async def test_the_wait_for_other_steps_does_not_use_up_the_time_of_a_retry(sim)
     assert len(attempts) == 5
 
 
-@pytest.mark.parametrize("is_in_repository", [False, True])
-async def test_a_failed_attempt_keeps_no_lock_from_another_step(postgres_url, is_in_repository):
-    engine = create_async_engine(make_url(postgres_url).set(drivername="postgresql+psycopg"))
-    jobs, has_failed = Jobs(MemoryJobStore()), asyncio.Event()
-
-    async def dependency():
-        async with AsyncSession(engine) as session, session.begin():
-            yield Repository(session) if is_in_repository else session
-
-    async def book(session):
-        if not has_failed.is_set():
-            session.add(Entry(cents=5))
-            await session.flush()
-            has_failed.set()
-            raise OSError("the bank did not answer")
-
-    async def book_the_same():
-        await has_failed.wait()
-        async with engine.begin() as connection:
-            await connection.execute(insert(Entry).values(cents=5))
-
-    @jobs.task("t", retry=RetryPolicy.none(), keep_result=60)
-    async def task(job: JobContext, value=Depends(dependency)) -> list[int]:
-        session = value.session if is_in_repository else value
-        entries = list(await session.scalars(select(Entry.cents)))
-        booking = job.step("book", book, session, retry=RetryPolicy.fixed(2, 0))
-        await asyncio.gather(booking, job.step("other", book_the_same))
-        return entries
-
-    async with engine.begin() as connection:
-        await connection.run_sync(Entry.__table__.create)
-    async with jobs, jobs.work("default"):
-        assert await (await task.enqueue()).result(timeout=LIMIT_SECONDS) == [5]
-    await engine.dispose()
-
-
-@pytest.mark.parametrize(
-    ("is_joined", "act", "is_refused"), [(False, write, True), (True, write, False), (False, read, False)]
-)
-async def test_a_session_that_has_lost_its_locks_cannot_commit_the_rest(sim, engine, is_joined, act, is_refused):
-    refusals = []
-
-    def session():
-        with engine.connect() as connection, Session(connection if is_joined else engine) as session:
-            yield session
-
-    async def book(session):
-        act(session)
-        raise OSError("the bank did not answer")
-
-    @sim.jobs.task("t")
-    async def task(job: JobContext, session=Depends(session)):
-        booking = asyncio.create_task(job.step("book", book, session, retry=RetryPolicy.fixed(2, 60)))
-        await job.step("mail", sim.sleep, 5)
-        booking.cancel()
-        try:
-            session.commit()
-        except PendingRollbackError as error:
-            refusals.append(error)
-
-    assert (await final_state(sim, task), len(refusals)) == ("succeeded", is_refused)
-
-
-async def test_a_session_without_a_cleanup_keeps_its_connection(is_retried_in_run, engine):
-    with Session(engine) as session:
-        await is_retried_in_run(lambda: Repository(session), lambda each: write(each.session))
-        assert not session.connection().invalidated
-
-
 @pytest.mark.parametrize("has_sibling", [False, True])
 async def test_a_finally_block_that_meets_the_failed_transaction_costs_no_attempt(sim, engine, session, has_sibling):
     amounts = [5, 0]
@@ -440,92 +311,6 @@ async def test_a_step_is_not_charged_with_the_changes_in_the_session_of_another(
         )
 
     assert (await final_state(sim, task), entries_in(engine)) == ("succeeded", [0, 5, 7])
-
-
-async def test_a_failed_handler_frees_the_locks_that_a_late_step_needs(engine):
-    jobs, has_begun, has_lock, fees = Jobs(MemoryJobStore()), threading.Event(), threading.Event(), []
-
-    def repository():
-        with Session(engine) as session:
-            yield Repository(session)
-
-    def book(repository):
-        if not has_lock.is_set():
-            has_begun.wait(LIMIT_SECONDS)
-            write(repository.session)
-            has_lock.set()
-            raise OSError("the bank did not answer")
-
-    def pay_fee(repository):
-        fees.append("paid")
-        read(repository.session)
-        has_begun.set()
-        has_lock.wait(LIMIT_SECONDS)
-        write(repository.session)
-        repository.session.commit()
-
-    @jobs.task("t", retry=RetryPolicy.fixed(2, 0), keep_result=60)
-    async def task(job: JobContext, one=Depends(repository), other=Depends(repository, use_cache=False)) -> None:
-        await asyncio.gather(job.step("book", book, one), job.step("fee", pay_fee, other))
-
-    async with jobs, jobs.work("default"):
-        await (await task.enqueue()).result(timeout=LIMIT_SECONDS)
-    assert (fees, entries_in(engine)) == (["paid"], [0, 5])
-
-
-@pytest.mark.short(1)
-@pytest.mark.parametrize("owner", ["failed step", "handler", "later step"])
-async def test_a_transaction_that_others_rely_on_keeps_its_connection(sim, session, owner):
-    is_dropped = []
-
-    async def book(session):
-        write(session)
-        raise OSError("the bank did not answer")
-
-    async def pay(session, *_):
-        read(session)
-        await sim.sleep(2)
-        is_dropped.append(SESSION.get().connection().invalidated)
-
-    @sim.jobs.task("t", retry=RetryPolicy.none())
-    async def task(job: JobContext, one=Depends(session), other=Depends(session, use_cache=False)):
-        async def branch():
-            with suppress(OSError):
-                await job.step("book", book, one)
-            await job.step("pay", pay, other, owner == "later step" and one)
-
-        async def fail():
-            await sim.sleep(1)
-            raise OSError("the carrier did not answer")
-
-        SESSION.set(one)
-        if owner == "handler":
-            one.execute(insert(Entry).values(cents=1))
-        await asyncio.gather(branch(), job.step("ship", fail))
-
-    assert (await final_state(sim, task), is_dropped) == ("dead", [owner == "failed step"])
-
-
-async def test_a_late_step_that_fails_frees_its_locks_too(sim, engine, session):
-    async def ship():
-        raise OSError("the carrier did not answer")
-
-    async def book(session):
-        write(session)
-        await sim.sleep(1)
-        raise OSError("the bank did not answer")
-
-    async def pay_fee(session):
-        read(session)
-        await sim.sleep(2)
-        write(session)
-        session.commit()
-
-    @sim.jobs.task("t", retry=RetryPolicy.none())
-    async def task(job: JobContext, one=Depends(session), other=Depends(session, use_cache=False)):
-        await asyncio.gather(job.step("book", book, one), job.step("fee", pay_fee, other), job.step("ship", ship))
-
-    assert (await final_state(sim, task), entries_in(engine)) == ("dead", [0, 5])
 
 
 async def test_the_session_of_a_service_waits_for_its_late_step(sim, engine):
@@ -578,3 +363,31 @@ async def test_a_plain_task_rolls_back_a_connection_that_locks_the_job_store(eng
     async with jobs, jobs.work("default"):
         await (await task.enqueue()).result(timeout=LIMIT_SECONDS)
     assert entries_in(engine) == [0, 3]
+
+
+async def test_a_step_that_needs_the_lock_of_a_failed_one_gets_it_after_the_time_limit(sim):
+    lock, calls = asyncio.Lock(), []
+
+    async def transaction():
+        held = []
+        try:
+            yield held
+        finally:
+            if held:
+                lock.release()
+
+    async def book(job, held):
+        if job.attempt == 1:
+            held.append(await lock.acquire())
+            raise OSError("the bank did not answer")
+
+    async def pay_fee():
+        await sim.sleep(1)
+        async with lock:
+            calls.append("fee")
+
+    @sim.jobs.task("t", timeout=10, retry=RetryPolicy.fixed(2, 1))
+    async def task(job: JobContext, held=Depends(transaction)):
+        await asyncio.gather(job.step("book", book, job, held), job.step("fee", pay_fee))
+
+    assert (await final_state(sim, task), calls) == ("succeeded", ["fee"])

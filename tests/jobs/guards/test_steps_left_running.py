@@ -13,7 +13,6 @@ from sqlalchemy import create_engine, insert, select
 from sqlalchemy.orm import Session
 
 from acemq import Depends, FatalError, MemoryJobStore, RetryPolicy, Saga
-from acemq.errors import JobError
 from acemq.jobs import JobContext, Jobs, current_job
 from acemq.jobs.worker.workflow.journal import Journal
 from tests.jobs.guards.entries import Base, Entry, fail_once
@@ -174,8 +173,42 @@ async def test_dependencies_do_not_wait_for_a_record_that_needs_their_lock(sim, 
     assert (calls, (await handle.get()).state) == (["commit", "record"], "succeeded")
 
 
-@pytest.mark.parametrize(("then", "seconds", "state"), [("returns", 6, "succeeded"), ("fails", 9, "dead")])
-async def test_a_step_that_was_left_running_gets_the_lock_of_a_dependency(sim, then, seconds, state):
+async def test_a_plain_task_rolls_back_if_a_cancellation_has_cut_its_late_step_short(sim):
+    calls, threads, has_begun = [], [], threading.Event()
+
+    def session():
+        try:
+            yield Session()
+        except BaseException:
+            calls.append("rollback")
+            raise
+        calls.append("commit")
+
+    def ship(job):
+        has_begun.set()
+        while not threading.Event().wait(0.01):
+            job.raise_if_cancelled()
+
+    def deliver(job):
+        with suppress(BaseException):
+            job.step_sync("ship", ship, job)
+
+    @sim.jobs.task("t", timeout=10, retry=RetryPolicy.none())
+    def task(job: JobContext, session=Depends(session)):
+        threads.append(threading.Thread(target=deliver, args=(job,)))
+        threads[0].start()
+        has_begun.wait()
+
+    await task.enqueue()
+    await sim.jobs.work("default")
+    await until(has_begun.is_set)
+    await sim.advance(11)
+    await until(lambda: calls and not threads[0].is_alive())
+    assert calls == ["rollback"]
+
+
+@pytest.mark.parametrize("then", ["returns", "fails"])
+async def test_the_time_limit_ends_a_step_that_was_left_waiting_for_the_lock_of_a_dependency(sim, then):
     calls, tasks, lock = [], [], asyncio.Lock()
 
     async def session():
@@ -195,8 +228,10 @@ async def test_a_step_that_was_left_running_gets_the_lock_of_a_dependency(sim, t
 
     handle = await task.enqueue()
     await sim.jobs.work("default")
-    await sim.advance(seconds)
-    assert (calls, (await handle.get()).state) == (["ship"], state)
+    await sim.advance(9)
+    assert (await handle.get()).state == "running"
+    await sim.advance(2)
+    assert (calls, (await handle.get()).state, lock.locked()) == ([], "dead", False)
 
 
 @pytest.mark.parametrize("first_use", ["add", "execute", "change"])
@@ -258,8 +293,8 @@ async def test_a_failed_step_does_not_cut_the_transaction_of_another_in_two(sim,
     engine.dispose()
 
 
-async def test_a_step_that_was_not_known_to_use_the_session_commits_nothing_and_runs_again(sim):
-    engine, refusals, hidden = create_engine("sqlite://"), [], ContextVar("hidden")
+async def test_a_step_that_was_not_given_the_session_commits_all_of_its_work(sim):
+    engine, hidden = create_engine("sqlite://"), ContextVar("hidden")
     Base.metadata.create_all(engine)
     with engine.begin() as connection:
         connection.execute(insert(Entry).values(cents=0))
@@ -272,12 +307,8 @@ async def test_a_step_that_was_not_known_to_use_the_session_commits_nothing_and_
         parts = hidden.get()
         parts["entry"].cents = -5
         await sim.sleep(35)
-        try:
-            parts["session"].add(Entry(cents=5))
-            parts["session"].commit()
-        except JobError as error:
-            refusals.append(str(error).partition(";")[0])
-            raise
+        parts["session"].add(Entry(cents=5))
+        parts["session"].commit()
 
     @sim.jobs.task("t", retry=AT_ONCE)
     async def task(job: JobContext, session=Depends(session)):
@@ -289,7 +320,6 @@ async def test_a_step_that_was_not_known_to_use_the_session_commits_nothing_and_
     await sim.advance(80)
     with engine.connect() as connection:
         assert sorted(connection.scalars(select(Entry.cents))) == [-5, 5]
-    assert refusals == ["step 'book' uses the session of a handler that has ended"]
     engine.dispose()
 
 

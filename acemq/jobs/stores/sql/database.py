@@ -15,6 +15,7 @@ from typing import Any, TypeVar
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 
+from acemq._drivers.django_read_only import writable
 from acemq._drivers.sql.borrowed_connection import borrow, connection_behind
 from acemq._drivers.sql.database import CLOSE_SECONDS, Work, drop_idle, run_transaction
 from acemq._drivers.sql.dialects import SQLITE, find_dialect
@@ -151,7 +152,8 @@ class JobDatabase:
 
     async def _run(self, work: Work[R], read_only: bool) -> R:
         if self._of_test is not None:
-            return work(borrow(self._of_test))
+            with writable(self._of_test):
+                return work(borrow(self._of_test))
         if thread := self._reader if read_only else self.writer:
             return await thread.call(lambda file: file.run(work, read_only))
         run = partial(run_transaction, self.engine, partial(self._begin, read_only), work)

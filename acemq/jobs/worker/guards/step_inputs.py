@@ -1,20 +1,51 @@
-"""Finds the objects that the call of a step was given."""
+"""Finds the objects that the call of a step was given, and the sessions and connections within objects."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import sys
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import suppress
+from typing import Any, cast
 
-from acemq._guards.object_parts import parts_of
+from acemq._guards.object_parts import attributes_of, parts_of
+from acemq._guards.resources import is_connection, is_mysql_connection
 from acemq.jobs.tasks.context import JobContext
+from acemq.jobs.worker.guards.snapshots import MAX_PARTS, keeps_no_work
 
-_SEARCH_DEPTH = 3
+_INPUT_DEPTH = 3
 """This leads from the call of a step through its function and a repository to the session."""
+_ATTRIBUTE_DEPTH = 4
+"""This leads from a service through its unit of work and a repository to the session."""
+_MAX_ITEMS = 10
+"""A longer collection among the arguments of a step is data, and has no connection."""
 
 
-def inputs_of(value: object, depth: int = _SEARCH_DEPTH, *, most_items: int | None = None) -> Iterator[object]:
+def given_to(call: Callable[[], object]) -> set[int]:
+    """Return the ids of the objects that the call leads to."""
+    inputs: list[Any] = list(_inputs_of(call, _INPUT_DEPTH))
+    inputs += [each.connection for each in inputs if _is_psycopg2_cursor(each)]
+    return {*map(id, inputs), *map(id, connections_in(inputs))}
+
+
+def _is_psycopg2_cursor(value: object) -> bool:
+    """It is written in C, and shows no parts."""
+    return issubclass(type(value), getattr(sys.modules.get("psycopg2.extensions"), "cursor", ()))
+
+
+def _inputs_of(value: object, depth: int) -> Iterator[object]:
     yield value
     if depth and not issubclass(type(value), JobContext):  # The context leads to every dependency.
         with suppress(RuntimeError, TypeError):  # Another thread changes the object, or its class has no hash.
-            for part in parts_of(value, most_items):
-                yield from inputs_of(part, depth - 1, most_items=most_items)
+            for part in parts_of(value, _MAX_ITEMS):
+                yield from _inputs_of(part, depth - 1)
+
+
+def connections_in(level: Sequence[object]) -> list[object]:
+    """Return the sessions and connections among the values and their attributes."""
+    found: dict[int, object] = {}
+    for _ in range(_ATTRIBUTE_DEPTH):
+        level = [each for each in level if isinstance(cast("object", type(each)), Hashable)]  # For the caches.
+        found |= {id(each): each for each in level if is_connection(each) or is_mysql_connection(each)}
+        owners = [each for each in level if not (id(each) in found or keeps_no_work(each))]
+        level = [each for owner in owners for each in attributes_of(owner)][:MAX_PARTS]
+    return list(found.values())

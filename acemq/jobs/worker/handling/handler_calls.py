@@ -7,11 +7,13 @@ import inspect
 import logging
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable
+from concurrent import futures
 from functools import partial
 from typing import TYPE_CHECKING
 
 from acemq._util.aio import shielded
 from acemq.engine.dependencies import is_success
+from acemq.errors import JobStoppedError
 from acemq.jobs.tasks.context import CancelReason, JobContext
 from acemq.jobs.tasks.snooze import is_snooze
 from acemq.jobs.values import Snooze
@@ -23,8 +25,8 @@ from acemq.jobs.worker.settling.failures import BUSY_DELAY
 from acemq.jobs.worker.workflow.branches import Suspended
 
 if TYPE_CHECKING:
-    from acemq.jobs.worker.guards.late_steps import LateSteps
     from acemq.jobs.worker.handling.job_run import JobRun
+    from acemq.jobs.worker.workflow.steps import Steps
 
 log = logging.getLogger("acemq")
 
@@ -32,8 +34,8 @@ log = logging.getLogger("acemq")
 class JobHandlerCall(ABC):
     """Calls the handler of one run, within its dependencies.
 
-    For dependencies and middlewares, a wait is no failure, as a rollback would lose the writes of recorded steps.
-    The exception is the wait for the retry of a step, because the failed attempt may have written.
+    For dependencies and middlewares, a wait is no failure, so the handler's own writes commit. The exception is the
+    wait for the retry of a step, because the failed attempt may have written.
     """
 
     thread: asyncio.Future[object] | None = None
@@ -58,16 +60,15 @@ class JobHandlerCall(ABC):
             _guards.note_snooze(run.job.task, run.dependencies)
         return is_success(result) and not (run.workflow and run.workflow.needs_rollback)
 
-    def _late_steps(self, *, will_commit: bool) -> LateSteps | None:
-        """Return the steps that the cleanup of the dependencies must wait for."""
-        if (workflow := self._run.workflow) and (guards := workflow.steps.guards):
-            return guards.late_steps(will_commit=will_commit)
-        return None
+    def _late_steps(self) -> Steps | None:
+        """Return the steps if the cleanup of the dependencies must wait for one, as after an error in `gather`.
 
-    def _note_handler_end(self, *, will_commit: bool) -> None:
-        run = self._run
-        if (writes := run.findings.writes) and (workflow := run.workflow):
-            writes.note_handler_end(will_commit=will_commit and not (workflow.needs_rollback or run.fault))
+        After `finish_in`, the record of an inner step may wait for the lock that the cleanup releases.
+        """
+        if (workflow := self._run.workflow) is None or self._run.own_end.holds_lock:
+            return None
+        steps = workflow.steps
+        return steps if steps.running and steps.guards and steps.guards.yielded() else None
 
 
 class CoroutineCall(JobHandlerCall):
@@ -102,10 +103,17 @@ class CoroutineCall(JobHandlerCall):
         return result
 
     async def _prepare_cleanup(self, *, will_commit: bool) -> None:
-        if late_steps := self._late_steps(will_commit=will_commit):
-            await late_steps.finish()
-            self._run.raise_fault()
-        self._note_handler_end(will_commit=will_commit)
+        """A step that a cancellation has cut short may have done half of its writes, so they must not commit."""
+        run = self._run
+        if (steps := self._late_steps()) is not None:
+            late = steps.running
+            while self._late_steps():
+                await steps.until_next_return()
+            if run.cancelled not in (None, CancelReason.SHUTDOWN):
+                await run.wait_for_threads()
+            if will_commit and any(step.was_cut_short for step in late):
+                raise asyncio.CancelledError
+            run.raise_fault()
 
 
 class ThreadCall(JobHandlerCall):
@@ -163,9 +171,12 @@ class ThreadCall(JobHandlerCall):
             run.raise_fault()
 
     def _prepare_cleanup(self, *, will_commit: bool) -> None:
-        if late_steps := self._late_steps(will_commit=will_commit):
-            late_steps.finish_sync()
-        self._note_handler_end(will_commit=will_commit)
+        if (steps := self._late_steps()) is not None:
+            late = steps.running
+            while self._late_steps():
+                futures.wait(steps.returns, return_when=futures.FIRST_COMPLETED)
+            if will_commit and any(step.was_cut_short for step in late):
+                raise JobStoppedError(self._run.cancelled or CancelReason.SHUTDOWN)
 
 
 class ChildCall(JobHandlerCall):

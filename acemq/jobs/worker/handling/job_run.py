@@ -253,8 +253,6 @@ class JobRun:
                 self.is_repeatable = result is not of_handler or self.task.defaults.is_saga
             else:
                 self.is_repeatable = not self.findings.is_in_new_saga_step
-        if self.findings.writes:
-            await self.findings.writes.note_cleanup(result)
         # After a stop, the end of the process ends the threads.
         if self.cancelled not in (None, CancelReason.SHUTDOWN):
             await self.wait_for_threads()

@@ -27,7 +27,6 @@ from acemq.errors import (
     UnreadableResultError,
 )
 from acemq.jobs.limits import ERROR_LIMIT, JOB_RETRY, LONGEST_DELAY, TRACEBACK_LIMIT, cut
-from acemq.jobs.stores.rules import needs_inspection
 from acemq.jobs.tasks.context import CancelReason
 from acemq.jobs.tasks.task import Task
 from acemq.jobs.values import (
@@ -164,29 +163,6 @@ def is_sure_retry(outcome: JobOutcome | None, attempt: int, limit: int | None, t
     if not isinstance(outcome, Retry) or (limit is not None and attempt >= limit):
         return False
     return time_left is None or 2 * outcome.delay < time_left
-
-
-def after_lost_writes(outcome: JobOutcome, steps: list[str], task: Task[..., object]) -> Bury:
-    """Return the outcome of a run that has not committed the writes of recorded steps. The next would skip them."""
-    step, *others = dict.fromkeys(steps)
-    text = (
-        f"step {step!r} is recorded, but its writes were not committed when the run ended, and no run repeats it; "
-        "restore any missing rows before you requeue the job with inspected=True. Give the step @app.once() "
-        "and a session of its own, so that its writes commit together with its record"
-    )
-    if others:
-        text += f"; the same holds for {len(others)} more: {cut(', '.join(map(repr, others)), ERROR_LIMIT // 4)}"
-    if isinstance(outcome, Retry | Bury) and (own := outcome.failure) is not None:
-        failure = replace(own, text=cut(f"{cut(own.text, ERROR_LIMIT // 2)}; {text}", ERROR_LIMIT))
-    else:
-        failure = describe(task, "fatal", text)
-    if (
-        isinstance(outcome, Bury)
-        and outcome.reason is not DeadReason.UNREADABLE  # Another build would run that.
-        and needs_inspection(outcome.reason, abandoned=True, retry_after_crash=task.defaults.retry_after_crash)
-    ):
-        return replace(outcome, failure=failure, abandoned=True)
-    return Bury(job=outcome.job, reason=DeadReason.FATAL, failure=failure, abandoned=True)
 
 
 def is_unreadable(outcome: JobOutcome | None) -> TypeGuard[Bury]:

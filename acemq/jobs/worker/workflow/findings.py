@@ -4,16 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from msgspec.structs import replace
 
 from acemq.jobs.formats.step_failures import in_step
 from acemq.jobs.values import Bury, JobOutcome, Retry
 from acemq.jobs.worker.settling.failures import GivenUp, with_failed_steps
-
-if TYPE_CHECKING:
-    from acemq.jobs.worker.guards import RunWrites
 
 
 class WorkflowFindings:
@@ -31,8 +28,6 @@ class WorkflowFindings:
     """Why the suspended job cannot continue until a person acts."""
     taken_signals: set[str] | None = None
     """The entries of the signals that the job has read, if it has waits."""
-    writes: RunWrites | None = None
-    """The writes that steps have left open in the handler's dependencies."""
     step_results: Mapping[str, Any] = MappingProxyType({})
     """The results of the steps that a saga has completed."""
     is_in_new_saga_step = False

@@ -122,11 +122,6 @@ class BranchTurns:
         return self.is_closed or (self._is_caller_left_behind and not self._run.task.defaults.is_saga)
 
     @property
-    def needs_new_run(self) -> bool:
-        """Whether the run is to end with a rollback, as soon as the running steps have ended."""
-        return self.fault is not None or any(wait.needs_new_run for wait in self._waiting.values())
-
-    @property
     def _is_caller_left_behind(self) -> bool:
         return asyncio.current_task() in self._left_behind or HANDLER_CALL.get() in self._run.ended_calls
 

@@ -29,7 +29,7 @@ def write(label: str) -> str:
 write_once = once(write)
 
 
-def step(label, function=write, **options):
+def step(label, function=write_once, **options):
     assert current_job().step_sync(label, function, label, **options) == label
 
 
@@ -37,7 +37,7 @@ def step(label, function=write, **options):
 @task_options(atomic=True, retry=AT_ONCE)
 def whole():
     step("charge")
-    step("flaky", write_once)
+    step("flaky")
 
 
 @task
@@ -52,12 +52,12 @@ def blocks():
 @task
 def caught():
     with suppress(ConnectionError), transaction.atomic():
-        step("charge", write_once)
+        step("charge")
         step("refused")
     with transaction.atomic():
         step("excuse")
     current_job().sleep_sync("rest", 0.3)
-    step("last")
+    step("last", write)
 
 
 @task
@@ -71,8 +71,8 @@ def suspended():
 @task
 @task_options(retry=AT_ONCE)
 def owned():
-    step("charge", write_once)
-    step("flaky", write_once)
+    step("charge")
+    step("flaky")
 
 
 @task
@@ -122,15 +122,25 @@ def receipt():
     write("sent")
 
 
+@once
+def enqueue_receipt() -> str:
+    return receipt.enqueue().id
+
+
+@once
+def add_hook() -> None:
+    transaction.on_commit(lambda: Parcel.objects.create(label="checkout: hook"))
+
+
 @task
 @task_options(atomic=True, retry=AT_ONCE)
 def checkout():
-    """The rollback repeats the steps that have left something in the block, and no other."""
+    """The rollback repeats the steps with `once`, and no other."""
     job = current_job()
     before = job.step_sync("reference", call_service, "reference")
     step("order")
-    job.step_sync("receipt", lambda: receipt.enqueue().id)
-    job.step_sync("hook", lambda: transaction.on_commit(lambda: Parcel.objects.create(label="checkout: hook")))
+    job.step_sync("receipt", enqueue_receipt)
+    job.step_sync("hook", add_hook)
     after = job.step_sync("charge", call_within_step)
     write(f"flaky after {before}, {after}")
 
@@ -147,6 +157,7 @@ def deferred():
             cursor.execute("INSERT INTO stray VALUES (-1)")
 
 
+@once
 def write_by_function():
     with connection.cursor() as cursor:
         cursor.execute("SELECT add_parcel(%s)", ["procedural: booked"])

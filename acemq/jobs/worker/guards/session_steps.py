@@ -1,0 +1,109 @@
+"""Tells whether a step leaves a write or a lock in a session or connection of SQLAlchemy."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Generator, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from typing import Any, TypeAlias
+
+from sqlalchemy import Connection, inspect
+from sqlalchemy.orm import InstanceState, PassiveFlag, Session
+
+from acemq._drivers.sql.caller_transaction import is_autocommit
+from acemq._drivers.sql.commit_calls import CommitCalls, commit_calls_of, follow_commit
+from acemq._guards import STARTED_WORK, StartedWork, takes_locks
+
+Changes: TypeAlias = dict[InstanceState[Any], list[object]]
+"""The objects that await a flush, each with its new values."""
+
+_WITH_UNLOADED_COLLECTIONS = PassiveFlag.PASSIVE_NO_INITIALIZE | PassiveFlag.INCLUDE_PENDING_MUTATIONS
+"""Otherwise a step that loads a collection would seem to make the task's earlier changes of it."""
+_RUNNING: dict[StartedWork, SessionStep] = {}
+
+
+class SessionStep:
+    """One attempt of a step. The writes of its task do not count, as a retry makes them again."""
+
+    def __init__(self, sessions: Sequence[Session], *, is_test: bool) -> None:
+        self._is_test = is_test
+        self._earlier = {each: changes for each in sessions if (changes := _changes_in(each)) is not None}
+        self._marks: dict[CommitCalls, Callable[[], None]] = {}
+        """For each transaction, a call that stays among its calls for as long as it has a write of the step."""
+
+    @contextmanager
+    def running(self, work: StartedWork) -> Generator[None]:
+        _RUNNING[work] = self
+        try:
+            yield
+        finally:
+            del _RUNNING[work]
+
+    def note_write(self, connection: Connection) -> None:
+        calls = follow_commit(connection)
+        if self._marks.get(calls) not in calls.writes:
+            self._marks[calls] = lambda: None
+            calls.writes[self._marks[calls]] = None
+
+    def note_commit_into(self, outer: Connection) -> None:
+        """A test keeps its outer transaction open for the retry. Elsewhere, nothing says that this will commit."""
+        if self._is_test and (calls := commit_calls_of(outer)) is not None:
+            self._marks.pop(calls, None)
+
+    @property
+    def has_open_statement(self) -> bool:
+        return any(calls.transaction.is_active and mark in calls.writes for calls, mark in self._marks.copy().items())
+
+    def has_unflushed_change(self, given: Container[int] | None) -> bool:
+        """`given` has the ids of the step's inputs, if another branch may have changed any other object."""
+        for session, earlier in self._earlier.items():
+            for state, values in (_changes_in(session) or {}).items():
+                is_changed = state not in earlier or list(map(id, values)) != list(map(id, earlier[state]))
+                if is_changed and (given is None or id(session) in given or id(state.object) in given):
+                    return True
+        return False
+
+
+def note_statement(connection: Connection, statement: str) -> None:
+    if _RUNNING and any(_steps_of_caller()) and takes_locks(statement):
+        note_own_write(connection)
+
+
+def note_own_write(connection: Connection) -> None:
+    """The connection has written or locked for the caller."""
+    for step in _steps_of_caller():
+        if not _commits_each_statement(connection):
+            step.note_write(connection)
+
+
+def note_commit(session: Session) -> None:
+    if _RUNNING and isinstance(session.bind, Connection) and not session.in_nested_transaction():
+        for step in _steps_of_caller():
+            step.note_commit_into(session.bind)
+
+
+def _steps_of_caller() -> Iterator[SessionStep]:
+    """Unlike the running step, the started work is also known in the threads of `run_in_executor`."""
+    if (work := STARTED_WORK.get()) is not None:
+        yield from filter(None, map(_RUNNING.get, work.with_outer()))
+
+
+def _commits_each_statement(connection: Connection) -> bool:
+    with suppress(NotImplementedError):  # The dialect of another package cannot tell.
+        return is_autocommit(connection)
+    return False
+
+
+def _changes_in(session: Session) -> Changes | None:
+    """Returns `None` if a step in another thread changes the session meanwhile."""
+    with suppress(RuntimeError):
+        dirty: Changes = {state: values for state in map(inspect, session.dirty) if (values := _new_values(state))}
+        new: Changes = {state: _new_values(state) for state in map(inspect, session.new)}
+        return dirty | new | {inspect(each): [] for each in session.deleted}
+    return None
+
+
+def _new_values(state: InstanceState[Any]) -> list[object]:
+    """The history of a composite would load its columns."""
+    attributes = (*state.mapper.column_attrs, *state.mapper.relationships)
+    histories = (state.get_history(each.key, _WITH_UNLOADED_COLLECTIONS) for each in attributes)
+    return [value for each in histories for value in sorted((*each.added, *each.deleted), key=id)]
