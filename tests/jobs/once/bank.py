@@ -87,6 +87,8 @@ class Bank:
                 with self._around_commit():
                     await session.commit()
 
+        self.session = Depends(get_session)
+
         @self.app.once()
         async def book(subject: str, session: AsyncSession = Depends(get_session)) -> str:
             await session.run_sync(self._write)

@@ -49,3 +49,23 @@ async def test_a_worker_freezes_in_each_step_and_comes_back(shop, kind, tmp_path
 @pytest.mark.parametrize("kind", ["async", "django"])
 async def test_a_worker_freezes_between_its_record_and_its_commit(shop, kind, tmp_path):
     assert await crashes(shop, kind, tmp_path, "SIGSTOP", "before commit") == 1
+
+
+@pytest.mark.parametrize("url", ["postgresql"], indirect=True)
+@pytest.mark.parametrize("kind", ["async", "django"])
+async def test_a_workflow_with_children_and_a_long_sleep_is_killed_at_each_await(shop, kind, tmp_path):
+    (folder := tmp_path / "reached").mkdir()
+    command = [sys.executable, "-m", "tests.jobs.once.subscription", shop.url, kind, folder]
+    await asyncio.to_thread(subprocess.run, command, cwd=Path(__file__).parents[3], check=True)
+    labels = ["apart", "bill", "joined", "open", "start"]
+    messages = [bytes(each).decode().strip('"') for each in execute(shop.url, "SELECT body FROM acemq_outbox")]
+    receipts = [json.loads(each)["label"] for each in execute(shop.url, "SELECT payload FROM acemq_jobs")]
+    assert shop.entries() == sorted(messages) == sorted(receipts) == labels
+    assert sorted(execute(shop.url, "SELECT task FROM acemq_jobs_done")) == ["apart", "flow", "joined"]
+    kills = {each.name for each in folder.iterdir()}
+    awaits = ["open", "start", "enqueue", "trial", "children", "bill"]
+    assert kills >= {f"{side} await {each}" for side in ("before", "after") for each in awaits}
+    # In Django, the last step commits with a block of the workflow.
+    committers = ["apart", "bill" if kind == "async" else "flow", "joined", "open", "start"]
+    assert kills >= {f"{each}, {side} commit" for side in ("before", "after") for each in committers}
+    assert kills >= {"after insert in enqueue", "before settle in trial", "after settle in trial"}
