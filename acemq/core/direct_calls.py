@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable
+from collections.abc import Generator, Iterable, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Protocol
+from typing import Any, Protocol
 
 
 class DirectCallWatcher(Protocol):
     """Is told of each call whose effect a rollback would leave, or a second attempt would have again."""
 
     def before_send(self, options: Iterable[str]) -> None: ...
+
+    def before_send_to(self, queue: str, options: Mapping[str, Any]) -> None:
+        """Is also told of a send through an outbox, as either may have the id of the handled message."""
 
     def before_enqueue(self, task: str, *, can_join: bool) -> None:
         """`can_join`: whether the job store has `enqueue_in`."""

@@ -281,5 +281,5 @@ async def test_once_refuses_or_logs_a_signal_or_cancel_outside_of_its_transactio
     async with MessageHarness(app) as h:
         await app.mq.send("orders", (await hold.options(delay=3600).enqueue()).id)
         await h.run_until_idle()
-    assert passed == ([] if call == "signal" else [call])
+    assert passed == ([] if call in ("signal", "signal with session=") else [call])
     assert "a job outside of the transaction of once()" in caplog.text

@@ -1,6 +1,7 @@
 """Under `once`, the message for the next step of a pipeline or slip is committed with the writes and the claim."""
 
 import uuid
+from contextlib import suppress
 
 import pytest
 from sqlalchemy.orm import Session
@@ -218,22 +219,23 @@ async def test_a_forward_to_a_missing_queue_holds_back_none_to_other_queues(shop
         assert (await h.mq.depth("ship")).ready == 1
 
 
-async def test_without_an_outbox_forward_sends_at_once_and_warns_once(shop, caplog):
+async def test_without_an_outbox_a_forward_is_refused_even_if_the_handler_catches_that(shop):
     app = shop.app()
     app.declare(Topology().queue("pay").queue("ship"))
 
     @app.consume("pay", int)
     @app.once()
-    async def pay_without_outbox(message: Message[int], session: shop.Session):
-        receipt = await app.mq.forward(RoutingSlip.of(message).advance(), message.payload, message.envelope)
-        assert receipt.routed
+    async def pay(message: Message[int], session: shop.Session):
+        await note(session, "paid")
+        with suppress(Exception):
+            await app.mq.forward(RoutingSlip.of(message).advance(), message.payload, message.envelope)
 
     async with running(app) as h:
-        for number in (1, 2):
-            await h.mq.send_along(RoutingSlip.start_of("pay", "ship"), number)
+        await h.mq.send_along(RoutingSlip.start_of("pay", "ship"), 1)
         await h.advance(5)
-        assert (await h.mq.depth("ship")).ready == 2
-    assert caplog.text.count("calls forward() under once() without an outbox") == 1
+        (letter,) = await h.dead_letters("pay", int)
+        assert ((await h.mq.depth("ship")).ready, shop.notes()) == (0, [])
+    assert "Add app.outbox()" in letter.failure.reason
 
 
 async def test_parts_that_are_sent_along_a_slip_are_no_duplicates(shop):
@@ -252,7 +254,7 @@ async def test_parts_that_are_sent_along_a_slip_are_no_duplicates(shop):
     assert shop.notes() == ["pack0", "pack1", "pack2"]
 
 
-async def test_a_forward_to_another_broker_does_not_take_the_outbox(shop):
+async def test_a_forward_to_another_broker_is_refused(shop):
     app = shop.app()
     async with acemq.connect("memory://partner") as partner:
         await partner.declare(Topology().queue("ship"))
@@ -260,7 +262,8 @@ async def test_a_forward_to_another_broker_does_not_take_the_outbox(shop):
         async with running(app, app.outbox()) as h:
             await h.mq.send_along(RoutingSlip.start_of("pay", "ship"), 1)
             await h.advance(1)
-        assert (await partner.depth("ship")).ready == 1
+            assert "another broker" in (await h.dead_letters("pay", int))[0].failure.reason
+        assert (await partner.depth("ship")).ready == 0
 
 
 @pytest.mark.parametrize(

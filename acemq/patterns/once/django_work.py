@@ -77,7 +77,7 @@ class DjangoWork:
         self._alias, self.inbox, self._handler = alias, inbox, handler
         self._find_outbox = find_outbox
         self._database: Any = connections[alias]
-        self.others = OtherSessions(handler, is_lenient=False)
+        self.others = OtherSessions(handler)
         self.is_prepared = False
         self._block = ExitStack()
         self._is_open = False

@@ -1,14 +1,14 @@
-"""Refuses the writes of a second session in a run. They would be committed at every attempt, apart from the claim."""
+"""Refuses the writes and sends of a run that are not part of its transaction. Every attempt would make them again."""
 
 from __future__ import annotations
 
 import logging
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
-from typing import Any, Self
+from typing import Any, NoReturn, Self
 
-from sqlalchemy import Connection, PoolProxiedConnection, RootTransaction
+from sqlalchemy import Connection, PoolProxiedConnection
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
 from sqlalchemy.orm import Session
 
@@ -17,7 +17,9 @@ from acemq._drivers.sql.hooks import add_checkout_hook, add_hook, meet_at_first_
 from acemq._drivers.sql.joining import is_same_database
 from acemq._drivers.sql.session_hooks import AFTER_EACH_BEGIN
 from acemq.core.direct_calls import DIRECT_CALL_WATCHER
+from acemq.core.message import Message
 from acemq.errors import FatalError
+from acemq.patterns.once.own_queue import sent_again_among
 
 log = logging.getLogger("acemq")
 
@@ -36,16 +38,16 @@ _WRITE = re.compile(
 class OtherSessions:
     """Watches the sessions and connections of its block, also those of dependencies and Django. All may read."""
 
-    def __init__(self, handler: str, *, is_lenient: bool) -> None:
-        """`is_lenient`: the handler may write in other databases, and in transactions that it ends by itself."""
-        self._handler, self._is_lenient = handler, is_lenient
+    def __init__(self, handler: str) -> None:
+        self._handler = handler
+        self.claimed_by_id: Sequence[Message[Any]] = ()
+        """The messages of the run, if they have the default key."""
         self.owner: object = None
         """The session or Django's connection that makes the claim."""
         self._claim: Connection | None = None
         self._of_dependencies: list[Session | Connection] = []
         self._watched: dict[Connection, Session | Connection] = {}
         """The owner of each connection, which is its session if it has one."""
-        self._written: list[RootTransaction] = []
         self._has_handler_ended = False
         self._refused: FatalError | None = None
         self._is_over = False
@@ -78,7 +80,7 @@ class OtherSessions:
     @property
     def watches_new_connections(self) -> bool:
         """Whether a connection that is taken now is the handler's own, and must not write."""
-        return self._is_handler_running and not self._is_lenient
+        return self._is_handler_running
 
     def watch(self, connection: Connection, owner: Session | Connection) -> None:
         if self._is_over:
@@ -91,12 +93,10 @@ class OtherSessions:
         self.watch(connection, self._watched.get(connection, connection))
 
     def check(self) -> None:
-        """Raise if a refusal was caught, or if the clean-up of a dependency would commit writes of the handler."""
+        """Raise if the handler has caught a refusal."""
         self._has_handler_ended = True
         if self._refused is not None:
             raise self._refused
-        if self._written and any(each.is_active for each in self._written):
-            raise self._refusal()
 
     def end(self) -> None:
         """Allow all writes again, such as the record of a failure."""
@@ -110,14 +110,12 @@ class OtherSessions:
         if self._claim is None or owner is self.owner or connection is self._claim or not _WRITE.match(statement):
             return
         # A library that the handler calls may keep a database of its own.
-        counts_anywhere = owner in self._of_dependencies and not self._is_lenient
-        if not (counts_anywhere or is_same_database(self._claim.engine, connection.engine)):
-            return
-        if self._has_handler_ended or not self._is_lenient:
-            self._refused = self._refusal()
-            raise self._refused
-        if (transaction := connection.get_transaction()) is not None:
-            self._written.append(transaction)
+        if owner in self._of_dependencies or is_same_database(self._claim.engine, connection.engine):
+            self._refuse_call(
+                f"handler {self._handler!r} writes in a second transaction, which once() cannot commit together with "
+                "its claim. Let the handler and its dependencies share one session dependency, annotated with its "
+                "class, or write through unit.session"
+            )
 
     def before_django_query(self, database: Any, statement: str) -> None:
         if self._claim is None or self._is_over or database is self.owner or not _WRITE.match(statement):
@@ -172,26 +170,32 @@ class OtherSessions:
         if self._is_handler_running and _SAFE_TO_REPEAT.isdisjoint(options):
             self._refuse_call(
                 f"handler {self._handler!r} sends outside of the transaction of once(), so each attempt sends again, "
-                "also one that is rolled back. Use outbox.bind(session).send(…), or give the message a message_id="
+                "also one that is rolled back. Use unit.send(…) or outbox.bind(session).send(…), or give the message "
+                "a message_id="
             )
 
-    def _refuse_call(self, text: str) -> None:
-        """A handler whose `once` has `session=` only gets a warning: its call may be safe to repeat."""
-        if self._is_lenient:
-            _warn_once(text)
-        else:
-            self._refused = FatalError(text)
-            raise self._refused
+    def before_send_to(self, queue: str, options: Mapping[str, Any]) -> None:
+        if self._is_handler_running and (message := sent_again_among(self.claimed_by_id, queue, options)):
+            self._refuse_call(
+                f"handler {self._handler!r} sends to {message.declared_queue!r} with the id of the message that it "
+                "handles, so once() would take that send for a duplicate. To postpone the message, return "
+                "Ack.in_progress(delay). For other work or a longer wait, send it without that envelope and id"
+            )
+
+    def refuse_forward(self) -> NoReturn:
+        self._refuse_call(
+            f"handler {self._handler!r} calls forward() under once() without an outbox of that connection in its "
+            "database, so the message would go on even if the work is rolled back. Add app.outbox(), or give once() "
+            "outbox=. To reach another broker, forward from a later step without once()"
+        )
+
+    def _refuse_call(self, text: str) -> NoReturn:
+        self._refused = FatalError(text)
+        raise self._refused
 
     @property
     def _is_handler_running(self) -> bool:
         return self._claim is not None and not (self._has_handler_ended or self._is_over)
-
-    def _refusal(self) -> FatalError:
-        return FatalError(
-            f"handler {self._handler!r} writes in a second transaction, which once() cannot commit together with its "
-            "claim. Let the handler and its dependencies share one session dependency, annotated with its class"
-        )
 
 
 def _note_session(session: Session, _: object, connection: Connection) -> None:
