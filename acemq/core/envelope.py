@@ -278,14 +278,16 @@ def inherited_id(headers: Headers) -> str | None:
 
 
 def choose_types(arrivals: Iterable[Delivery], known: Container[str]) -> None:
-    """Give each derived record its routing key as its type, if the consumer has a class for that.
+    """Give each derived record its first routing key as its type, if the consumer has a class for that.
 
-    Otherwise, a refund that was derived from a payment would be read as a payment. Call this before any copy is made,
-    because a copy has another routing key, and must keep its class.
+    Otherwise, a refund that was derived from a payment would be read as a payment, also in a copy or a notice.
     """
     for delivery in arrivals:
-        if delivery.inherits_type and delivery.routing_key in known:
-            own = {name: value for name, value in delivery.headers.items() if name not in (h.TYPE, h.VERSION)}
+        headers = delivery.headers
+        # Version 0.7 does not know the header, and passes it on to new messages, which have neither of the others.
+        is_derived = h.DERIVED_AS in headers and (h.DERIVED_FROM in headers or h.NOTICE in headers)
+        if is_derived and (name := h.text(headers[h.DERIVED_AS])) in known:
+            own = {**headers, h.TYPE: name, h.VERSION: 1}
             force_setattr(delivery, "headers", own)  # The transport knows a delivery by its identity.
 
 

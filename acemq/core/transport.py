@@ -233,8 +233,6 @@ class Delivery(msgspec.Struct, frozen=True, kw_only=True, eq=False, weakref=True
     """Properties that another AMQP client has set. `None`: it has set none of them."""
     fault: str | None = None
     """Why the message could not be parsed. `body` has the raw bytes. It can still be settled."""
-    inherits_type: bool = False
-    """Its type header is that of the message from which it was derived. See `acemq.core.envelope`."""
     receipt: object = None
     """Data of the transport. It is never pickled or compared."""
 

@@ -228,7 +228,10 @@ def to_delivery(message: Message, origin: Origin, receipt: object, count: int, *
             headers.setdefault(_ODDITIES, {})["key"] = key
         if origin.ordered_queue is not None:
             _name_key(headers, origin.ordered_queue, key, key_text)
-    routing_key = headers.pop(ROUTING_KEY, None)
+    named = headers.pop(ROUTING_KEY, None)
+    routing_key = named if isinstance(named, str) else origin.routing_key
+    if is_derived:
+        headers[h.DERIVED_AS] = routing_key
     return Delivery(
         queue=origin.queue,
         body=body or b"",
@@ -237,14 +240,13 @@ def to_delivery(message: Message, origin: Origin, receipt: object, count: int, *
         reply_to=h.text(headers.pop(_REPLY_TO)) if _REPLY_TO in headers else None,
         headers=headers,
         exchange=origin.exchange,
-        routing_key=routing_key if isinstance(routing_key, str) else origin.routing_key,
+        routing_key=routing_key,
         redelivered=redelivered,
         deliveries=count,
         enqueued_at=_time_of(message.timestamp()[1]),
         ordering_key=key_text,
         partition=origin.id_prefix,
         fault=fault,
-        inherits_type=is_derived,
         receipt=receipt,
     )
 

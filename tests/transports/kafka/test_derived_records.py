@@ -220,6 +220,28 @@ async def test_a_known_topic_names_the_class_of_an_iterated_record(mq, refund_of
         assert (await anext(aiter(messages))).payload == Refund(2)
 
 
+async def test_a_known_topic_names_the_class_of_a_notice_and_a_dead_letter(url, engine, refund_of_a_payment):
+    app, noticed = App(url, database=engine, control="off"), []
+    app.outbox()
+    app.declare(Topology().queue("failures"))
+
+    @app.consume("entries", Refund)
+    @app.once(failures_to="failures")
+    async def book(refund: Refund, unit: UnitOfWork) -> Ack:
+        return Ack.reject("the period is closed")
+
+    @app.consume("failures", refund_of_a_payment)
+    async def cancel(notice: Message[Payment | Refund]) -> None:
+        noticed.append(notice)
+
+    await app.create_tables()
+    async with app.lifespan():
+        await until(lambda: noticed)
+        letter = await app.mq.pull("entries.dlq", refund_of_a_payment, wait=30)
+    assert (noticed[0].payload, letter.payload) == (Refund(2), Refund(2))
+    assert "x-acemq-derived-as" not in noticed[0].envelope.to_headers()
+
+
 async def test_a_retry_keeps_the_inherited_class_although_its_queue_names_another(mq, other, derive):
     topic, seen = other.create("enriched"), []
     await mq.declare(Topology().queue("refunds").exchange(topic, "topic", external=True).bind("refunds", topic, "#"))
