@@ -301,15 +301,17 @@ async def test_a_forwarded_message_is_handled_once_at_each_visit(at, first):
     visits, claims = [], MemoryIdempotencyStore()
 
     async def handle(message):
-        visits.append(message.queue)
+        if message.attempt == 1:
+            visits.append(message.queue)
         to = 1 if message.queue == "review" else 0
         onward = Route.of(message).advance_to(to) if first else RoutingSlip.start_of(("review", "fix")[to], "review")
-        for _ in range(2 if message.payload < 5 else 0):
+        if message.payload < 5:
             await at.mq.forward(onward, message.payload + 1, message.envelope)
+        return Ack.retry("it forwards again") if message.attempt == 1 else None
 
     for queue in ("review", "fix"):
         await at.mq.declare(Topology().queue(queue))
-        await at.mq.consume(queue, int, handle, idempotency=claims)
+        await at.mq.consume(queue, int, handle, idempotency=claims, retry=RetryPolicy.fixed(2, 1))
     await (at.mq.send_along(first, 0) if first else at.mq.send("review", 0))
     await at.advance(MINUTE)
     assert visits == ["review", "fix"] * 3
