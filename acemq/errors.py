@@ -399,9 +399,9 @@ class PublishFailedError(PublishError):
 
 
 class ReplayError(PublishFailedError):
-    """A replay stopped because it could not publish a copy. The message stays in its queue.
+    """A replay stopped because it could not publish a copy, or has left messages that need force. They stay.
 
-    Repair the target queue, and run the replay again.
+    Repair the target queue and run the replay again, or check the reason and pass `force=True`.
     """
 
     def __init__(self, text: str, *, result: Any, **where: Any) -> None:

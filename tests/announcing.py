@@ -1,32 +1,31 @@
-"""A program whose handlers have `failures_to=`, for the commands and the Deck. It does not run."""
+"""Dead letters of a handler with `failures_to=`, for the commands and the Deck. They have no `App` of that handler."""
 
-from sqlalchemy.ext.asyncio import create_async_engine
+from acemq import Topology
+from acemq.core.transport import Outgoing
+from acemq.engine.connection import runtime_of
+from tests.waiting import LIMIT
 
-from acemq import App, Topology, UnitOfWork
-
-QUEUES = ("charges", "refunds", "money", "mails", "ledger.0", "ledger.1")
-
-app = App(database=create_async_engine("sqlite+aiosqlite:///unused.db"))
-
-
-def announcing(to):
-    @app.once(failures_to=to)
-    async def handle(order: str, unit: UnitOfWork) -> None: ...
-
-    return handle
+TOPOLOGY = Topology().queue("charges", dead_letter=True)
+REASON = "the failure was announced to declines, and that notice may have cancelled the work"
 
 
-app.consume("charges", str)(announcing("declines"))
-app.consume("refunds", str, dead_letter_queue_of="money")(announcing("refunds.failed"))
-app.ordered("ledger", str).partitions(2).keyed_by(str).consume()(announcing("ledger.failed"))
-app.consume("mails", str)(announcing(None))
+async def fail(mq):
+    """Put `o-1` into `charges.dlq` with the mark of a final notice, and `o-2` without one."""
+    await mq.declare(TOPOLOGY)
+    failure = {"x-acemq-error": "no credit", "x-acemq-failed-as": "rejected", "x-acemq-failed-at": 1_000}
+    letters = [
+        Outgoing(
+            exchange="",
+            routing_key="charges.dlq",
+            body=b'"order"',
+            headers={"x-acemq-id": id, **failure, **mark},
+            message_id=id,
+            content_type="application/json",
+        )
+        for id, mark in (("o-1", {"x-acemq-failed-doubt": "1000 notice declines"}), ("o-2", {}))
+    ]
+    await runtime_of(mq).transport.publish(letters, within=LIMIT)
 
 
-async def fail(mq, source):
-    """Put the message `o-1` into a dead-letter or parked queue."""
-    for queue in QUEUES:
-        await mq.declare(Topology().queue(queue, dead_letter=True))
-    queue, _, suffix = source.rpartition(".")
-    await mq.send(queue, "order-1", message_id="o-1")
-    pulled = await mq.pull(queue, bytes)
-    await (pulled.park if suffix == "parked" else pulled.reject)("no credit")
+async def depths(mq):
+    return [(await mq.depth(each)).ready for each in ("charges.dlq", "charges")]

@@ -22,7 +22,7 @@ from acemq.cli.exit_codes import ExitCode, PartlyDone, confirm
 from acemq.cli.finder import operator
 from acemq.cli.jobs import jobs
 from acemq.cli.logs import printable
-from acemq.cli.options import SOURCE_HELP, By, Names, Where, Yes, duration
+from acemq.cli.options import SOURCE_HELP, By, Force, Names, Where, Yes, duration
 from acemq.cli.outbox import outbox
 from acemq.cli.output import Output, counted, progress_bar
 from acemq.cli.run.command import EPILOG, run_app
@@ -35,7 +35,7 @@ from acemq.core.transport import SchemaMissing
 from acemq.errors import AcemqError, ConnectionFailedError, ReplayError
 from acemq.mq import AceMQ
 from acemq.ops.messages import looks, queues, replays
-from acemq.ops.messages.notices import notice_queues
+from acemq.ops.messages.dead_letters import force_warning
 from acemq.ops.messages.replays import ReplayRequest
 from acemq.ops.setup import doctor as doctors
 from acemq.ops.setup.apply_outcome import outcome_between
@@ -178,6 +178,7 @@ def replay(
     interop: Annotated[
         bool, typer.Option("--interop", help="Write the copies as acemq's libraries in other languages do.")
     ] = False,
+    force: Force = False,
     yes: Yes = False,
     by: By = None,
 ) -> None:
@@ -194,6 +195,7 @@ def replay(
         keep_attempts=keep_attempts,
         batch=batch,
         dry_run=dry_run,
+        force=force,
     )
     # The topology is only checked: the broker knows the partitions, also where the program is not installed.
     if broker.finder.topology:
@@ -210,8 +212,6 @@ def replay(
     before = broker.run(preview)
     if before.note:
         output.line(f"Note: {before.note}.")
-    if before.waiting:
-        dead_letters.warn_of_notices(broker, source)
     if not dry_run and before.waiting:
         confirm(_replay_question(request, before), yes=yes)
     code = ExitCode.DONE
@@ -237,17 +237,17 @@ def replay(
         code = ExitCode.PARTLY
     result = results[-1]
     skipped = replays.skipped(result) | ({"not_reached": missed} if missed else {})
-    notices_to = notice_queues(source, broker.finder.program)
-    output.json_result(result.replayed, skipped=skipped, took=result.took, replay=result, notices_to=notices_to)
+    output.json_result(result.replayed, skipped=skipped, took=result.took, replay=result)
     output.line(_replay_summary(result))
     if missed:
         output.line(f"{missed:,} not reached: {looks.HIDDEN}. Run the command again.")
     if result.missing_targets:
         output.line(f"These stay, as their queue is gone: {name_counts(result.missing_targets)}.")
         output.line("To put them into another queue, add --where queue=NAME --into QUEUE.")
+    dead_letters.show_force_warning(force_warning(result.needs_force), output)
     if dry_run and rate is not None:
         output.line("A dry run puts nothing back, so --rate did not slow it down.")
-    if code or missed or result.missing_targets or result.stopped is ReplayStopReason.HELD:
+    if code or missed or result.missing_targets or result.needs_force or result.stopped is ReplayStopReason.HELD:
         raise typer.Exit(ExitCode.PARTLY)
     if request.names_an_id and result.looked_at and not result.replayed:
         output.hint("id= takes a whole id, which `acemq dlq show --wide` prints. For a part of one, write id~TEXT.")
@@ -260,7 +260,8 @@ def _replay_question(request: ReplayRequest, before: replays.ReplayPreview) -> s
     at_most = f", {before.total:,} at most" if before.total < before.waiting else ""
     those += f"the {counted(before.waiting, 'message')} of {request.source}"
     target = request.into or "their queues"
-    return printable(f"Replay {those} into {target}{at_most}?")
+    forced = ", also if their work may be done or cancelled" if request.force else ""
+    return printable(f"Replay {those} into {target}{at_most}{forced}?")
 
 
 def _replay_summary(result: ReplayResult) -> str:

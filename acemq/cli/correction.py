@@ -14,10 +14,10 @@ import typer
 
 from acemq.cli.access import BrokerAccess
 from acemq.cli.command import command
-from acemq.cli.dead_letters import warn_of_notices
-from acemq.cli.exit_codes import confirm
+from acemq.cli.dead_letters import show_force_warning
+from acemq.cli.exit_codes import ExitCode, confirm
 from acemq.cli.finder import operator
-from acemq.cli.options import SOURCE_HELP, By, Yes
+from acemq.cli.options import SOURCE_HELP, By, Force, Yes
 from acemq.cli.output import search_progress
 from acemq.cli.sending import read_json
 from acemq.mq import AceMQ
@@ -50,6 +50,7 @@ def correct_message(
     id: Annotated[str, typer.Argument(help="The whole id of the message.")],
     payload: Annotated[str | None, typer.Argument(help="The new body as JSON. Default: standard input.")] = None,
     file: Annotated[str | None, typer.Option(metavar="PATH", help="Read the JSON from this file.")] = None,
+    force: Force = False,
     yes: Yes = False,
     by: By = None,
 ) -> None:
@@ -73,15 +74,18 @@ def correct_message(
         return body, await original.unknown_fields(body)
 
     async def replay(mq: AceMQ, jobs: Jobs | None) -> str:
-        return await Correction(mq, source, message, program).replay(body, by=actor, jobs=jobs)
+        return await Correction(mq, source, message, program).replay(body, by=actor, jobs=jobs, force=force)
 
     with search_progress(output):
         message, max_bytes = broker.run(find)
+    if message.needs_force and not force:
+        output.json_result(0, skipped={"needs_force": 1}, took=timedelta(), queue=None, unknown_fields=[])
+        show_force_warning(message.force_warning, output)
+        raise typer.Exit(ExitCode.REFUSED)
     text = read_json(payload, file, max_bytes)
     body, unknown = broker.run(prepare)
     if unknown:
         output.line(f"Warning: {unknown_fields_text(unknown)}.")
-    warn_of_notices(broker, source)
     confirm(f"Replay {id!r} with this body, and delete the original?", yes=yes)
     began = time.monotonic()
     queue = broker.run_audited(replay)

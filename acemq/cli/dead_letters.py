@@ -22,7 +22,6 @@ from acemq.ops.base.wording import class_and_text
 from acemq.ops.facts import message_facts
 from acemq.ops.messages import dead_letters, filters, looks
 from acemq.ops.messages.bodies import MessageBody
-from acemq.ops.messages.notices import notice_queues, notice_warning
 from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, MessageFault
 
 commands = typer.Typer()
@@ -57,15 +56,14 @@ def show_dead_letters(
         check_range("limit", limit, 1, MAX_ITEMS)
     elif not has_failures:
         limit = LISTED_ROWS  # A look at the whole queue would keep live messages from their consumers.
-    notices_to = notice_queues(source, broker.finder.program)
     if id is not None:
         if where:
             raise ConfigurationError("an id names one message; leave out --where")
         with search_progress(output):
             found, body = broker.run(lambda mq: _find(mq, source, id, broker))
-        output.json_items("dlq.message", [found], notices_to=notices_to)
+        output.json_items("dlq.message", [found])
         _show_dead_letter(found, body, output)
-        warn_of_notices(broker, source)
+        show_force_warning(found.force_warning, output)
         return
     rows = limit or LISTED_ROWS
     with search_progress(output):
@@ -80,13 +78,18 @@ def show_dead_letters(
     elif read.unread:
         extent = f"Looked at the first {read.read:,} of {read.total:,} messages."
     output.json_items(
-        "dlq.messages", messages, looked_at=read.read, waiting=read.total, faults=scan.faults, notices_to=notices_to
+        "dlq.messages",
+        messages,
+        looked_at=read.read,
+        waiting=read.total,
+        faults=scan.faults,
+        needs_force=scan.needs_force,
     )
     if not messages:
         advice = "" if has_failures else f" `acemq dlq ls {source}` counts its dead letters."
         output.hint(f"No message matches. {extent}" if read.total else f"{source} is empty.{advice}")
         return
-    warn_of_notices(broker, source)
+    show_force_warning(dead_letters.force_warning(scan.needs_force), output)
     if limit is None:
         _show_faults(scan.faults, output)
         broker.advise(remedies.for_first_fault(source, scan.faults[0].fault, where or ()))
@@ -98,9 +101,9 @@ def show_dead_letters(
         output.line(extent)
 
 
-def warn_of_notices(broker: BrokerAccess, source: str) -> None:
-    if (warning := notice_warning(source, broker.finder.program)) is not None:
-        broker.output.line(f"Warning: {warning}")
+def show_force_warning(warning: str | None, output: Output) -> None:
+    if warning is not None:
+        output.line(f"{warning} If that work is still wanted, replay it with --force. Otherwise, purge it.")
 
 
 async def _find(mq: AceMQ, source: str, id: str, broker: BrokerAccess) -> tuple[dead_letters.DeadLetter, bytes]:

@@ -118,3 +118,6 @@ SOURCE_HELP = "The queue, such as orders.dlq. For an ordered queue, that name co
 TEN_SECONDS = timedelta(seconds=10)
 PREFIX = "acemq_"
 OUTBOX_TABLE = "acemq_outbox"
+Force = Annotated[
+    bool, typer.Option("--force", help="Also replay a message whose work may be done already, or cancelled.")
+]

@@ -15,6 +15,7 @@ from acemq.core import headers as h
 from acemq.core import notices
 from acemq.core.ack import Ack
 from acemq.core.clock import SYSTEM, Clock
+from acemq.core.doubts import doubt_of
 from acemq.core.envelope import (
     MAX_EPOCH_MS,
     Envelope,
@@ -66,6 +67,8 @@ class FailureInfo(msgspec.Struct, frozen=True):
 
     It is `None` if there is none, if the body is encrypted, and outside of a notice.
     """
+    needs_force: str | None = None
+    """Why a replay leaves this message unless it has `force=True`. `None`: a plain replay moves it."""
 
     @property
     def reason(self) -> str:
@@ -369,6 +372,7 @@ def failure_of(headers: Headers) -> FailureInfo | None:
         traceback=traceback or None,
         original_faults=tuple(filter(is_fault_id, _after_time(headers.get(h.FAILED_LIKE), at, " ").split(" ", 2))),
         is_final=how not in PARKED_AS,
+        needs_force=doubt.reason if (doubt := doubt_of(headers)) else None,
     )
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from collections import Counter
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 from weakref import WeakKeyDictionary
@@ -66,8 +67,10 @@ def _kept_scans(kept: KeptLooks, selection: MessageSelection) -> Iterator[QueueS
     for fault in whole.faults:
         if selection.where == (f"fault={fault.fault}",):
             rows = tuple(each for each in whole.messages if each.fault == fault.fault)
-            if len(rows) >= min(fault.count, PAGE_ROWS):
-                yield QueueScan(whole.source, rows, (fault,), whole.extent)
+            # Only its rows tell how many messages of one fault need force.
+            if len(rows) >= (fault.count if whole.needs_force else min(fault.count, PAGE_ROWS)):
+                needs_force = Counter(each.needs_force for each in rows if each.needs_force)
+                yield QueueScan(whole.source, rows, (fault,), whole.extent, needs_force)
 
 
 def known_depth(visit: Visit, source: str) -> int:

@@ -1,11 +1,11 @@
-"""Before a replay, the commands say that the failures have had notices."""
+"""The commands leave a message whose failure has had a final notice, unless they have `--force`."""
 
 import pytest
 
 from acemq.cli.exit_codes import ExitCode
-from tests.announcing import fail
+from tests.announcing import REASON, depths, fail
 
-APP = ("--app", "tests.announcing:app")
+CORRECT = ("dlq", "correct", "charges.dlq", "o-1", '"order-2"', "--yes")
 
 
 @pytest.fixture
@@ -14,40 +14,46 @@ def acemq_url(name):
 
 
 @pytest.mark.parametrize(
-    ("words", "code"),
+    ("words", "code", "left"),
     [
-        (("dlq", "show", "charges.dlq"), ExitCode.DONE),
-        (("dlq", "show", "charges.dlq", "o-1"), ExitCode.DONE),
-        (("replay", "charges.dlq", "--dry-run"), ExitCode.DONE),
-        (("replay", "charges.dlq"), ExitCode.REFUSED),
-        (("dlq", "correct", "charges.dlq", "o-1", '"order-2"'), ExitCode.REFUSED),
+        (("dlq", "show", "charges.dlq"), ExitCode.DONE, 2),
+        (("dlq", "show", "charges.dlq", "o-1"), ExitCode.DONE, 2),
+        (("replay", "charges.dlq", "--dry-run"), ExitCode.PARTLY, 2),
+        (("replay", "charges.dlq", "--yes"), ExitCode.PARTLY, 1),
+        (CORRECT, ExitCode.REFUSED, 2),
     ],
     ids=["show", "show one", "dry run", "replay", "correct"],
 )
-async def test_a_command_names_the_queue_of_the_notices_before_anything_is_replayed(run, mq, words, code):
-    await fail(mq, "charges.dlq")
-    ended = await run(*words, *APP)
-    assert (ended.code, (await mq.depth("charges.dlq")).ready) == (code, 1)
-    assert "Warning: These failures were announced to declines, and a replay takes no notice back." in ended.out
+async def test_a_command_leaves_the_message_and_names_the_reason_without_an_app(run, mq, words, code, left):
+    await fail(mq)
+    ended = await run(*words)
+    assert (ended.code, await depths(mq)) == (code, [left, 2 - left])
+    said = " ".join(ended.out.split())
+    assert f"1 message stays, as {REASON}. If that work is still wanted, replay it with --force." in said
+    assert "force=True" not in said + ended.err
 
 
 @pytest.mark.parametrize(
-    ("failed", "source", "queues"),
+    ("words", "left"),
     [
-        ("charges.parked", "charges.parked", ["declines"]),
-        ("ledger.1.dlq", "ledger.1.dlq", ["ledger.failed"]),
-        ("ledger.1.dlq", "ledger.dlq", ["ledger.failed"]),
-        ("money.dlq", "money.dlq", ["refunds.failed"]),
-        ("mails.dlq", "mails.dlq", []),
-        ("charges.dlq", "charges", []),
+        (("replay", "charges.dlq", "--yes", "--force"), [0, 2]),
+        ((*CORRECT, "--force"), [1, 1]),
+        (("dlq", "purge", "charges.dlq", "--where", "id=o-1", "--yes"), [1, 0]),
     ],
+    ids=["replay", "correct", "purge"],
 )
-async def test_only_the_handlers_whose_failures_lie_in_the_queue_count(run, mq, failed, source, queues):
-    await fail(mq, failed)
-    assert (await run("dlq", "show", source, "--json", *APP)).json["notices_to"] == queues
-    assert ("announced" in (await run("dlq", "show", source, *APP)).out) == bool(queues)
+async def test_force_replays_it_and_a_purge_needs_none(run, mq, words, left):
+    await fail(mq)
+    assert ((await run(*words)).code, await depths(mq)) == (ExitCode.DONE, left)
 
 
-async def test_the_result_of_a_dry_run_has_the_queue_of_the_notices(run, mq):
-    await fail(mq, "charges.dlq")
-    assert (await run("replay", "charges.dlq", "--dry-run", "--json", *APP)).json["notices_to"] == ["declines"]
+async def test_the_json_counts_the_messages_that_need_force(run, mq):
+    await fail(mq)
+    assert (await run("dlq", "show", "charges.dlq", "--json")).json["needs_force"] == {REASON: 1}
+    assert (await run("replay", "charges.dlq", "--dry-run", "--json")).json["skipped"] == {"needs_force": 1}
+
+
+async def test_explain_says_why_it_waits(run, mq):
+    await fail(mq)
+    ended = await run("explain", "o-1", "--topology", "tests.announcing:TOPOLOGY")
+    assert f"it is replayed only by force, as {REASON}" in " ".join(ended.out.split())

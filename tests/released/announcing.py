@@ -85,7 +85,9 @@ class Commands:
         return "given"
 
     async def replay(self):
-        return sum([(await self.mq.replay(each).run()).replayed for each in ("pay.dlq", "pay.parked")])
+        replays = [self.mq.replay(each) for each in ("pay.dlq", "pay.parked")]
+        options = {"force": True} if hasattr(replays[0], "force") else {}
+        return sum([(await each.run(**options)).replayed for each in replays])
 
     async def noted(self):
         async with engine.connect() as connection:

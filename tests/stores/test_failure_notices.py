@@ -75,7 +75,7 @@ async def send(h, amount=5, to="pay"):
 
 
 async def replay(h, queue="pay.dlq"):
-    await h.mq.replay(queue).run()
+    await h.mq.replay(queue).run(force=True)
     await h.run_until_idle(60)
 
 

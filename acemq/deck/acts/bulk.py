@@ -24,6 +24,7 @@ from acemq.ops.base.bulk import MAX_ITEMS, BulkResult, BulkScope, Pace, Preview
 from acemq.ops.base.wording import counted
 from acemq.ops.jobs.jobs import SKIP_REASONS
 from acemq.ops.messages import bulk_messages
+from acemq.ops.messages.dead_letters import force_warning
 
 SLICE = timedelta(seconds=10)
 PER_CALL = timedelta(seconds=5)
@@ -31,12 +32,15 @@ PER_CALL = timedelta(seconds=5)
 MAX_REDIRECT_BYTES = 2_000
 """By default, nginx answers 502 if the headers of a response have more than 4 KiB."""
 
+FORCE = FormInput("force", "Force it: I have checked that this work is still wanted", "tick")
+
 REASONS = {
     **SKIP_REASONS,
     **bulk_messages.SKIP_REASONS,
     "gone": "no longer there, or changed since the preview",
     "needs_inspection": "the work may be half done; check its effects, then requeue with “inspected”",
     "missing_target": "the queue that they failed in is gone",
+    "needs_force": "the work may be done or cancelled; check that, then force the replay, or purge them",
     "not_retired": "no longer retired",
 }
 
@@ -57,7 +61,6 @@ class BulkAct(msgspec.Struct, frozen=True, kw_only=True):
     preview: Callable[[Visit], Awaitable[Preview[Any]]]
     run: Callable[[Visit, BulkScope, Pace], Awaitable[BulkResult]]
     back: Callable[[FormFields], str]
-    warning: Callable[[Visit], str | None] = lambda visit: None
 
     def selection(self, fields: FormFields) -> dict[str, object]:
         given = {name: fields.given[name] for name in self.selected_by if name in fields.given}
@@ -104,9 +107,9 @@ async def show_preview(name: str, act: BulkAct, visit: Visit, trouble: Trouble |
         button=f"{act.verb.capitalize()} {most}",
         to=address("acts", name, **selection, **visit.fields.only("explain"), **scope),
         back=visit.tree or act.back(visit.fields),
-        inputs=act.inputs,
+        inputs=[*act.inputs, FORCE] if preview.needs_force else act.inputs,
         words=preview.words,
-        warning=act.warning(visit),
+        warning=force_warning(preview.needs_force),
     )
     status = trouble.status if trouble else 200
     return visit.page(
@@ -177,5 +180,5 @@ async def show_result(name: str, act: BulkAct, visit: Visit) -> Response:
 
 
 def _address(act: BulkAct, fields: FormFields, so_far: SoFar, *path: str, **further: object) -> str:
-    inputs = fields.only("more", "explain", *(each.name for each in act.inputs))
+    inputs = fields.only("more", "explain", FORCE.name, *(each.name for each in act.inputs))
     return address("acts", *path, **act.selection(fields), **inputs, **so_far.as_fields(), **further)

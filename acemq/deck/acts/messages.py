@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from starlette.exceptions import HTTPException
 from starlette.responses import Response
 
-from acemq.deck.acts.bulk import BulkAct
+from acemq.deck.acts.bulk import FORCE, BulkAct
 from acemq.deck.acts.single import ActForm, FormInput, SingleAct
 from acemq.deck.addresses import address, packed
 from acemq.deck.fields import FormFields, WrongField, blaming
@@ -26,7 +26,6 @@ from acemq.ops.messages import bulk_messages
 from acemq.ops.messages.bodies import unknown_fields_text
 from acemq.ops.messages.bulk_messages import MessageSelection
 from acemq.ops.messages.dead_letters import DeadLetter
-from acemq.ops.messages.notices import notice_warning
 
 _UNCHECKED = "This Deck does not have the handler, so it cannot check the fields."
 _UNREAD = (
@@ -55,6 +54,7 @@ async def _preview(verb: Literal["purge", "replay"], visit: Visit) -> Preview[De
 async def _act(verb: Literal["purge", "replay"], visit: Visit, scope: BulkScope, pace: Pace) -> BulkResult:
     selection = _selection(visit.fields)
     rate = visit.fields.number("rate", 1)
+    force = bool(visit.fields.text(FORCE.name))
     scope = replace(scope, covered=kept_looks(visit).previews.get((selection, scope.before)))
     if verb == "purge" and scope.covered is None and visit.fields.text("more") and not selection.ids:
         raise HTTPException(
@@ -62,7 +62,7 @@ async def _act(verb: Literal["purge", "replay"], visit: Visit, scope: BulkScope,
             "The preview has read only a part of the queue, and this process of the Deck does not know which. "
             "Confirm a new preview, or use `acemq dlq purge`.",
         )
-    run = bulk_messages.purge if verb == "purge" else partial(bulk_messages.replay, rate=rate)
+    run = bulk_messages.purge if verb == "purge" else partial(bulk_messages.replay, rate=rate, force=force)
     await check_answer(visit, selection.source)
     async with visit.readings.turn("fetch"):  # messages that a view has fetched would not be reached
         # Clear the scans of all sources, as `ledger.dlq` stands for the dead-letter queues of its partitions.
@@ -72,10 +72,6 @@ async def _act(verb: Literal["purge", "replay"], visit: Visit, scope: BulkScope,
 
 def _back(fields: FormFields) -> str:
     return address("dead", **fields.only("source"))
-
-
-def _notice_warning(visit: Visit) -> str | None:
-    return notice_warning(visit.fields.required("source"), visit.sources.program)
 
 
 async def _correction(visit: Visit) -> Correction:
@@ -99,6 +95,8 @@ async def _correct_form(visit: Visit) -> ActForm:
         with suppress(ConfigurationError):  # The page names this refusal.
             if await correction.body.unknown_fields(await correction.body.with_json(given.encode())):
                 inputs.append(FormInput("unknown", "Keep the fields that the handler does not have", "tick"))
+    if message.needs_force:
+        inputs.append(FORCE)
     return ActForm(
         heading=f"Correct {cut(message.id, 60)}",
         lead="The message returns to the queue that it failed in, with its id and headers. Its present body is "
@@ -107,7 +105,7 @@ async def _correct_form(visit: Visit) -> ActForm:
         to=address("acts", "correct-message", source=source, id=packed(message.id)),
         back=address("dead", source, message.id),
         inputs=inputs,
-        warning=_notice_warning(visit),
+        warning=message.force_warning,
     )
 
 
@@ -118,9 +116,12 @@ async def _correct(visit: Visit) -> Response:
         body = await correction.body.with_json(text.encode())
     if (unknown := await correction.body.unknown_fields(body)) and not visit.fields.text("unknown"):
         raise WrongField("body", f"{sentence(unknown_fields_text(unknown))} Nothing was changed.")
+    force = bool(visit.fields.text(FORCE.name))
+    if correction.message.needs_force and not force:
+        raise WrongField("body", "The work may be done or cancelled. To replay it, tick the box. Nothing was changed.")
     async with visit.readings.turn("fetch"):
         kept_looks(visit).scans.clear()
-        queue = await correction.replay(body, by=visit.actor, jobs=visit.audit_jobs)
+        queue = await correction.replay(body, by=visit.actor, jobs=visit.audit_jobs, force=force)
     said = f"The message is corrected, and replayed into {queue}. If it fails again, it comes back here."
     return visit.done(_back(visit.fields), said)
 
@@ -139,7 +140,6 @@ BULK_ACTS = {
         preview=partial(_preview, "replay"),
         run=partial(_act, "replay"),
         back=_back,
-        warning=_notice_warning,
     ),
     "purge-messages": BulkAct(
         verb="purge",

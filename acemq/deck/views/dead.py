@@ -27,7 +27,6 @@ from acemq.ops.messages.bodies import MessageBody
 from acemq.ops.messages.bulk_messages import MessageSelection
 from acemq.ops.messages.dead_letters import QueueScan
 from acemq.ops.messages.looks import Extent
-from acemq.ops.messages.notices import notice_warning
 
 LIST_TIME = timedelta(seconds=4)
 """The list of all faults reads each queue for so long. The view of one queue reads all of it."""
@@ -135,7 +134,7 @@ async def _show_source(visit: Visit, source: str) -> Response:
         matches=found.matches,
         replayed=sum(each.replays > 0 for each in found.messages),
         extent=found.extent,
-        warning=notice_warning(source, visit.sources.program),
+        warning=dead_letters.force_warning(found.needs_force),
     )
 
 
@@ -147,7 +146,7 @@ async def show_message(visit: Visit, source: str, id: str) -> Response:
     body = format_body(message.body) if visit.operator.may("operate") else None
     refusal = await _why_not_correctable(visit, source, message) if visit.operator.may("purge") else None
     facts = message_facts(message)
-    warning = notice_warning(source, visit.sources.program)
+    warning = message.force_warning
     return visit.page(
         "message.html", source=source, message=message, facts=facts, body=body, refusal=refusal, warning=warning
     )

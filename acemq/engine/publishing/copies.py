@@ -30,6 +30,8 @@ async def publish_smaller_copy(
         if not is_too_large(result):
             return result
     needed = _RETRY_HEADERS if keep_all else frozenset[str]()
+    if h.FAILED_DOUBT in copy.headers:
+        needed |= {h.FAILED_AT, h.FAILED_DOUBT}  # Without its mark, a plain replay would run it.
     headers = {
         name: value
         for name, value in copy.headers.items()

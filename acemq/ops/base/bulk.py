@@ -88,6 +88,8 @@ class Preview(msgspec.Struct, Generic[T], frozen=True, kw_only=True):
     """Messages that the broker has counted, and has not given to the preview."""
     ids: tuple[str, ...] = ()
     """The ticked rows that it has counted, if the scope cannot tell them from the other ticked rows."""
+    needs_force: Mapping[str, int] = {}
+    """Messages that a replay leaves without force, by reason."""
 
     @property
     def words(self) -> str:

@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from acemq.codec.opaque import is_opaque
 from acemq.control.messages import plain
+from acemq.core.doubts import OTHER_BODY, doubt_of
 from acemq.core.identity import Claimant, note_of
 from acemq.ops.attention.broker import step_for
 from acemq.ops.explain.claims import FoundClaims
@@ -86,7 +87,8 @@ class Evidence(msgspec.Struct, frozen=True):
         if kept := [each for each in stop.copies if each.source != "outbox"]:
             # A held key is what stops the work now, even if the same id has a dead letter from an earlier skip.
             outcome = max(kept, key=lambda each: each.source == "ordered queue").outcome
-            if claim is not None and claim.state == "handled" and outcome.level == "stopped":
+            is_other_work = any((doubt := doubt_of(each.headers)) and doubt.kind == OTHER_BODY for each in kept)
+            if claim is not None and claim.state == "handled" and outcome.level == "stopped" and not is_other_work:
                 return replace(outcome, note="a run with this id has committed, so a repeat is skipped")
             return outcome
         record = _latest_record(stop)

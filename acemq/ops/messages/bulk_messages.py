@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
 from functools import partial
@@ -10,6 +11,7 @@ from typing import TYPE_CHECKING, Literal
 import msgspec
 from msgspec.structs import force_setattr
 
+from acemq.core.doubts import doubt_of
 from acemq.core.envelope import message_id_in
 from acemq.core.headers import without_broker_headers
 from acemq.core.message import Message
@@ -23,6 +25,7 @@ from acemq.ops.base.bulk import MAX_EXAMPLES, MAX_ITEMS, UNLIMITED, BulkResult, 
 from acemq.ops.messages import filters, looks
 from acemq.ops.messages.dead_letters import DeadLetter, dead_letter_of
 from acemq.ops.messages.looks import run_without_copies
+from acemq.ops.messages.replays import audit_detail
 from acemq.patterns.replay import (
     DEAD_LETTER_SUFFIXES,
     MAX_SEARCHED_MESSAGES,
@@ -73,8 +76,9 @@ class MessageSelection(msgspec.Struct, frozen=True):
             and all(test(message) for test in tests)
         )
 
-    def reader(self, mq: AceMQ, scope: BulkScope) -> Replay:
-        return mq.replay(self.source).in_batches(MESSAGES_PER_CALL).where(self.accepts(scope))
+    def reader(self, mq: AceMQ, scope: BulkScope, *, force: bool) -> Replay:
+        """`force`: whether it also takes the messages whose work may be done or cancelled."""
+        return Replay(mq, self.source, force=force).in_batches(MESSAGES_PER_CALL).where(self.accepts(scope))
 
 
 def hash_of(message: Message[bytes]) -> int:
@@ -92,10 +96,13 @@ async def preview(
     accepts = selection.accepts(scope)
     examples = list[DeadLetter]()
     covered = list[int]()
+    needs_force = Counter[str]()
 
     def see(place: int, message: Message[bytes]) -> bool:
         if accepts(message):
             covered.append(hash_of(message))
+            if verb == "replay" and (doubt := doubt_of(message.wire_headers)) is not None:
+                needs_force[doubt.reason] += 1
             if len(examples) < MAX_EXAMPLES:
                 examples.append(dead_letter_of(place, message))
         return len(covered) == MAX_ITEMS
@@ -103,7 +110,9 @@ async def preview(
     extent = await looks.look(mq, selection.source, see, known=known)
     scope = msgspec.structs.replace(scope, most=len(covered), covered=frozenset(covered))
     hidden = extent.unread if extent.hidden else 0
-    return Preview(verb=verb, scope=scope, examples=examples, more=extent.unread > 0, hidden=hidden)
+    return Preview(
+        verb=verb, scope=scope, examples=examples, more=extent.unread > 0, hidden=hidden, needs_force=needs_force
+    )
 
 
 async def purge(
@@ -119,7 +128,7 @@ async def purge(
     tally = Tally(scope.most, pace)
     delete = partial(run_without_copies, most=scope.most, dry=False, slice=pace.within)
     try:
-        await _change(selection.reader(mq, scope), tally, delete)
+        await _change(selection.reader(mq, scope, force=True), tally, delete)
     finally:
         age = () if selection.older_than is None else (f"older than {selection.older_than}",)
         detail = " and ".join((*map(filters.for_audit, selection.where), *age))
@@ -134,13 +143,14 @@ async def replay(
     scope: BulkScope,
     *,
     rate: float | None = None,
+    force: bool = False,
     by: Actor,
     pace: Pace = UNLIMITED,
     jobs: Jobs | None = None,
 ) -> BulkResult:
     """Replay the messages into the queues that they failed in, at most `rate` a second."""
     tally = Tally(scope.most, pace)
-    reader = selection.reader(mq, scope)
+    reader = selection.reader(mq, scope, force=force)
     reader = reader if rate is None else reader.at_rate(rate)
     target = target_of(selection.source)
     try:
@@ -148,7 +158,7 @@ async def replay(
             reader, tally, lambda each: ReplayRun(each, target, scope.most, dry=False, slice=pace.within).go()
         )
     finally:
-        detail = "; ".join((f"into {target_of(selection.source)}", *map(filters.for_audit, selection.where)))
+        detail = audit_detail(target, selection.where, force=force)
         await audit_act(by, "replay", selection.source, tally.result.acted, detail=detail, jobs=jobs)
     return tally.result
 
@@ -158,7 +168,8 @@ async def _change(reader: Replay, tally: Tally, run: Callable[[Replay], Awaitabl
     total = await looks.count(reader.connection, reader.queue)
 
     def note(message: Message[bytes]) -> bool:
-        chosen.append(message.id)
+        if reader.force or doubt_of(message.wire_headers) is None:
+            chosen.append(message.id)
         return True
 
     def report(so_far: ReplayResult) -> None:
@@ -176,6 +187,7 @@ async def _change(reader: Replay, tally: Tally, run: Callable[[Replay], Awaitabl
         runtime_of(reader.connection).statistics.depths.forget(reader.queue)
     if ended.stopped is not ReplayStopReason.DEADLINE:
         tally.add(Acted(skipped={"missing_target": min(sum(ended.missing_targets.values()), tally.result.left)}))
+        tally.add(Acted(skipped={"needs_force": min(sum(ended.needs_force.values()), tally.result.left)}))
         missed = tally.result.left if ended.stopped is ReplayStopReason.HELD else min(missed, tally.result.left)
         tally.add(Acted(skipped={"not_reached": missed}))
         tally.no_more_found()

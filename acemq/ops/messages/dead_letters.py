@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 
@@ -9,6 +10,7 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._util.checks import check_range
+from acemq.core.doubts import doubt_of
 from acemq.core.headers import FAILED_TRACE, HeaderValue
 from acemq.core.message import NO_FAILURE, Message
 from acemq.core.transport import Settlement, Verb
@@ -20,6 +22,7 @@ from acemq.ops.messages.filters import MessageFilter
 from acemq.ops.messages.looks import HIDDEN, Extent, look, queues_to_read
 from acemq.patterns.replay import MAX_SEARCHED_MESSAGES, replay_count
 from acemq.patterns.replay.faults import FaultCounter, MessageFault
+from acemq.patterns.replay.result import name_unforced
 
 MAX_MESSAGES = 1_000
 """Largest number of messages or records that one call reads or changes."""
@@ -56,6 +59,12 @@ class DeadLetter(msgspec.Struct, frozen=True):
     """The key that its sender has given. One that `keyed_by` reads is only in the body."""
     excerpt: str = ""
     """The beginning of the body, which is never decrypted."""
+    needs_force: str | None = None
+    """Why a replay leaves it without force."""
+
+    @property
+    def force_warning(self) -> str | None:
+        return force_warning({self.needs_force: 1} if self.needs_force else {})
 
     @property
     def listed_headers(self) -> dict[str, HeaderValue]:
@@ -71,6 +80,8 @@ class QueueScan(msgspec.Struct, frozen=True):
     """Only the first matches are kept. The faults count all of them."""
     faults: tuple[MessageFault, ...]
     extent: Extent
+    needs_force: Mapping[str, int] = {}
+    """The matches that a replay leaves without force, by reason."""
 
     @property
     def matches(self) -> int:
@@ -128,6 +139,7 @@ async def scan(
     """
     counter = FaultCounter(source)
     found = list[DeadLetter]()
+    needs_force = Counter[str]()
     matches = 0
 
     def see(place: int, message: Message[bytes]) -> bool:
@@ -136,6 +148,8 @@ async def scan(
             return False
         matches += 1
         counter.add(message)
+        if (doubt := doubt_of(message.wire_headers)) is not None:
+            needs_force[doubt.reason] += 1
         if matches <= rows:
             row = dead_letter_of(place, message)
             found.append(row if with_contents else replace(row, headers={}, body=b"", traceback=None))
@@ -143,7 +157,7 @@ async def scan(
 
     most = MAX_SEARCHED_MESSAGES if where or limit is None else limit
     extent = await look(mq, source, see, most=most, within=within, known=known)
-    return QueueScan(source, tuple(found), tuple(counter.faults()), extent)
+    return QueueScan(source, tuple(found), tuple(counter.faults()), extent, dict(needs_force))
 
 
 async def find(mq: Connection, source: str, id: str, *, known: int = 0) -> DeadLetter:
@@ -194,4 +208,10 @@ def dead_letter_of(place: int, message: Message[bytes]) -> DeadLetter:
         body=message.body,
         key=given_key(wire) or message.delivery.ordering_key,
         excerpt=excerpt(message.body, message.content_type),
+        needs_force=doubt.reason if (doubt := doubt_of(wire)) else None,
     )
+
+
+def force_warning(needs_force: Mapping[str, int]) -> str | None:
+    """Return the sentence with which the commands and the Deck name marked messages before a replay."""
+    return f"Unless the replay is forced, {name_unforced(needs_force)}." if needs_force else None

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
@@ -24,6 +24,7 @@ from acemq.patterns.replay import (
     note_on_hidden_partitions,
     target_of,
 )
+from acemq.patterns.replay.run import ReplayRun
 
 if TYPE_CHECKING:
     from acemq.jobs import Jobs
@@ -45,10 +46,12 @@ class ReplayRequest(msgspec.Struct, frozen=True, kw_only=True):
     keep_attempts: bool = False
     batch: int = 1
     dry_run: bool = False
+    force: bool = False
 
     def __post_init__(self) -> None:
         check_switch("keep_attempts", self.keep_attempts)
         check_switch("dry_run", self.dry_run)
+        check_switch("force", self.force)
         if self.target == self.source:
             raise ConfigurationError(f"a replay of {self.source!r} into itself would never end; name another queue")
         if self.limit is not None:
@@ -69,7 +72,7 @@ class ReplayRequest(msgspec.Struct, frozen=True, kw_only=True):
         return any(text.partition("=")[0].strip() == "id" for text in self.where)
 
     def replay(self, mq: AceMQ) -> Replay:
-        replay = replace(mq.replay(self.source), hold=MAX_SEARCHED_MESSAGES).in_batches(self.batch)
+        replay = replace(mq.replay(self.source), hold=MAX_SEARCHED_MESSAGES, force=self.force).in_batches(self.batch)
         if self.into is not None:
             replay = replay.into(self.into)
         for text in self.where:
@@ -122,7 +125,7 @@ async def _has_other_targets(mq: AceMQ, request: ReplayRequest) -> bool:
 async def run(
     mq: AceMQ, request: ReplayRequest, progress: Callable[[ReplayResult], None], *, by: Actor, jobs: Jobs | None = None
 ) -> ReplayResult:
-    """Replay the messages, or only count them with `dry_run`. Raises what `Replay.run` raises.
+    """Replay the messages, or only count them with `dry_run`. Raises `ReplayError` if a copy fails.
 
     `progress` is called after each message or batch, and at the end, also after a failure.
     `jobs` keep the audit record.
@@ -138,14 +141,19 @@ async def run(
     if request.dry_run:
         return await replay.dry_run(request.limit)
     try:
-        return await replay.run(request.limit)
+        return await ReplayRun(replay, request.target, request.limit, dry=False).go()
     finally:
-        detail = "; ".join((f"into {request.target}", *map(filters.for_audit, request.where)))
+        detail = audit_detail(request.target, request.where, force=request.force)
         await audit_act(by, "replay", request.source, acted, detail=detail, jobs=jobs)
+
+
+def audit_detail(target: str, where: Sequence[str], *, force: bool) -> str:
+    return "; ".join((f"into {target}", *map(filters.for_audit, where), *["by force"] * force))
 
 
 def skipped(result: ReplayResult) -> dict[str, int]:
     """Return how many messages were read and not replayed, by reason."""
     missing = sum(result.missing_targets.values())
-    counts = {"put_back": result.put_back - missing, "missing_target": missing}
+    unforced = sum(result.needs_force.values())
+    counts = {"put_back": result.put_back - missing - unforced, "missing_target": missing, "needs_force": unforced}
     return {reason: count for reason, count in counts.items() if count}

@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 from acemq.core import headers as h
 from acemq.core.clock import utc_timestamp
 from acemq.core.copies import copy_to
+from acemq.core.doubts import doubt_of
 from acemq.core.envelope import message_id_in, new_id, replayed_at, to_millis
 from acemq.core.headers import Headers, HeaderValue, replay_count
 from acemq.core.transport import (
@@ -51,7 +52,10 @@ def build_replay_copy(
     headers = replay_headers(delivery.headers, source=delivery.queue, now=now, keep_attempts=keep_attempts)
     if interop:
         headers[h.REPLAYED_AT] = now.astimezone(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
-    return copy_to(target, delivery, headers, message_id_in(delivery.headers, delivery.message_id) or new_id())
+    id = message_id_in(delivery.headers, delivery.message_id) or new_id()
+    if (doubt := doubt_of(delivery.headers)) is not None:
+        id = headers[h.ID] = doubt.forced_id(id)
+    return copy_to(target, delivery, headers, id)
 
 
 def replay_headers(

@@ -8,6 +8,9 @@ from enum import StrEnum
 
 import msgspec
 
+from acemq.core.doubts import name_doubts
+from acemq.errors import ReplayError
+
 
 class ReplayStopReason(StrEnum):
     """Why a replay ended."""
@@ -43,7 +46,7 @@ class ReplayResult(msgspec.Struct, frozen=True):
     replayed: int
     """Messages that were copied. In a dry run: those that would be."""
     put_back: int
-    """Messages that stay in the source: those that the filters refused, and those of `missing_targets`."""
+    """Messages that stay in the source: those that the filters refused, `missing_targets` and `needs_force`."""
     stopped: ReplayStopReason
     took: timedelta
     dry: bool
@@ -54,6 +57,8 @@ class ReplayResult(msgspec.Struct, frozen=True):
     """How many of the replayed messages have returned to another queue than `target`, by queue."""
     missing_targets: Mapping[str, int] = {}
     """Messages that stay because their own queue is gone, or is not among the `allowed_targets`, by queue."""
+    needs_force: Mapping[str, int] = {}
+    """Messages that stay because their work may be done or cancelled, by reason. `force=True` replays them."""
 
 
 def name_targets(result: ReplayResult) -> str:
@@ -62,6 +67,24 @@ def name_targets(result: ReplayResult) -> str:
         return result.target
     rest = result.replayed - sum(result.other_targets.values())
     return name_counts({result.target: rest, **result.other_targets})
+
+
+def name_unforced(needs_force: Mapping[str, int]) -> str:
+    """Return how many messages a replay leaves for lack of force, and why."""
+    count = sum(needs_force.values())
+    subject = "1 message stays" if count == 1 else f"{count:,} messages stay"
+    return f"{subject}, as {name_doubts(needs_force)}"
+
+
+def check_none_needs_force(result: ReplayResult) -> None:
+    """A count in the result would not do, because scripts ignore it."""
+    if result.needs_force:
+        raise ReplayError(
+            f"{name_unforced(result.needs_force)}; {result.replayed:,} replayed. Check that the work is still wanted, "
+            "and replay with force=True. Otherwise, purge it",
+            result=result,
+            routing_key=result.target,
+        )
 
 
 def name_counts(by_queue: Mapping[str, int]) -> str:

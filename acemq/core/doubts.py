@@ -1,0 +1,65 @@
+"""The mark of a failed message whose work may be done already, or cancelled. A replay moves it only by force."""
+
+from __future__ import annotations
+
+import json
+import uuid
+from collections.abc import Mapping
+
+import msgspec
+
+from acemq.core import headers as h
+from acemq.core.headers import Headers
+
+NOTICE = "notice"
+"""Its failure is final, and has had a notice. The detail is the queue of that notice."""
+OTHER_BODY = "body"
+"""A message with its id and another body was handled. The detail is the note of its own body."""
+OTHER_QUEUE = "queue"
+"""Another queue or reader has handled its key."""
+
+_FORCED_IDS = uuid.UUID("0b5f6a52-3c1d-4f0e-8a77-5d2e9c41b6f8")
+"""Namespace of the ids of forced messages. With another one, two versions would give one message two ids."""
+
+_REASONS = {
+    NOTICE: "the failure was announced to {}, and that notice may have cancelled the work",
+    OTHER_BODY: "a message with this id and another body was handled, so the work may be done",
+    OTHER_QUEUE: "another queue or reader has handled this key, so the work may be done",
+}
+
+
+class Doubt(msgspec.Struct, frozen=True):
+    """Why only a person can say whether a message may run."""
+
+    kind: str
+    detail: str = ""
+
+    @property
+    def reason(self) -> str:
+        """A later version may write other kinds, which need force, too."""
+        return _REASONS.get(self.kind, "the work may be done or cancelled").format(self.detail)
+
+    def header(self, failed_at: int) -> str:
+        return f"{failed_at} {self.kind} {self.detail}".rstrip()
+
+    def forced_id(self, id: str) -> str:
+        """Other work needs an id of its own. It is derived, so that the duplicates of that work still run once."""
+        return str(uuid.uuid5(_FORCED_IDS, json.dumps([id, self.detail]))) if self.kind == OTHER_BODY else id
+
+
+def doubt_of(headers: Headers) -> Doubt | None:
+    """Read the mark of a dead letter. A program that does not know it may have left that of an earlier failure."""
+    if h.FAILED_DOUBT not in headers:
+        return None
+    written_at, _, rest = (h.text(headers[h.FAILED_DOUBT]) or "").partition(" ")
+    if written_at != str(h.integer(headers.get(h.FAILED_AT))):
+        return None
+    kind, _, detail = rest.partition(" ")
+    return Doubt(kind, detail)
+
+
+def name_doubts(counts: Mapping[str, int]) -> str:
+    """Return the reasons of some marked messages as text. Several reasons each have their number."""
+    if len(counts) == 1:
+        return next(iter(counts))
+    return "; ".join(f"{reason} ({count:,})" for reason, count in counts.items())
