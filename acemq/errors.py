@@ -507,14 +507,16 @@ class StreamRetryError(FatalError):
 
 
 class IdempotencyConflictError(FatalError):
-    """The idempotency key is known with another body: two different messages have the same id.
+    """An idempotency store or an outbox knows this key or id with another body: two different messages have one id.
 
-    Correct the sender.
+    Correct the sender. If the second message is only a repeat, catch the error of the outbox and go on.
     """
 
-    def __init__(self, key: str) -> None:
+    def __init__(self, key: str, *, text: str | None = None) -> None:
         self.key = key
-        super().__init__(f"idempotency key {key!r} is known with another body; its sender gives one id to two messages")
+        super().__init__(
+            text or f"idempotency key {key!r} is known with another body; its sender gives one id to two messages"
+        )
 
 
 class HandlerTimeoutError(AcemqError, TimeoutError):

@@ -27,11 +27,12 @@ INTERNAL = {
     "halted orphaned_handlers running_tasks is_prefetch_exhausted start within workers_ended exclude_current_task "
     "wait_for_others waits hold_handlers_until held_reading registry_problem",
     "DbIdempotencyStore": "read_claims check_same purge_source upgrade_on",
-    "DbOutboxStore": "upgrade_on check_same add_through add_on position_of position_after position_before find_linked",
+    "DbOutboxStore": "upgrade_on check_same body_of body_of_sync add_on position_of position_after position_before "
+    "find_linked",
     "Draft": "given delay written_headers differs_from complete options options_without_envelope",
     "Jobs": "of add_health_to",
     "Task": "kept result_codec",
-    "Message": "delivery listeners is_over fill came_from",
+    "Message": "delivery listeners plain_hashes is_over fill came_from",
     "Opening": "drop",
     "Ordered": "connection name payload count key failure attempts delay share moves_keys policy "
     "sets_attempts codecs is_external",

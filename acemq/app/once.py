@@ -33,6 +33,7 @@ def decorate(
     function: Callable[..., Any],
     *,
     key: Callable[[Message[Any]], str],
+    shared: bool,
     retention: Duration,
 ) -> Callable[..., Any]:
     """Mark a function for consumers and workers. Raises `HandlerTypeError` if it fits neither."""
@@ -42,7 +43,7 @@ def decorate(
             f"{callable_name(function)!r} is a handler already, and would run without once(); "
             "put @app.once() below the decorator of its queue"
         )
-    for_messages = partial(once_handler, database=database, key=key, retention=retention)
+    for_messages = partial(once_handler, database=database, key=key, retention=retention, shared=shared)
     try:
         program.once_handlers.append(for_messages(function))
         program.once_inboxes.append(database.inbox)

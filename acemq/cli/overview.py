@@ -17,7 +17,7 @@ from acemq.errors import ConfigurationError
 from acemq.ops.attention.entries import Entry
 from acemq.ops.attention.overview import read_overview
 
-_EVENTS = ("dead letters", "dead jobs", "skipped", "missed")
+_EVENTS = ("dead letters", "dead jobs", "missed")
 """The age of these entries is that of something which has happened. The others are states that last."""
 
 commands = typer.Typer()

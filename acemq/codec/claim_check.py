@@ -184,6 +184,11 @@ class ClaimCheckCodec:
             return body
         return await _awaited(self._inner.decode(body, into))
 
+    async def acemq_inlined(self, body: bytes) -> bytes:
+        """For acemq itself. Return the body as it would be if its payload were not in the store."""
+        key = self.key_of(body)
+        return body if key is None else INLINE + await self._fetched(key)
+
     @staticmethod
     def key_of(body: bytes) -> str | None:
         """Return the key in a body; `None` if the body contains the payload itself."""

@@ -16,7 +16,7 @@ from acemq.core.envelope import new_id
 from acemq.core.topology import Topology
 from acemq.core.transport import Capabilities, Outgoing
 from acemq.engine.connection import HealthPart
-from acemq.engine.consuming import LastRun, Mismatches
+from acemq.engine.consuming import LastRun
 from acemq.engine.telemetry import one_line
 from acemq.patterns.ordered.samples import PartitionLoad
 from acemq.patterns.streams.state import ReaderStop
@@ -115,8 +115,6 @@ class ConsumerStatus(msgspec.Struct, frozen=True, kw_only=True):
     """Only the active consumer of a partition reports it."""
     blocked_by: str | None = None
     """Why its partition waits for one message, such as for a claim that another process has."""
-    mismatches: Mismatches | None = None
-    """The messages that `once` has skipped since the start of the consumer, although their body differed."""
     declared: tuple[str, ...] = ()
     """The dead-letter and parked queues that its connection has created or verified."""
 

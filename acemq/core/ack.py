@@ -6,6 +6,7 @@ from datetime import timedelta
 from enum import StrEnum
 
 from acemq.core.clock import Duration, check_duration
+from acemq.core.doubts import Doubt
 from acemq.errors import ConfigurationError
 
 MAX_IN_PROGRESS_DELAY = timedelta(minutes=15)
@@ -117,3 +118,13 @@ class RepeatedRefusal(Ack):
     def __init__(self, verdict: Verdict, reason: str, original_faults: tuple[str, ...]) -> None:
         super().__init__(verdict, reason)
         self.original_faults = original_faults
+
+
+class InDoubt(Ack):
+    """Parks a message whose key is handled, but maybe not its work. That is no failure, so it has no notice."""
+
+    __slots__ = ("doubt",)
+
+    def __init__(self, doubt: Doubt) -> None:
+        super().__init__(Verdict.PARK, doubt.parking_text)
+        self.doubt = doubt

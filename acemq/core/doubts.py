@@ -26,6 +26,16 @@ _REASONS = {
     OTHER_BODY: "a message with this id and another body was handled, so the work may be done",
     OTHER_QUEUE: "another queue or reader has handled this key, so the work may be done",
 }
+_ADVICE = {
+    OTHER_BODY: (
+        "If it is a repeat, purge it. If it is other work, replay it with force, which gives it a new id. To skip such "
+        "repeats, leave the changing value out of the body, or pass key=lambda m: queue_and_id(m)"
+    ),
+    OTHER_QUEUE: (
+        "If each is to do its own work, put the queue into key=, and replay it with force. If they share their keys on "
+        "purpose, pass shared=True beside key=, and purge it"
+    ),
+}
 
 
 class Doubt(msgspec.Struct, frozen=True):
@@ -38,6 +48,11 @@ class Doubt(msgspec.Struct, frozen=True):
     def reason(self) -> str:
         """A later version may write other kinds, which need force, too."""
         return _REASONS.get(self.kind, "the work may be done or cancelled").format(self.detail)
+
+    @property
+    def parking_text(self) -> str:
+        """The reason and the next step for a message that a claim has parked."""
+        return f"{self.reason}. {_ADVICE[self.kind]}"
 
     def header(self, failed_at: int) -> str:
         return f"{failed_at} {self.kind} {self.detail}".rstrip()

@@ -5,6 +5,7 @@ The manual has the same table, in `docs/reference/behaviour/once.md`.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from enum import Enum, auto
 from hashlib import sha256
 
@@ -14,6 +15,8 @@ from acemq.core import headers as h
 from acemq.core.envelope import Envelope, replayed_at, to_millis
 from acemq.core.headers import Headers
 from acemq.core.marks import without_marks
+from acemq.core.notes import BODY, HASH_BYTES, PlainHashes, is_conflict, kind_of, plain_notes
+from acemq.core.routes import is_result_of_step
 
 
 class Later(Enum):
@@ -43,7 +46,8 @@ class Action(Enum):
     """What `once` does with the later message."""
 
     SKIP = auto()
-    SKIP_AND_REPORT = auto()
+    PARK = auto()
+    """It may be a repeat or other work, which only a person can tell."""
     REFUSE = auto()
     RUN = auto()
 
@@ -53,7 +57,7 @@ _COLUMNS =             (Ending.SUCCESS,         Ending.DECISION, Ending.LAST_ATT
 _ROWS = {
     Later.COPY:        (Action.SKIP,            Action.REFUSE,   Action.REFUSE),
     Later.REPEAT:      (Action.SKIP,            Action.REFUSE,   Action.RUN),
-    Later.NEW_REQUEST: (Action.SKIP_AND_REPORT, Action.RUN,      Action.RUN),
+    Later.NEW_REQUEST: (Action.PARK,            Action.RUN,      Action.RUN),
     Later.REPLAY:      (Action.SKIP,            Action.RUN,      Action.RUN),
 }
 # fmt: on
@@ -81,8 +85,10 @@ class Claimant(msgspec.Struct, frozen=True):
     body: bytes
     headers: Headers
     note: bytes | None
-    """What its claim stores about its body. `None`: a skip is never reported."""
+    """What its claim keeps of it. `None`: each later message with its key is a duplicate."""
     arrival: Arrival | None = None
+    plain_hashes: PlainHashes | None = None
+    """Only a body that is encrypted, or is in a payload store, has them."""
 
 
 class Send(msgspec.Struct, frozen=True):
@@ -97,7 +103,10 @@ class Send(msgspec.Struct, frozen=True):
     replayed_at: int
     """Seconds of the epoch, or 0 before the first replay."""
     content: str
-    """A hash that JSON bodies share if only the order of their keys differs. Empty if it is not known."""
+    """A hash that JSON bodies share if only the order of their keys differs. Empty if it is not known.
+
+    Of an opaque body, it is the hash of the plain bytes.
+    """
 
     @staticmethod
     def of(claimant: Claimant) -> Send:
@@ -111,7 +120,7 @@ class Send(msgspec.Struct, frozen=True):
             body=_short_hash(without_marks(claimant.body)),
             first_seen=to_millis(envelope.first_seen) if envelope.age_known else 0,
             replayed_at=0 if replayed is None else int(replayed.timestamp()),
-            content=_content_hash(claimant.body),
+            content=next(_content_hashes(claimant), ""),
         )
 
 
@@ -134,7 +143,7 @@ def compare(claimant: Claimant, earlier: Send, *, copies_may_vary: bool) -> Late
     if copies_may_vary and is_same_envelope:
         return Later.COPY
     # Other bytes show that it is a new send, even if it does not say when it was made.
-    return Later.REPEAT if later.content and later.content == earlier.content else Later.NEW_REQUEST
+    return Later.REPEAT if earlier.content in _content_hashes(claimant) else Later.NEW_REQUEST
 
 
 def _differ(one: object, other: object) -> bool:
@@ -145,36 +154,41 @@ _decode_json = msgspec.json.Decoder(float_hook=msgspec.Raw).decode
 """Keeps the digits of a fraction, since two amounts may give the same `float`."""
 
 
-def _content_hash(body: bytes) -> str:
+def _sorted_json(body: bytes) -> bytes | None:
     """The items of a list keep their order, because a correction may swap two of them."""
     try:
-        return _short_hash(msgspec.json.encode(_decode_json(body), order="sorted"))[:16]
+        return msgspec.json.encode(_decode_json(body), order="sorted")
     except (ValueError, RecursionError):
-        return ""
+        return None
+
+
+def is_same_content(one: bytes, other: bytes) -> bool:
+    """Whether two bodies are equal, or are JSON that differs only in its spacing and the order of its keys."""
+    return one == other or ((content := _sorted_json(one)) is not None and content == _sorted_json(other))
+
+
+def _content_hashes(claimant: Claimant) -> Iterator[str]:
+    if claimant.plain_hashes is not None:
+        yield from (each[:HASH_BYTES].hex() for each in claimant.plain_hashes())
+    elif (content := _sorted_json(claimant.body)) is not None:
+        yield _short_hash(content)[:16]
 
 
 def _short_hash(data: bytes) -> str:
     return sha256(data).hexdigest()[:32]
 
 
-# After a success, the claim has only a note of the body.
-
-_NOTE_PREFIX = b"\xacmq\x01"
-"""Tells a note from the fingerprint of a program, which is stored in the same place."""
-
-
-def note_of(body: bytes) -> bytes:
-    return _NOTE_PREFIX + sha256(without_marks(body)).digest()[:8]
-
-
-def is_note(fingerprint: bytes) -> bool:
-    return fingerprint.startswith(_NOTE_PREFIX)
-
-
 def action_after_success(claimant: Claimant, note: bytes | None) -> Action:
     """`note`: that of the handled message. Copies, repeats and replays have the same action, so they count as one."""
-    later = Later.NEW_REQUEST if _differ(claimant.note, note) else Later.COPY
-    return action_for(later, after=Ending.SUCCESS)
+    return action_for(Later.NEW_REQUEST if _is_other_work(claimant, note) else Later.COPY, after=Ending.SUCCESS)
+
+
+def _is_other_work(claimant: Claimant, note: bytes | None) -> bool:
+    if note is None or not is_conflict(claimant.note, note, is_confirmed=True):
+        return False
+    if kind_of(note) != BODY:
+        return True
+    return not is_result_of_step(claimant.headers) and note not in plain_notes(claimant.plain_hashes, BODY)
 
 
 class OnceRefusal(msgspec.Struct, frozen=True):

@@ -29,6 +29,7 @@ from acemq.core.envelope import (
 )
 from acemq.core.faults import fault_id, is_fault_id
 from acemq.core.headers import Headers
+from acemq.core.notes import PlainHashes
 from acemq.core.transport import Delivery
 
 T = TypeVar("T")
@@ -129,6 +130,7 @@ class Message(Generic[T_co]):
         "delivery",
         "is_over",
         "listeners",
+        "plain_hashes",
         "reader",
     )
 
@@ -142,6 +144,8 @@ class Message(Generic[T_co]):
         self._headers: Headers | None = None
         self._state: dict[str, Any] | None = None
         self.listeners: list[Callable[[SettlementResult], None]] | None = None
+        self.plain_hashes: PlainHashes | None = None
+        """Lets a claim compare a body that is encrypted or in a payload store; for the library itself."""
         self.reader = ""
         """Name of the reader, if this is an entry of a stream."""
         self.is_over = False

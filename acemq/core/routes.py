@@ -274,3 +274,9 @@ def visit_of(headers: Headers) -> str:
     """Return `name_of_visit` for a message that has arrived."""
     slip = readable_slip(headers) if h.ROUTE in headers or h.ROUTING_SLIP in headers else None
     return "" if slip is None else name_of_visit(addresses_of(slip), slip.position, headers)
+
+
+def is_result_of_step(headers: Headers) -> bool:
+    """Whether a step has made this message. A second run of that step keeps the id, but may give another body."""
+    slip = readable_slip(headers) if h.ROUTE in headers or h.ROUTING_SLIP in headers else None
+    return slip is not None and (slip.position > 0 or h.ROUTE_LAP in headers)

@@ -203,8 +203,8 @@ async def test_dead_letters_without_a_cause_are_purged(operator, shop, mq):
     await operator.sees_it_end()
 
 
-@follows("broker", "skipped")
-async def test_a_skip_of_another_body_is_shown_until_the_next_deploy(operator, shop, mq):
+@follows("broker", "dead letters")
+async def test_other_work_under_a_known_id_is_replayed_by_force(operator, shop, mq):
     def book(number: int, session: Session = Depends(lambda: Session(shop.engine))) -> None:
         shop.done.append(number)
 
@@ -215,11 +215,11 @@ async def test_a_skip_of_another_body_is_shown_until_the_next_deploy(operator, s
     for number in (1, 2):
         await mq.send("orders", number, message_id="o-1")
     await operator.notices()
-    await operator.follows("explain")
-    operator.repairs("o-1", "another body was skipped")
-    await shop.processes.aclose()
-    await shop.start()
-    await operator.sees_it_end(done=[1])
+    operator.repairs("only by force, as a message with this id and another body was handled")
+    await operator.follows("dlq show")
+    operator.repairs("replay it with --force")
+    await operator.follows("replay", "--yes", "--force")
+    await operator.sees_it_end(done=[1, 2])
 
 
 def ledger_of(process):

@@ -1,7 +1,7 @@
 """Drawn copies, repeats, new requests and replays under `once`, after each outcome and between crashes.
 
-Each round sends one message for each id. When all is quiet, the calls of the handler, the rows, the dead letters and
-the reports must be those of the table in the manual, which is read from that page.
+Each round sends one message for each id. When all is quiet, the calls of the handler, the rows, and the dead letters
+must be those of the table in the manual, which is read from that page. At the end, an operator forces the other work.
 """
 
 from __future__ import annotations
@@ -78,7 +78,9 @@ class _Play(DisturbedPlay):
         self._form = random.choice(list(_QUEUES))
         self._queue = _QUEUES[self._form]
         self._works = {each.id: each for each in map(_Work, range(_IDS))}
-        self._reported, self._cells = set(), cells
+        self._cells = cells
+        self._other_work = []
+        """The payloads that were parked under a handled id."""
 
     def __str__(self):
         return self._form
@@ -86,6 +88,10 @@ class _Play(DisturbedPlay):
     # The program
 
     async def _pay(self, payload: str, unit: UnitOfWork, message: Message) -> str | Ack | None:
+        if message.id not in self._works:
+            await unit.session.execute(_WRITE, {"number": _IDS + self._other_work.index(payload)})
+            self._world.reach("result")
+            return None
         work = self._works[message.id]
         work.calls, work.last = work.calls + 1, message
         await unit.session.execute(_WRITE, {"number": work.number})
@@ -96,12 +102,8 @@ class _Play(DisturbedPlay):
     async def _pay_all(self, messages: Batch[str], unit: UnitOfWork):
         return next(filter(None, [await self._pay(each.payload, unit, each) for each in messages]), None)
 
-    def _note(self, diagnostic):
-        if diagnostic.name == "acemq.idempotency.mismatch":
-            self._reported.add(diagnostic.message_id)
-
     async def _serve(self, process):
-        mq = process.mq = await connect(self._world, process.name, on_diagnostic=self._note)
+        mq = process.mq = await connect(self._world, process.name)
         process.loop, engine = asyncio.get_running_loop(), self._world.database.engine()
         stores = {"session": async_sessionmaker(engine), "inbox": DbIdempotencyStore(engine)}
         handler = self._pay_all if self._form == "batch" else self._pay
@@ -157,7 +159,6 @@ class _Play(DisturbedPlay):
 
     async def _round(self, mq):
         drawn = []
-        self._reported.clear()
         for work in self._works.values():
             kind = self._draw_kind(work)
             ending = self._random.choices(ENDINGS, (1, 2, 2))[0]
@@ -175,23 +176,34 @@ class _Play(DisturbedPlay):
 
     def _check(self, work, kind, ending, *, has_new_letter):
         cell = "runs it" if work.ending is None else TABLE[kind, work.ending]
+        is_parked = cell.startswith("parks it")
         expected = {
             "ran": cell == "runs it",
-            "has a new dead letter": cell == "refuses it" or (cell == "runs it" and ending != "success"),
-            "is reported": "reports it" in cell,
+            "has a new dead letter": cell == "refuses it" or is_parked or (cell == "runs it" and ending != "success"),
         }
-        seen = dict(zip(expected, (work.calls > 0, has_new_letter, work.id in self._reported), strict=True))
+        seen = dict(zip(expected, (work.calls > 0, has_new_letter), strict=True))
         assert seen == expected, f"{work.id} is {kind} after {work.ending}, so once {cell}; but {seen}"
         self._cells.add((kind, work.ending))
+        if is_parked:
+            self._other_work.append(f"{work.id} v{work.version}")
         if cell == "runs it":
             work.ending = ending
         work.has_letter = self._has_letter(work)
+
+    async def _force_other_work(self, mq):
+        """A plain replay leaves each such message. By force, its work is done once, however many copies it has."""
+        replay = mq.replay(f"{self._queue}.parked").where(lambda letter: letter.failure.needs_force is not None)
+        assert (await replay.dry_run()).replayed == 0
+        await asyncio.gather(replay.run(force=True), self.settle_after(events=2))
+        rows = Counter(row % 1000 - _IDS for row in self._world.database.effects() if row % 1000 >= _IDS)
+        assert rows == Counter(range(len(self._other_work))), (rows, self._other_work)
 
     async def run(self):
         await self.start_processes()
         async with connect(self._world, "operator") as mq:
             for _ in range(_ROUNDS):
                 await self._round(mq)
+            await self._force_other_work(mq)
 
 
 class DrawnSameMessages:

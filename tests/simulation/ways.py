@@ -45,7 +45,7 @@ from tests.simulation.scenario import Queue, Scenario
 
 GUARANTEES = (
     "With `once`, a step's writes, its claim and its result are committed together, or not at all.",
-    "Under `once` with an outbox, the message goes on only if the handler's work is committed.",
+    "Under `once`, the message goes on only if the handler's work is committed.",
     "A copy of a message that was rejected, parked, skipped or given up does not reach a handler with `once`.",
     "A replayed message does reach the handler, and its work is committed once.",
     "With `failures_to=`, each final failure gives one notice, which is committed together with the refusal.",

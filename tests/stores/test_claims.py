@@ -21,6 +21,7 @@ from acemq import (
 )
 from acemq.core.clock import MovableClock
 from acemq.core.idempotency import claim_key
+from acemq.core.notes import LEASED_BODY, note_of, queue_note
 from acemq.stores import ClaimKey, Fingerprint
 from acemq.stores.sql import idempotency
 from tests.services import MariaDB
@@ -116,6 +117,18 @@ async def test_long_fingerprints_are_compared_to_their_last_byte(somewhere: Plac
     assert (await store.claim("q:m", lease=LEASE, fingerprint=long + b"a")).answer == "in_progress"
     with pytest.raises(IdempotencyConflictError):
         await store.claim("q:m", lease=LEASE, fingerprint=long + b"c")
+
+
+async def test_a_note_conflicts_only_with_one_of_its_kind_and_only_after_a_success(somewhere: Place) -> None:
+    store = await somewhere.claims()
+    one, other = note_of(b"500", LEASED_BODY), note_of(b"300", LEASED_BODY)
+    claim = await store.claim("m", lease=LEASE, fingerprint=one)
+    assert (await store.claim("m", lease=LEASE, fingerprint=other)).answer == "in_progress"
+    await store.confirm("m", claim.token, retention=KEPT)
+    with pytest.raises(IdempotencyConflictError):
+        await store.claim("m", lease=LEASE, fingerprint=other)
+    for fingerprint in (one, queue_note("q", ""), b"of the program", None):
+        assert (await store.claim("m", lease=LEASE, fingerprint=fingerprint)).answer == "duplicate"
 
 
 async def test_a_key_with_another_fingerprint_is_a_conflict_and_no_duplicate(somewhere: Place) -> None:

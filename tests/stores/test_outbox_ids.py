@@ -6,10 +6,13 @@ import pytest
 
 from acemq import (
     Ack,
+    ClaimCheckCodec,
     EncryptedCodec,
     Envelope,
+    IdempotencyConflictError,
     JsonCodec,
     Keyring,
+    MemoryPayloadStore,
     Message,
     MovableClock,
     Topology,
@@ -24,48 +27,75 @@ from tests.stores.shop import shop as shop
 ENCRYPTED = EncryptedCodec(JsonCodec(), Keyring({"k": bytes(32)}, current="k"))
 
 
-async def check_second_sends(store, bind, caplog):
+async def check_second_sends(store, bind):
     async def send(id, payload, **options):
-        caplog.clear()
-        record = await bound.send("q", payload, message_id=id, **options)
-        return "written" if record.is_written else "warned" if f"message {id} " in caplog.text else "skipped"
+        try:
+            record = await bound.send("q", payload, message_id=id, **options)
+        except IdempotencyConflictError as error:
+            return "refused" if error.key == id else error.key
+        return "written" if record.is_written else "skipped"
 
+    async def sends(id, payloads, **options):
+        return " ".join([await send(id, each, **options) for each in payloads])
+
+    stored = ClaimCheckCodec(ENCRYPTED, MemoryPayloadStore(), threshold=0)
+    inline = ClaimCheckCodec(JsonCodec(), MemoryPayloadStore())
+    payloads = [{"a": 1, "b": 2}, {"a": 1, "b": 2}, {"b": 2, "a": 1}, {"a": 1, "b": 3}]
+    cases = {"now": {}, "keyed": {"key": "k"}, "secret": {"codec": ENCRYPTED}}
     async with connect("memory://", clock=MovableClock()) as mq:
         bound = bind(mq.outbox(store))
-        assert [await send("now", 1), await send("now", 1), await send("now", 2)] == ["written", "skipped", "warned"]
-        assert await send("now", 1, delay=60) == "warned"
+        for id, options in {**cases, "stored": {"codec": stored}, "inline": {"codec": inline}}.items():
+            assert await sends(id, payloads, **options) == "written skipped skipped refused", id
+        assert await send("now", payloads[0], delay=60) == "refused"
         assert [await send("later", 1, delay=each) for each in (60, 60, 90, 0)] == [
-            *("written", "skipped", "warned", "warned")
+            *("written", "skipped", "skipped", "refused")
         ]
-        assert [await send("secret", 1, codec=ENCRYPTED) for _ in range(2)] == ["written", "skipped"]
-        assert [await send("keyed", each, key="k") for each in (1, 1, 2)] == ["written", "skipped", "warned"]
+        assert await send("later", 2, delay=60) == "refused"
 
 
 @EACH
-async def test_the_caller_can_tell_and_another_body_or_due_time_is_reported(place, caplog):
+async def test_a_repeat_is_skipped_other_work_is_refused_and_the_transaction_goes_on(place):
     store = await place.outbox()
     async with place.session() as session, session.begin():
-        await check_second_sends(store, lambda outbox: outbox.bind(session), caplog)
-    assert await store.pending_count() == 4
+        await check_second_sends(store, lambda outbox: outbox.bind(session))
+    assert await store.pending_count() == 6
 
 
-async def test_the_store_in_memory_does_the_same(caplog):
-    await check_second_sends(await Place().outbox(), lambda outbox: outbox.bind(None), caplog)
+async def test_the_store_in_memory_does_the_same():
+    await check_second_sends(await Place().outbox(), lambda outbox: outbox.bind(None))
 
 
 @EACH
-async def test_a_timer_that_has_fired_is_compared_by_its_due_time(place, caplog):
+async def test_a_synchronous_send_compares_an_encrypted_body_too(place, mq):
+    outbox = mq.outbox(await place.outbox())
+
+    def send(session, cents):
+        return outbox.bind_sync(session).send("q", cents, message_id="refund-7", codec=ENCRYPTED).is_written
+
+    async with place.session() as session, session.begin():
+        assert [await session.run_sync(send, 500) for _ in range(2)] == [True, False]
+        with pytest.raises(IdempotencyConflictError, match="Give other work an id of its own"):
+            await session.run_sync(send, 300)
+
+
+@EACH
+async def test_a_timer_that_has_fired_is_compared_by_its_due_time(place):
     store = await place.outbox()
+
+    async def send(delay):
+        async with place.session() as session, session.begin():
+            return await mq.outbox(store).bind(session).send("q", 1, message_id="cart-7", delay=delay)
+
     async with connect("memory://", clock=MovableClock()) as mq:
-        for delay, warnings in ((60, 0), (60, 0), (90, 1)):
-            async with place.session() as session, session.begin():
-                await mq.outbox(store).bind(session).send("q", 1, message_id="cart-7", delay=delay)
-            await store.release_due(datetime(2027, 1, 1, tzinfo=UTC) + timedelta(days=1), 10)
-            assert caplog.text.count("message cart-7 to queue 'q' is not written") == warnings
+        await send(60)
+        await store.release_due(datetime(2027, 1, 1, tzinfo=UTC) + timedelta(days=1), 10)
+        assert not (await send(60)).is_written
+        with pytest.raises(IdempotencyConflictError, match="message cart-7 to queue 'q' is not written"):
+            await send(90)
 
 
 @EACH
-async def test_a_dead_letter_gets_another_record_only_if_the_outbox_has_its_id(place, mq, caplog):
+async def test_a_dead_letter_gets_another_record_only_if_the_outbox_has_its_id(place, mq):
     outbox, letter = mq.outbox(await place.outbox()), Envelope.of("order", id="o-1", error="exhausted 5 attempts")
     async with place.session() as session, session.begin():
         first = await outbox.bind(session).publish("events", "placed", 1, envelope=letter)
@@ -73,7 +103,7 @@ async def test_a_dead_letter_gets_another_record_only_if_the_outbox_has_its_id(p
         third = await session.run_sync(lambda plain: outbox.bind_sync(plain).send("orders", 1, envelope=letter))
     assert (first.id, len({first.id, second.id, third.id})) == ("o-1", 3)
     assert {each.headers["x-acemq-id"] for each in (await outbox.store.claim(10)).records} == {"o-1"}
-    assert (await outbox.store.pending_count(), "is not written" in caplog.text) == (3, False)
+    assert await outbox.store.pending_count() == 3
 
 
 async def test_the_headers_of_a_replayed_message_do_not_make_a_dead_letter(mq):

@@ -1,7 +1,8 @@
-"""The table of `docs/reference/behaviour/once.md`, cell by cell, and the report of a skip with another body."""
+"""The table of `docs/reference/behaviour/once.md`, cell by cell, for plain and opaque bodies."""
 
 import itertools
 from datetime import timedelta
+from hashlib import sha256
 
 import pytest
 from sqlalchemy import event
@@ -35,7 +36,7 @@ from tests.waiting import LIMIT
 TABLE = {
     "copy": {"success": "skip", "rejection": "refuse", "park": "refuse", "last attempt": "refuse"},
     "repeat": {"success": "skip", "rejection": "refuse", "park": "refuse", "last attempt": "run"},
-    "other body": {"success": "report", "rejection": "run", "park": "run", "last attempt": "run"},
+    "other body": {"success": "park", "rejection": "run", "park": "run", "last attempt": "run"},
     "replay": {"success": "skip", "rejection": "run", "park": "run", "last attempt": "run"},
 }
 OUTCOMES = {"success": None, "rejection": Ack.reject(), "park": Ack.park(), "last attempt": Ack.retry("away")}
@@ -47,9 +48,9 @@ class Desk:
     """Handles payments in one of the forms that `once` has. They end with `outcome`."""
 
     def __init__(self, shop, form="handler", once=(), **options):
-        self.form, self.outcome, self.calls, self.reports = form, None, [], []
+        self.form, self.outcome, self.calls = form, None, []
         self.batches = []
-        self.app = app = shop.app(on_diagnostic=self._note_report, **options)
+        self.app = app = shop.app(**options)
         self.queue = {"pipeline": "pay.book", "ordered": "pay.0", "held": "pay.0"}.get(form, "pay")
         once = app.once(**dict(once))
 
@@ -80,23 +81,22 @@ class Desk:
             consume = app.consume_batches if form == "batch" else app.consume
             consume("pay", str)(once(pay_all if form == "batch" else pay))
 
-    def _note_report(self, diagnostic):
-        if diagnostic.name == "acemq.idempotency.mismatch":
-            self.reports.append((diagnostic.queue, diagnostic.message_id))
-
     def envelope(self, h, id):
         made = Envelope.of("pay", id=id, now=h.clock.now())
         return RoutingSlip(("pay",), 0, id).on(made) if self.form == "slip" else made
 
     async def send(self, h, card, envelope, outcome=None):
         """Return what `once` has done with the message."""
-        self.outcome, self.calls, self.reports = outcome, [], []
-        before = await self.letters(h)
+        self.outcome, self.calls = outcome, []
+        before, doubts = await self.letters(h), await self.doubts(h)
         await h.mq.send(self.queue, card, envelope=envelope)
         await h.advance(40)
         if self.calls:
             return "run"
-        return "refuse" if await self.letters(h) > before else "report" if self.reports else "skip"
+        return "park" if await self.doubts(h) > doubts else "refuse" if await self.letters(h) > before else "skip"
+
+    async def doubts(self, h):
+        return sum((await h.mq.replay(f"{self.queue}.parked").dry_run()).needs_force.values())
 
     async def letters(self, h):
         return sum([(await h.mq.depth(self.queue + suffix)).ready for suffix in (".dlq", ".parked")])
@@ -152,17 +152,30 @@ async def test_the_skip_of_a_halted_message_stands_against_a_repeat(shop):
     ],
     ids=["encrypted", "encrypted inline", "claim check"],
 )
-async def test_a_body_that_differs_at_each_send_is_not_compared(shop, codec):
+@pytest.mark.parametrize("ending", OUTCOMES)
+async def test_each_cell_holds_for_a_body_that_differs_at_each_send(shop, codec, ending):
     desk = Desk(shop, codec=codec)
     async with running(desk.app) as h:
+        for kind, row in TABLE.items():
+            first = desk.envelope(h, kind)
+            await desk.send(h, "card", first, OUTCOMES[ending])
+            assert await desk.later(h, kind, first) == row[ending], kind
+
+
+@pytest.mark.parametrize(
+    ("outcome", "action"), [(None, "skip"), (Ack.reject(), "refuse")], ids=["success", "rejection"]
+)
+async def test_the_hash_of_an_encrypted_body_is_keyed_and_outlasts_a_rotation(shop, outcome, action):
+    keys = Keyring({"old": b"o" * 32, "new": b"n" * 32}, current="old")
+    desk = Desk(shop, codec=EncryptedCodec(JsonCodec(), keys))
+    async with running(desk.app) as h:
         first = desk.envelope(h, "m-1")
-        await desk.send(h, "card", first, Ack.reject())
-        assert [await desk.later(h, kind, first) for kind in ("copy", "repeat", "other body")] == [
-            "refuse",
-            "run",
-            "skip",
-        ]
-    assert execute(shop.url, "SELECT fingerprint FROM acemq_idempotency WHERE token > 0") == [None]
+        await desk.send(h, "card", first, outcome)
+        keys.use("new")
+        assert await desk.later(h, "repeat", first) == action
+    (stored,) = execute(shop.url, "SELECT fingerprint FROM acemq_idempotency WHERE token > 0")
+    guess = sha256(b'"card"').digest()[:8]
+    assert (guess in stored, guess.hex().encode() in stored) == (False, False)
 
 
 async def outcome_of_second(shop, first, second, outcome, *, says_when=True):
@@ -221,7 +234,7 @@ def test_the_longest_refusal_fits_into_the_column_of_mysql():
     assert len(bytes(stored)) <= 255
 
 
-async def test_a_skip_under_the_programs_own_key_is_not_reported(shop):
+async def test_another_body_under_the_programs_own_key_is_not_parked(shop):
     desk = Desk(shop, once={"key": lambda _: "order-1"})
     async with running(desk.app) as h:
         first = desk.envelope(h, "m-1")
@@ -230,7 +243,7 @@ async def test_a_skip_under_the_programs_own_key_is_not_reported(shop):
 
 
 @on_all
-async def test_each_other_body_in_a_batch_is_reported_once(shop):
+async def test_each_other_body_in_a_batch_is_parked(shop):
     desk = Desk(shop, "batch")
     async with running(desk.app) as h:
         (consumer,) = runtime_of(h.mq).consumers
@@ -240,8 +253,8 @@ async def test_each_other_body_in_a_batch_is_reported_once(shop):
                 await h.mq.send("pay", card, message_id=card[0])
             consumer.resume()
             await h.run_until_idle()
-    assert desk.batches == [["a1", "b1", "c1"], ["d1"]]
-    assert (shop.notes(), desk.reports) == (["a1", "b1", "c1", "d1"], [("pay", "b"), ("pay", "c")])
+        assert sorted(each.body for each in await h.parked("pay")) == [b'"b2"', b'"c2"']
+    assert shop.notes() == ["a1", "b1", "c1", "d1"]
 
 
 async def test_the_note_of_a_body_costs_no_statement_and_is_no_fingerprint(shop):

@@ -212,7 +212,7 @@ async def test_an_id_with_another_destination_is_refused_and_the_transaction_goe
         for exchange, routing_key in (("", "Announced"), ("events", "announced")):
             with pytest.raises(ConfigurationError, match="has this id with another destination"):
                 await bound.publish(exchange, routing_key, 2, message_id="m")
-        await bound.send("announced", 3, message_id="m")
+        await bound.send("announced", 1, message_id="m")
         await session.commit()
         assert await published(mq, outbox) == [1]
 

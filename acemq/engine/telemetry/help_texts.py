@@ -18,7 +18,6 @@ HELP_TEXTS = {
     "acemq.request.duration": "time from a request to its reply or failure",
     "acemq.request.total": "requests, by outcome: answered, timed out, failed",
     "acemq.schedule.total": "messages scheduled by this process, and those that its scheduler forwarded",
-    "acemq.idempotency.mismatch.total": "messages that once() has skipped although their body differs",
     "acemq.idempotency.total": "idempotency claims, by result: claimed, duplicate, in_progress, failed, confirm_failed",
     "acemq.lease.renewals.total": "renewals of leases of deliveries, by outcome: renewed, lost, failed",
     "acemq.lease.lost.total": "leases of a delivery or of a claim that ended while the handler ran",

@@ -20,7 +20,6 @@ What: TypeAlias = Literal[
     "half done",
     "stalled",
     "dead jobs",
-    "skipped",
     "failing",
     "late",
     "unserved",

@@ -14,9 +14,9 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq.codec.opaque import is_opaque
-from acemq.control.messages import plain
 from acemq.core.doubts import OTHER_BODY, doubt_of
-from acemq.core.identity import Claimant, note_of
+from acemq.core.identity import Claimant
+from acemq.core.notes import note_of
 from acemq.ops.attention.broker import step_for
 from acemq.ops.explain.claims import FoundClaims
 from acemq.ops.explain.copies import Copy
@@ -119,30 +119,21 @@ class Evidence(msgspec.Struct, frozen=True):
     def _handled(self, stop: Stop, claim: StoredClaim, record: Copy | None) -> PartOutcome:
         """The claim of an id may be that of another message with this id."""
         handled = PartOutcome("handled", "done", f"Handled in {stop.queue}", claim.at)
-        if self._was_skipped(stop):
-            note = "a second message with this id and another body was skipped"
-            handled = replace(handled, summary=f"{handled.summary}, where a second message was skipped", note=note)
         if record is None or record.body is None:
             return handled
         is_later = _is_later(claim, record)
         if claim.note is not None and not is_opaque(record.body):
             if claim.note == note_of(record.body):
-                return handled if is_later else replace(handled, note=handled.note or "by an earlier send of it")
-            if not is_later:
-                note = "an earlier message with another body has taken this id; to run it, send it with a new id"
-                return PartOutcome("skipped", "dropped", f"Skipped as a duplicate in {stop.queue}", note=note)
-            note = "its claim is for this id with another body: a correction, or a message that came first"
+                return handled if is_later else replace(handled, note="by an earlier send of it")
+            if is_later:
+                note = "its claim is for this id with another body: a correction, or a message that came first"
+            else:
+                note = "an earlier message with another body has taken this id, so this one is parked when it arrives"
             return PartOutcome("other body", "unknown", f"Claimed with another body in {stop.queue}", claim.at, note)
         if is_later:
             return handled
         note = "its id was claimed before it was written, and the two bodies cannot be compared"
         return replace(record.outcome, note=note)
-
-    def _was_skipped(self, stop: Stop) -> bool:
-        """A process remembers the last message that it has skipped for its other body."""
-        consumers = (each for answer in self.processes.answers for each in answer.consumers)
-        skips = (each for each in consumers if each.mismatches and each.mismatches.last_id == plain(stop.id))
-        return any(self.receivers.declared_name(each.queue) == stop.queue for each in skips)
 
     def _unproven(self, stop: Stop) -> PartOutcome:
         """Return the outcome of a published message that has left no other row."""

@@ -9,6 +9,7 @@ import msgspec
 
 from acemq._util.checks import check_range
 from acemq.core.clock import Clock, check_duration
+from acemq.core.notes import is_conflict
 from acemq.errors import IdempotencyConflictError
 from acemq.stores import IdempotencyClaim, check_claim_key
 from acemq.stores.memory.clock import DEFAULT_CLOCK
@@ -39,7 +40,7 @@ class MemoryIdempotencyStore:
         lease = check_duration("lease", lease)
         known = self._active.get(key) or self._confirmed.get(key)
         if known is not None and known.expires_at > now:
-            if None not in (fingerprint, known.fingerprint) and known.fingerprint != fingerprint:
+            if is_conflict(fingerprint, known.fingerprint, is_confirmed=known.is_confirmed):
                 raise IdempotencyConflictError(key)
             return IdempotencyClaim("duplicate" if known.is_confirmed else "in_progress")
         self._confirmed.pop(key, None)

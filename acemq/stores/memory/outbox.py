@@ -10,7 +10,7 @@ from datetime import datetime, timedelta
 import msgspec
 from msgspec.structs import replace
 
-from acemq.codec.opaque import is_opaque
+from acemq.codec.opaque import is_opaque, is_same_payload
 from acemq.core.clock import Clock, Duration, check_duration
 from acemq.core.headers import CORRELATION
 from acemq.stores import (
@@ -28,7 +28,7 @@ from acemq.stores.outbox import (
     check_max_attempts,
     id_taken_error,
     is_unconfirmed,
-    warn_of_other_message,
+    other_message_error,
 )
 
 
@@ -72,12 +72,19 @@ class MemoryOutboxStore:
             if None not in (known.record.key, record.key) and known.record.key != record.key:
                 raise id_taken_error(record)
             if not _is_same_message(record, known.record):
-                warn_of_other_message(record)
+                raise other_message_error(record)
             return False
         self._rows[record.id] = _OutboxRow(record, next(self._sequence))
         for wake in self._listeners:
             wake()
         return True
+
+    async def body_of(self, id: str, within: object = None, /) -> bytes | None:
+        """Called by a send whose id exists."""
+        return self.body_of_sync(id, within)
+
+    def body_of_sync(self, id: str, within: object = None, /) -> bytes | None:
+        return self._rows[id].record.body if id in self._rows else None
 
     async def cancel(self, id: str, within: object = None, /) -> bool:
         """Delete a delayed record at once. Returns False if no record with this id still waits."""
@@ -284,5 +291,5 @@ def _by_age(row: _OutboxRow) -> tuple[datetime, str]:
 
 def _is_same_message(new: OutboxRecord, known: OutboxRecord) -> bool:
     """A record that has become due has its due time in `created_at`."""
-    is_due_alike = new.due_at == known.due_at or (known.due_at is None and new.due_at == known.created_at)
-    return is_due_alike and (new.body == known.body or is_opaque(new.body))
+    is_due_alike = new.due_at in (None, known.created_at) if known.due_at is None else new.due_at is not None
+    return is_due_alike and (is_opaque(new.body) or is_same_payload(new.body, known.body))

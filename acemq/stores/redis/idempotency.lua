@@ -3,6 +3,7 @@
 
 -- An unconfirmed claim outlives its lease by this time. A late handler can still confirm it, unless it was taken over.
 local KEEP_UNCONFIRMED_MS = 3600 * 1000
+local HASH_BYTES, NOTE_KIND_BYTES = 32, 4
 
 local key, verb, duration = KEYS[1], ARGV[1], tonumber(ARGV[2])
 local time = redis.call('TIME')
@@ -18,6 +19,17 @@ local function digits(number)
   return string.format('%.0f', number)
 end
 
+-- The rule of `acemq.core.notes.is_conflict`. A program's fingerprint is a hash, and a note is shorter.
+local function is_conflict(given, known)
+  if given == '' or not known or known == '' or given == known then
+    return false
+  end
+  if #given ~= HASH_BYTES or #known ~= HASH_BYTES then
+    return state == 'confirmed' and string.sub(given, 1, NOTE_KIND_BYTES) == string.sub(known, 1, NOTE_KIND_BYTES)
+  end
+  return true
+end
+
 if verb == 'claim' then
   -- With the token in it, the id ends with its claim, also if a release that knows no ids takes the claim over.
   local is_repeated = token and attempt == ARGV[4] .. token
@@ -25,7 +37,7 @@ if verb == 'claim' then
     return state -- a copy that the network has delayed
   end
   if state and state ~= 'released' and tonumber(ends) > now then
-    if ARGV[3] ~= '' and fingerprint ~= '' and ARGV[3] ~= fingerprint then
+    if is_conflict(ARGV[3], fingerprint) then
       return 'conflict'
     elseif not is_repeated then
       return state

@@ -8,6 +8,7 @@ from hashlib import sha256
 from typing import Unpack
 
 from acemq._drivers.redis import Argument, LuaScript, ReplyLost
+from acemq.core.notes import is_note
 from acemq.errors import IdempotencyConflictError
 from acemq.stores import IdempotencyClaim, check_claim_key
 from acemq.stores.redis.key_store import RedisKeyOptions, RedisKeyStore, check_milliseconds
@@ -34,7 +35,7 @@ class RedisIdempotencyStore(RedisKeyStore):
         """Ids of attempts whose token no caller has, by process and key. The next claim continues the attempt."""
 
     async def claim(self, key: str, /, *, lease: timedelta, fingerprint: bytes | None = None) -> IdempotencyClaim:
-        digest = b"" if fingerprint is None else sha256(fingerprint).digest()
+        digest = _stored_form(fingerprint)
         name = self._prefix + check_claim_key(key)
         milliseconds = check_milliseconds("lease", lease)
         attempt = self._unanswered.pop((os.getpid(), name), None) or os.urandom(8)
@@ -73,3 +74,10 @@ class RedisIdempotencyStore(RedisKeyStore):
             return await self._client().run(_SCRIPT, [name], arguments)
         except ReplyLost:
             return await self._client().run(_SCRIPT, [name], (*arguments, _REPEATED))
+
+
+def _stored_form(fingerprint: bytes | None) -> bytes:
+    """A note stays as it is, because the script needs its kind."""
+    if fingerprint is None:
+        return b""
+    return fingerprint if is_note(fingerprint) else sha256(fingerprint).digest()

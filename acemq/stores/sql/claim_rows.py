@@ -10,7 +10,7 @@ import msgspec
 from sqlalchemy import Connection, Row
 
 from acemq.core.envelope import from_millis
-from acemq.core.identity import is_note
+from acemq.core.notes import BODY, kind_of
 from acemq.stores.sql.idempotency_statements import CONFIRMED, REFUSED, IdempotencyStatements
 from acemq.stores.sql.refusals import StoredRefusal
 
@@ -49,5 +49,5 @@ def _claim_in(row: Row[Any]) -> StoredClaim:
     if row.state == REFUSED:
         return StoredClaim("refused", at, refusal=StoredRefusal.read(fingerprint))
     if row.state == CONFIRMED:
-        return StoredClaim("handled", at, note=fingerprint if is_note(fingerprint) else None)
+        return StoredClaim("handled", at, note=fingerprint if kind_of(fingerprint) == BODY else None)
     return StoredClaim("running", at)

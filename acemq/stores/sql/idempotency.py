@@ -25,7 +25,8 @@ from acemq._drivers.sql.watch.statements import CLAIM_MARK
 from acemq._util.checks import check_range
 from acemq.core.clock import Duration, check_duration
 from acemq.core.idempotency import RefusalAnswer
-from acemq.core.identity import Action, Claimant, Ending, OnceRefusal, action_after_success, is_note
+from acemq.core.identity import Action, Claimant, Ending, OnceRefusal, action_after_success
+from acemq.core.notes import is_conflict, is_note
 from acemq.core.security import CredentialsSource, Tls
 from acemq.errors import IdempotencyConflictError
 from acemq.stores import RETENTION, ClaimKey, Fingerprint, IdempotencyClaim, check_claim_key
@@ -504,12 +505,12 @@ def _answer_by(row: Row[Any], fingerprint: bytes | None, key: str) -> Idempotenc
             return None
         return OnceClaim("duplicate", refusal=stored.refusal)
     known = None if row.fingerprint is None else bytes(row.fingerprint)
-    if known is not None and is_note(known):
-        return IdempotencyClaim("duplicate") if claimant is None else OnceClaim("duplicate", note=known)
-    is_compared = fingerprint is not None and known is not None and not is_note(fingerprint)
-    if is_compared and known not in (fingerprint, _legacy_fingerprint(fingerprint)):
+    is_confirmed = row.state == CONFIRMED
+    if claimant is not None and is_confirmed and known is not None and is_note(known):
+        return OnceClaim("duplicate", note=known)
+    if is_conflict(fingerprint, known, is_confirmed=is_confirmed) and known != _legacy_fingerprint(fingerprint):
         raise IdempotencyConflictError(key)
-    return IdempotencyClaim("duplicate" if row.state == CONFIRMED else "in_progress")
+    return IdempotencyClaim("duplicate" if is_confirmed else "in_progress")
 
 
 def _note_of(key: str) -> bytes | None:

@@ -76,7 +76,7 @@ async def test_a_refusal_is_no_success_and_does_not_hold_for_another_body(servic
         await note_of(service, "p-1", "waiting")
 
 
-async def test_a_duplicate_with_another_body_is_skipped_and_one_with_the_same_is_handled(service):
+async def test_a_duplicate_with_another_body_is_parked_and_one_with_the_same_is_handled(service):
     runs = pay_with(service)
     async with service.running():
         for id in ("other", "same"):
@@ -85,22 +85,11 @@ async def test_a_duplicate_with_another_body_is_skipped_and_one_with_the_same_is
         await asyncio.sleep(0.002)  # Rows have whole milliseconds.
         await service.send("payments", 6, "other")
         await service.send("payments", 5, "same")
-        assert "send it with a new id" in await note_of(service, "other", "skipped")
+        assert "only by force, as a message with this id" in await note_of(service, "other", "parked")
+        await service.app.mq.purge("payments.parked")
+        assert "an earlier message with another body" in await note_of(service, "other", "other body")
         assert (await service.until("same", "payments: handled")).heading.text == "Handled in payments"
     assert runs == [5, 5]
-
-
-async def test_a_skipped_duplicate_without_a_row_is_told_by_its_process(service):
-    pay_with(service)
-    async with service.running():
-        await service.send("payments", 5, "p-1")
-        await service.until("p-1", "payments: handled")
-        await service.app.mq.send("payments", 6, message_id="p-1")
-
-        async def tells_of_it():
-            return (await service.explain("p-1")).heading.text.endswith("where a second message was skipped")
-
-        await until_async(tells_of_it)
 
 
 async def test_a_later_claim_with_another_body_is_not_that_of_the_record(service):
@@ -120,7 +109,7 @@ async def test_an_encrypted_body_is_not_shown_and_an_earlier_claim_of_its_id_pro
         await service.app.mq.send("payments", 5, message_id="taken")
         await service.until("taken", "payments: handled")
         await asyncio.sleep(0.002)
-        await service.send("payments", 6, "taken")
+        await service.send("payments", 5, "taken")
         assert "cannot be compared" in await note_of(service, "taken", "published")
         await service.send("payments", 7, "new")
         await service.send("payments", 0, "dead")

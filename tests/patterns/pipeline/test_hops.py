@@ -301,17 +301,17 @@ async def test_a_forwarded_message_is_handled_once_at_each_visit(at, first):
     visits, claims = [], MemoryIdempotencyStore()
 
     async def handle(message):
-        if message.attempt == 1:
-            visits.append(message.queue)
+        visits.append(message.queue)
         to = 1 if message.queue == "review" else 0
         onward = Route.of(message).advance_to(to) if first else RoutingSlip.start_of(("review", "fix")[to], "review")
         if message.payload < 5:
             await at.mq.forward(onward, message.payload + 1, message.envelope)
-        return Ack.retry("it forwards again") if message.attempt == 1 else None
+            hop = at.published(int)[-1]
+            await at.mq.send(hop.routing_key, hop.payload, envelope=hop.envelope)  # a copy of that hop
 
     for queue in ("review", "fix"):
         await at.mq.declare(Topology().queue(queue))
-        await at.mq.consume(queue, int, handle, idempotency=claims, retry=RetryPolicy.fixed(2, 1))
+        await at.mq.consume(queue, int, handle, idempotency=claims)
     await (at.mq.send_along(first, 0) if first else at.mq.send("review", 0))
     await at.advance(MINUTE)
     assert visits == ["review", "fix"] * 3

@@ -1,13 +1,10 @@
-"""Troubles with claims: failures of the store, long waits, and skips of other bodies. They use up no attempt."""
+"""Troubles with claims: failures of the store, and long waits. They use up no attempt."""
 
 from __future__ import annotations
 
 from collections import OrderedDict
 from contextvars import ContextVar
-from datetime import datetime
 from typing import Any, Literal
-
-import msgspec
 
 from acemq.core.idempotency import IdempotencyStore
 from acemq.core.message import Message
@@ -15,7 +12,6 @@ from acemq.engine.consuming.environment import Environment
 from acemq.engine.telemetry import (
     IDEMPOTENCY_DERIVED,
     IDEMPOTENCY_FAILED,
-    IDEMPOTENCY_MISMATCH,
     IDEMPOTENCY_WAITING,
     Diagnostic,
 )
@@ -23,14 +19,6 @@ from acemq.engine.telemetry import (
 _LONG_WAIT_SECONDS = 30.0
 _FORGET_SECONDS = 60.0
 """A waiting message that has not come back for so long was probably handled by another process."""
-
-
-class Mismatches(msgspec.Struct, frozen=True):
-    """The messages that `once` has skipped although the handled message with their id had another body."""
-
-    count: int
-    last_id: str
-    last_at: datetime
 
 
 class ClaimFailures:
@@ -52,7 +40,6 @@ class ClaimFailures:
         """The runs of `once()` that have their claim, each with its message. Threads change it, too."""
         self.store: IdempotencyStore | None = None
         """The store in which the consumer claims its messages, once that is known."""
-        self.mismatches: Mismatches | None = None
 
     def add(
         self,
@@ -109,19 +96,6 @@ class ClaimFailures:
             self.add_wait(message, key)
         else:
             self.end_wait(key)
-
-    def add_other_body(self, message: Message[Any]) -> None:
-        """Report a skipped message that may be work of its own. Nothing else is left of it, so each is reported."""
-        earlier = 0 if self.mismatches is None else self.mismatches.count
-        self.mismatches = Mismatches(earlier + 1, message.id, self._clock.now())
-        if self._telemetry.metering:
-            self._telemetry.claim_mismatched(message.queue)
-        text = (
-            f"message {message.id} in {message.queue!r} is skipped as a duplicate, although the handled message with "
-            "that id had another body. If it is other work, give it an id of its own, or give once() a key=. "
-            "A repeat with another order of keys, a new field or a new timestamp also causes this, and is harmless"
-        )
-        self._report(Diagnostic(IDEMPOTENCY_MISMATCH, "warning", text, message.queue, message_id=message.id))
 
     def add_derived(self, message: Message[Any]) -> None:
         """Report that a derived record is claimed under the default key. Only the program knows a better one."""

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from contextlib import suppress
+from itertools import islice
 from typing import Any, TypeVar
 
 import msgspec
@@ -15,6 +17,7 @@ from msgspec.structs import replace
 from acemq._util.aio import TaskSet
 from acemq._util.inspection import implements
 from acemq.codec import Reader
+from acemq.codec.opaque import note_for
 from acemq.core.ack import Ack, Verdict
 from acemq.core.clock import Timer, sleep
 from acemq.core.headers import DERIVED_FROM
@@ -25,13 +28,15 @@ from acemq.core.idempotency import (
     IdempotencyClaim,
     check_claim_key,
     claim_in,
-    is_default_key,
+    kind_of_key,
 )
 from acemq.core.message import Message
+from acemq.core.notes import LEASED_BODY, KeyKind, doubt_about, plain_notes
+from acemq.core.routes import is_result_of_step
 from acemq.engine.consuming.claims.claim_failures import ClaimFailures
 from acemq.engine.consuming.claims.claim_standby import ClaimStandby, RenewsClaimsApart
 from acemq.engine.consuming.environment import Environment
-from acemq.engine.consuming.settling.outcomes import OUTCOMES, Case, Decision, give_up
+from acemq.engine.consuming.settling.outcomes import OUTCOMES, Case, Decision, give_up, park_in_doubt
 from acemq.engine.telemetry import LEASE_LOST, Diagnostic
 from acemq.errors import IdempotencyConflictError, LeaseLostError, PayloadStoreError
 
@@ -65,6 +70,7 @@ class IdempotencyGuard:
 
     def __init__(self, given: Idempotency, env: Environment, reader: Reader[Any], failures: ClaimFailures) -> None:
         self._options = given
+        self._key_kind = kind_of_key(given.key, shared=given.shared)
         self._store = given.store
         self._reader = reader
         self._failures = failures
@@ -87,20 +93,22 @@ class IdempotencyGuard:
         given = self._options
         try:
             key = check_claim_key(given.key(message))
-            fingerprint = None if given.fingerprint is None else await self._fingerprint(message, given.fingerprint)
+            note = self._note_for(message) if given.fingerprint is None else None
+            fingerprint = note if given.fingerprint is None else await self._fingerprint(message, given.fingerprint)
         except PayloadStoreError as error:
             self._failures.add(message, "claim", error)
             return self._try_later()
         except Exception as error:  # a later attempt would fail in the same way
             return give_up(Case.FATAL, error)
-        if DERIVED_FROM in message.delivery.headers and is_default_key(given.key):
+        if DERIVED_FROM in message.delivery.headers and self._key_kind is KeyKind.DEFAULT:
             self._failures.add_derived(message)
         lease_until = self._clock.monotonic() + given.lease.total_seconds()
         self._failures.unanswered += 1
         try:
-            claim = await self._claim(message, key, fingerprint, lease_until)
+            claim = await self._claim_by_any_note(message, key, fingerprint, lease_until)
         except IdempotencyConflictError as error:
-            return give_up(Case.FATAL, error)
+            self._failures.clear()
+            return give_up(Case.FATAL, error) if note is None else park_in_doubt(doubt_about(note))
         except Exception as error:
             # It is unknown whether this is a duplicate, so it is neither handled nor dropped.
             self._failures.add(message, "claim", error)
@@ -122,6 +130,24 @@ class IdempotencyGuard:
                     # Otherwise the message would wait until the lease of its former handler ends.
                     self._tasks.start(self._release(HeldClaim(message, key, token, lease_until)))
                 return self._try_later()
+
+    def _note_for(self, message: Message[Any]) -> bytes | None:
+        if self._key_kind is KeyKind.DEFAULT and is_result_of_step(message.wire_headers):
+            return None
+        return note_for(message, self._key_kind, LEASED_BODY)
+
+    async def _claim_by_any_note(
+        self, message: Message[Any], key: str, fingerprint: bytes | None, lease_until: float
+    ) -> IdempotencyClaim:
+        """The handled message may have the same plain body, in a note by another key of the keyring."""
+        try:
+            return await self._claim(message, key, fingerprint, lease_until)
+        except IdempotencyConflictError:
+            if self._options.fingerprint is None and self._key_kind is KeyKind.DEFAULT:
+                for note in islice(plain_notes(message.plain_hashes, LEASED_BODY), 1, None):
+                    with suppress(IdempotencyConflictError):
+                        return await self._claim(message, key, note, lease_until)
+            raise
 
     async def _fingerprint(self, message: Message[Any], fingerprint: Callable[[Message[Any]], bytes]) -> bytes:
         delivery = message.delivery

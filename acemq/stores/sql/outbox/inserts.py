@@ -115,7 +115,10 @@ class OutboxInserts:
         self._latest = " LOCK IN SHARE MODE" if kind == "mysql" else ""
         self.has_same_target = self._sql(f"{self._with_id} AND {self._is_same_target()}")
         self.has_other_target = self._sql(f"{self._with_id} AND NOT ({self._is_same_target()}){self._latest}")
-        self.has_same_message = lru_cache(self._has_same_message)
+        self._body_with_id = f"SELECT body FROM {self._table} WHERE id = :id"
+        self.read_alike = lru_cache(self._read_alike)
+        self.read_body = (self._sql(self._body_with_id), self._sql(self._body_with_id + self._latest))
+        """The second query also finds a record that is younger than the caller's snapshot."""
         # A relay up to 0.2 has fetched a due record without releasing it, which only the token shows.
         waiting = f"FROM {self._table} WHERE id = :id AND created_at >= {DELAYED} AND lease_token = 0"
         self.cancel = self._sql(f"DELETE {waiting}")
@@ -194,10 +197,12 @@ class OutboxInserts:
             f"AND (COALESCE(order_key = :key, true) OR created_at >= {DELAYED})"
         )
 
-    def _has_same_message(self, *, compares_body: bool, is_delayed: bool, is_latest: bool) -> TextClause:
-        """Return the query for a record with this id, destination, key, due time and body."""
+    def _read_alike(self, *, is_delayed: bool, is_latest: bool) -> TextClause:
+        """Return the query for the body of a record with this id, destination, key and due time.
+
+        While a delayed record waits, any delay counts as the same, because that of a repeat ends later.
+        """
         # A record that has become due has its due time in `created_at`.
-        time = "created_at IN (:created_at, :due_at)" if is_delayed else f"created_at < {DELAYED}"
-        body = " AND body = :body" if compares_body else ""
+        time = f"(created_at >= {DELAYED} OR created_at = :due_at)" if is_delayed else f"created_at < {DELAYED}"
         lock = self._latest if is_latest else ""
-        return self._sql(f"{self._with_id} AND {self._is_same_target()} AND {time}{body}{lock}")
+        return self._sql(f"{self._body_with_id} AND {self._is_same_target()} AND {time}{lock}")

@@ -56,7 +56,7 @@ from acemq.stores.sql.outbox.statements import (
     TOKEN_TAGS,
     OutboxStatements,
 )
-from acemq.stores.sql.outbox.writer import Execute, RowWriter
+from acemq.stores.sql.outbox.writer import Execute, Query, RowWriter
 from acemq.stores.sql.source import EngineSource
 from acemq.stores.sql.store_engine import (
     StoreEngine,
@@ -169,7 +169,8 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
 
     async def add(self, record: OutboxRecord, within: AsyncTransaction, /) -> bool:
         """Add the record in the caller's transaction, and begin that if necessary. Returns False if the id exists
-        already, and raises `ConfigurationError` if it exists with another exchange, routing key or key.
+        already, and raises `ConfigurationError` if it exists with another exchange, routing key or key. Raises
+        `IdempotencyConflictError` if it exists with another body or due time.
 
         With a key, it first flushes a session that has `autoflush`. It then waits for the end of other transactions
         that have added this key for the same destination, or that have begun with the same key.
@@ -193,19 +194,16 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
         """Called by `once`. It adds the record in a transaction that the inbox has begun in this database."""
         self._add([_check_record(record)], connection, connection)
 
-    def add_through(
-        self, execute: Callable[[str, dict[str, Any]], bool | None], record: OutboxRecord, *, kind: str
-    ) -> bool:
-        """Add the record as `add_sync` does, in a transaction of a library other than SQLAlchemy.
+    async def body_of(self, id: str, within: AsyncTransaction, /) -> bytes | None:
+        """Called by a send whose id exists."""
+        return await self._engine.callers.join(within, lambda connection, _: self._body_of(id, connection))
 
-        Its driver is of the style `pyformat`.
-
-        `execute` says whether the statement has added or found a row, or `None` if the id exists. `kind` is that of its
-        database: postgresql, mysql or sqlite. Relays learn of the commit on PostgreSQL; otherwise they find it when
-        they poll.
-        """
-        writer = self._writer_for(self._home.name if kind == "postgresql" else None, None)
-        return writer.add([_check_record(record)], self._with_text(execute, kind)) == 1
+    def body_of_sync(self, id: str, within: SyncTransaction, /) -> bytes | None:
+        database = django.database_of(within)
+        if database is None:
+            return self._engine.callers.join_sync(within, lambda connection, _: self._body_of(id, connection))
+        writer, _ = self._on_django(database)
+        return writer.body_of(id, self._query_on_django(database))
 
     async def cancel(self, id: str, within: AsyncTransaction, /) -> bool:
         """Delete a delayed record in the caller's transaction. Returns False if no record with this id still waits."""
@@ -228,7 +226,7 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
         if database is None:
             return self._engine.callers.join_sync(within, functools.partial(self._add, records))
         writer, execute = self._on_django(database)
-        return writer.add(records, execute)
+        return writer.add(records, execute, self._query_on_django(database))
 
     def _on_django(self, database: Any) -> tuple[RowWriter, Execute]:
         transaction = django.DjangoTransaction(database)
@@ -239,6 +237,9 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
         later = notify_later_in_django(database)
         writer = self._writer_for(self._home.find_through(query), later)
         return writer, lambda statement, given: self._count_and_notify(query(statement, given), later)
+
+    def _query_on_django(self, database: Any) -> Query:
+        return self._with_text(django.DjangoTransaction(database).query, database.vendor)
 
     def _with_text(
         self, run: Callable[[str, dict[str, Any]], R], kind: str
@@ -270,6 +271,14 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
             later(self._channel, "")
         return len(rows)
 
+    def _query(self, connection: Connection, statement: TextClause, given: dict[str, Any]) -> Sequence[Sequence[Any]]:
+        with self._engine.translate_errors(self._table):
+            return execute_compiled(connection, statement, given).all()
+
+    def _body_of(self, id: str, connection: Connection) -> bytes | None:
+        writer, _ = self._on_connection(connection)
+        return writer.body_of(id, functools.partial(self._query, connection))
+
     def _cancel(self, id: str, connection: Connection) -> bool:
         writer, execute = self._on_connection(connection)
         return writer.cancel(id, execute)
@@ -280,7 +289,7 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
             autoflush(committer)
         transaction = None if committer is None else connection.get_transaction()
         writer, execute = self._on_connection(connection)
-        added = writer.add(records, execute, transaction)
+        added = writer.add(records, execute, functools.partial(self._query, connection), transaction)
         if added:
             self._commits.notify_after_commit(committer)
         return added

@@ -10,17 +10,19 @@ from weakref import WeakSet
 from sqlalchemy import RootTransaction, TextClause
 
 from acemq._drivers.sql.dialects import DatabaseKind
-from acemq.codec.opaque import is_opaque
+from acemq.codec.opaque import is_opaque, is_same_payload
 from acemq.core.envelope import to_millis
 from acemq.errors import AcemqError, TopologyError
 from acemq.stores import OutboxRecord
-from acemq.stores.outbox import id_taken_error, warn_of_other_message
+from acemq.stores.outbox import id_taken_error, other_message_error
 from acemq.stores.sql.outbox.headers import encode_headers
 from acemq.stores.sql.outbox.inserts import KeyLocks, OutboxInserts
 from acemq.stores.sql.outbox.statements import DELAYED, text_parameter, waiting_key
 
 Execute: TypeAlias = Callable[[TextClause, dict[str, Any]], int | None]
 """Runs a statement. Returns the number of rows that it has changed or found, or `None` if MySQL has refused an id."""
+Query: TypeAlias = Callable[[TextClause, dict[str, Any]], Sequence[Sequence[Any]]]
+"""Runs a query in the same transaction, and returns its rows."""
 
 MAX_RECORDS_PER_INSERT = 500
 MAX_BYTES_PER_INSERT = 4 * 1024 * 1024
@@ -46,12 +48,29 @@ class RowWriter:
 
         It is remembered: each search for a missing row locks a gap, and keeps `create()` from filling it."""
 
-    def add(self, records: Sequence[OutboxRecord], execute: Execute, transaction: RootTransaction | None = None) -> int:
+    def add(
+        self,
+        records: Sequence[OutboxRecord],
+        execute: Execute,
+        query: Query,
+        transaction: RootTransaction | None = None,
+    ) -> int:
         """Add the records in their order, except those whose id exists. Return the number of added ones.
 
         `transaction`: the caller's, if SQLAlchemy has begun it. Without it, the first key of a transaction on MySQL is
         not known, so each key is locked for all destinations.
         """
+        added = self._insert(records, execute, transaction)
+        if added < len(records):
+            for record in records:
+                self._compare_with_stored(record, query)
+        return added
+
+    def body_of(self, id: str, query: Query) -> bytes | None:
+        found = (row for statement in self._statements.read_body for row in query(statement, {"id": self._text(id)}))
+        return next((bytes(body) for (body,) in found), None)
+
+    def _insert(self, records: Sequence[OutboxRecord], execute: Execute, transaction: RootTransaction | None) -> int:
         keyed = [(record, record.key) for record in records if record.key is not None]
         if not keyed or self._kind == "sqlite":
             return self._add_without_locks(records, execute)
@@ -97,8 +116,6 @@ class RowWriter:
             )
             if added == 0 and self._kind == "mysql":
                 return None
-            if not added:
-                self._compare_with_stored(records[0], execute)
             return added or 0
         columns: list[list[int]] = [list(column) for column in zip(*locks, strict=True)]
         if self._kind == "postgresql":
@@ -116,10 +133,7 @@ class RowWriter:
         return sum(self._add_part(part, execute) for part in _parts_of(records))
 
     def _add_one(self, record: OutboxRecord, execute: Execute) -> int:
-        if execute(self._statements.add, self._parameters(record)):
-            return 1
-        self._compare_with_stored(record, execute)
-        return 0
+        return 1 if execute(self._statements.add, self._parameters(record)) else 0
 
     def _add_part(self, records: Sequence[OutboxRecord], execute: Execute) -> int:
         given = {
@@ -129,25 +143,23 @@ class RowWriter:
         }
         added = execute(self._statements.add_many(len(records)), given) or 0
         if added < len(records):
-            # An id exists already. Each record is compared with the stored one, and MySQL has added none of them.
+            # An id exists already. MySQL has then added none of the records.
             added += sum(self._add_one(record, execute) for record in records)
         return added
 
-    def _compare_with_stored(self, record: OutboxRecord, execute: Execute) -> None:
+    def _compare_with_stored(self, record: OutboxRecord, query: Query) -> None:
+        """Raise unless the stored record is the same message. Only its sender can compare an opaque body."""
         sql = self._statements
         given = {**self._parameters(record), "key": self._text(record.key)}
-        has_same = partial(
-            sql.has_same_message, compares_body=not is_opaque(record.body), is_delayed=record.due_at is not None
-        )
-        if execute(has_same(is_latest=False), given):
-            return
+        read_alike = partial(sql.read_alike, is_delayed=record.due_at is not None)
+        rows = query(read_alike(is_latest=False), given)
         # The queries for the latest record come last, because on MySQL their lock can hold up a relay.
-        if not execute(sql.has_same_target, given):
-            if execute(sql.has_other_target, given):
+        if not rows and not query(sql.has_same_target, given):
+            if query(sql.has_other_target, given):
                 raise id_taken_error(record)
-            if execute(has_same(is_latest=True), given):
-                return
-        warn_of_other_message(record)
+            rows = query(read_alike(is_latest=True), given)
+        if not any(is_opaque(record.body) or is_same_payload(record.body, bytes(body)) for (body,) in rows):
+            raise other_message_error(record)
 
     def _lock_slots(self, ranges: Sequence[list[int]], execute: Execute) -> bool:
         """Lock the slots of the first range exclusively, and share the others. Return False if one is missing."""

@@ -5,6 +5,7 @@ from datetime import timedelta
 from unittest import skipUnless
 from unittest.mock import patch
 
+import pytest
 from asgiref.sync import sync_to_async
 from bank.models import Booking, Deposit
 from bank.tasks import confirm
@@ -13,7 +14,17 @@ from django.db import DatabaseError, connection, connections, transaction
 from django.test import TestCase, TransactionTestCase, override_settings
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 
-from acemq import Ack, App, ClosedError, ConfigurationError, DbOutboxStore, HandlerTypeError, Topology, UnitOfWork
+from acemq import (
+    Ack,
+    App,
+    ClosedError,
+    ConfigurationError,
+    DbOutboxStore,
+    HandlerTypeError,
+    IdempotencyConflictError,
+    Topology,
+    UnitOfWork,
+)
 from acemq.contrib import django as contrib
 from acemq.contrib.django.testing import TaskHarness
 from acemq.testing import MessageHarness
@@ -72,7 +83,15 @@ class OnceCases:
         assert (send(5), send(6)) == ([], [6])
         with self.assertLogs("acemq", "WARNING") as logs:
             assert send(7) == [6]
-        assert "acemq.idempotency.mismatch" in logs.output[0]
+        assert "moved to fees.parked: it may be a duplicate" in logs.output[0]
+
+    def test_the_outbox_refuses_other_work_under_a_known_id(self):
+        with transaction.atomic():
+            send = outbox.bind_sync(connection).send
+            written = [send("fees", each, message_id="fee-2").is_written for each in (5, 5)]
+            with pytest.raises(IdempotencyConflictError):
+                send("fees", 6, message_id="fee-2")
+        assert written == [True, False]
 
     def test_a_failing_key_is_held_and_then_runs_in_order(self):
         booked = Booking.objects.order_by("id").values_list("cents", flat=True)

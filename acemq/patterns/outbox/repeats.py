@@ -1,0 +1,38 @@
+"""Tells a repeated send from other work under the same id, where the store cannot, as the body is opaque."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Any
+
+from acemq._util.inspection import implements
+from acemq.codec import Codecs, Reader
+from acemq.codec.opaque import is_opaque, is_same_payload
+from acemq.errors import DecodeError
+from acemq.stores import OutboxRecord, OutboxWriter
+from acemq.stores.outbox import OutboxReading, other_message_error
+
+
+async def check_repeat(record: OutboxRecord, store: OutboxWriter, within: Any, codecs: Codecs) -> None:
+    """Raise `IdempotencyConflictError` unless a record that was not written has the payload of the stored one."""
+    if not (is_opaque(record.body) and implements(store, OutboxReading)):
+        return
+    if (stored := await store.body_of(record.id, within)) is not None:
+        reader = Reader(codecs, bytes)
+        with suppress(DecodeError):  # Its key is retired, or its payload is deleted.
+            old, new = [await reader.read_async(body, record.content_type) for body in (stored, record.body)]
+            if is_same_payload(old, new):
+                return
+    raise other_message_error(record)
+
+
+def check_repeat_sync(record: OutboxRecord, store: OutboxWriter, within: Any, codecs: Codecs) -> None:
+    if not (is_opaque(record.body) and implements(store, OutboxReading)):
+        return
+    if (stored := store.body_of_sync(record.id, within)) is not None:
+        reader = Reader(codecs, bytes)
+        with suppress(DecodeError):
+            old, new = [reader.read(body, record.content_type) for body in (stored, record.body)]
+            if is_same_payload(old, new):
+                return
+    raise other_message_error(record)
