@@ -286,7 +286,7 @@ def choose_types(arrivals: Iterable[Delivery], known: Container[str]) -> None:
         headers = delivery.headers
         # Version 0.7 does not know the header, and passes it on to new messages, which have neither of the others.
         is_derived = h.DERIVED_AS in headers and (h.DERIVED_FROM in headers or h.NOTICE in headers)
-        if is_derived and (name := h.text(headers[h.DERIVED_AS])) in known:
+        if is_derived and (name := h.text(headers[h.DERIVED_AS]) or "") in known:
             own = {**headers, h.TYPE: name, h.VERSION: 1}
             force_setattr(delivery, "headers", own)  # The transport knows a delivery by its identity.
 

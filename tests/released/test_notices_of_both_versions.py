@@ -54,3 +54,11 @@ def test_together_they_do_each_work_once_and_give_each_failure_one_notice(worker
     for each in workers:
         each("finish")
     assert (new("noted").split(), old("notices")) == ([f"{id}:paid" for id in ids], "nothing")
+
+
+def test_this_version_parks_another_body_under_an_id_that_the_last_release_has_handled(workers):
+    old, new = workers
+    assert (old("send a:accept"), old("work")) == ("sent", "a")
+    assert (new("send a:accept a:accept:turned"), new("work"), new("notices")) == ("sent", "nothing", "nothing")
+    assert (new("replay"), len(old("work").split())) == ("1", 1)
+    assert len(new("noted").split()) == 2

@@ -1,15 +1,23 @@
 """A replay leaves a message whose final notice may have cancelled its work, unless it has `force=True`."""
 
+from dataclasses import dataclass
+
 import pytest
 
-from acemq import Ack, PartitionFailure, Topology
+from acemq import Ack, PartitionFailure, Routes, Topology, blocking
 from acemq.core.doubts import doubt_of
 from acemq.errors import ReplayError
 from acemq.ops.corrections import correct_dead_letter
+from tests.announcing import fail
 from tests.stores.shop import note, running
 from tests.stores.shop import shop as shop
 
 OUTCOMES = {"declined": Ack.reject("no credit"), "away": Ack.retry("away"), "doubtful": Ack.park("ask a person")}
+
+
+@dataclass
+class Charge:
+    cents: int
 
 
 def charging(shop, form="handler", failures_to="declines"):
@@ -121,6 +129,32 @@ async def test_the_skip_of_an_undecodable_message_is_final(shop):
         await (await ledger.declared()).skip(0)
         with pytest.raises(ReplayError, match="announced to declines"):
             await h.mq.replay("pay.parked").run()
+
+
+async def test_a_handler_of_a_bus_marks_its_final_failures(shop):
+    app = shop.app()
+    app.declare(Topology().queue("declines"))
+    bus = app.bus(Routes().command(Charge, queue="charges"))
+
+    @bus.handle(Charge)
+    @app.once(failures_to="declines")
+    async def charge(command: Charge, session: shop.Session) -> Ack:
+        return OUTCOMES["declined"]
+
+    async with running(app, app.outbox()) as h:
+        await bus.send(Charge(5))
+        await h.advance(10)
+        with pytest.raises(ReplayError, match="announced to declines"):
+            await h.mq.replay("charges.dlq").run()
+
+
+def test_a_blocking_replay_has_the_same_option(name):
+    with blocking.connect(f"memory://{name[-24:].strip('-')}") as mq:
+        mq.run(fail)
+        with pytest.raises(ReplayError, match="1 replayed"):
+            mq.replay("charges.dlq").run()
+        assert mq.replay("charges.dlq").dry_run(force=True).replayed == 1
+        assert mq.replay("charges.dlq").run(force=True).replayed == 1
 
 
 def test_a_mark_that_another_program_has_left_from_an_earlier_failure_does_not_count():

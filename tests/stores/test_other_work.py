@@ -8,6 +8,7 @@ from acemq import (
     ConfigurationError,
     DbIdempotencyStore,
     EncryptedCodec,
+    From,
     Idempotency,
     JsonCodec,
     Keyring,
@@ -21,6 +22,7 @@ from acemq import (
     queue_and_id,
 )
 from acemq.errors import ReplayError
+from acemq.testing import MessageHarness
 from tests.stores.shop import note, on_all, running
 from tests.stores.shop import shop as shop
 
@@ -204,6 +206,22 @@ async def test_the_partitions_of_an_ordered_queue_are_one_queue(shop, way):
             await ledger.send(account)
             await h.advance(1)
         assert (service.done, await h.mq.replay("ledger.parked").pending()) == (["ledger ada"], 0)
+
+
+async def test_each_reader_of_a_stream_counts_as_a_queue_and_reads_on():
+    read, claims = [], Idempotency(store=MemoryIdempotencyStore(), key=lambda m: m.payload)
+
+    async def handle(order: Message[str]):
+        read.append(f"{order.reader} {order.payload}")
+
+    async with MessageHarness() as h:
+        await h.mq.declare(Topology().stream("orders"))
+        for name in ("billing", "shipping"):
+            await h.mq.send("orders", f"order of {name}")
+            async with h.mq.stream("orders", str).read(handle, name=name, start=From.first(), idempotency=claims):
+                await h.run_until_idle()
+        (letter,) = await h.parked("orders")
+    assert (read, letter.body) == (["billing order of billing", "shipping order of shipping"], b'"order of billing"')
 
 
 def test_shared_needs_an_own_key(shop):
