@@ -97,7 +97,7 @@ class Commands:
 async def main():
     await app.create_tables()
     async with engine.begin() as connection:
-        await connection.execute(text("CREATE TABLE IF NOT EXISTS noted (what VARCHAR(40))"))
+        await connection.execute(text("CREATE TABLE IF NOT EXISTS noted (what VARCHAR(60))"))
     async with acemq.connect(os.environ["BROKER_URL"]) as mq:
         await mq.declare(TOPOLOGY)
         commands = Commands(mq)

@@ -14,11 +14,14 @@ pytestmark = pytest.mark.full
 CLAIMING = """
 import asyncio, sys
 from datetime import timedelta
+from sqlalchemy.ext.asyncio import create_async_engine
 import acemq
 
 async def claim(key):
-    async with acemq.DbIdempotencyStore(sys.argv[1]) as store:
-        return (await store.claim(key, lease=timedelta(hours=1))).answer
+    engine = create_async_engine(sys.argv[1])
+    made = await acemq.DbIdempotencyStore(engine).claim(key, lease=timedelta(hours=1))
+    await engine.dispose()
+    return made.answer
 
 for line in sys.stdin:
     print(asyncio.run(claim(line.strip())), flush=True)
@@ -32,7 +35,7 @@ async def test_it_waits_during_the_lease_and_skips_after_the_success(released, t
     store = DbIdempotencyStore(engine)
     await store.create()
     claim = await store.claim("pay:m-1", lease=HOUR, fingerprint=note)
-    with program(released, f"sqlite:///{tmp_path}/claims.db", CLAIMING) as old:
+    with program(released, str(engine.url), CLAIMING) as old:
         assert old("pay:m-1") == "in_progress"
         await store.confirm("pay:m-1", claim.token, retention=HOUR)
         assert old("pay:m-1") == "duplicate"

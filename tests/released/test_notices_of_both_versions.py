@@ -60,5 +60,6 @@ def test_this_version_parks_another_body_under_an_id_that_the_last_release_has_h
     old, new = workers
     assert (old("send a:accept"), old("work")) == ("sent", "a")
     assert (new("send a:accept a:accept:turned"), new("work"), new("notices")) == ("sent", "nothing", "nothing")
-    assert (new("replay"), len(old("work").split())) == ("1", 1)
-    assert len(new("noted").split()) == 2
+    assert new("replay") == "1"
+    forced_id = old("work")
+    assert set(new("noted").split()) == {"a:paid", f"{forced_id}:paid"} != {"a:paid"}

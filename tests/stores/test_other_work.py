@@ -23,6 +23,7 @@ from acemq import (
 )
 from acemq.errors import ReplayError
 from acemq.testing import MessageHarness
+from acemq.transports.memory import Profile
 from tests.stores.shop import note, on_all, running
 from tests.stores.shop import shop as shop
 
@@ -214,7 +215,7 @@ async def test_each_reader_of_a_stream_counts_as_a_queue_and_reads_on():
     async def handle(order: Message[str]):
         read.append(f"{order.reader} {order.payload}")
 
-    async with MessageHarness() as h:
+    async with MessageHarness(profile=Profile.RABBITMQ) as h:
         await h.mq.declare(Topology().stream("orders"))
         for name in ("billing", "shipping"):
             await h.mq.send("orders", f"order of {name}")
