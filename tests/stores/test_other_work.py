@@ -212,17 +212,20 @@ async def test_the_partitions_of_an_ordered_queue_are_one_queue(shop, way):
 async def test_each_reader_of_a_stream_counts_as_a_queue_and_reads_on():
     read, claims = [], Idempotency(store=MemoryIdempotencyStore(), key=lambda m: m.payload)
 
-    async def handle(order: Message[str]):
-        read.append(f"{order.reader} {order.payload}")
+    async def bill(order: str):
+        read.append(f"billed {order}")
+
+    async def ship(order: str):
+        read.append(f"shipped {order}")
 
     async with MessageHarness(profile=Profile.RABBITMQ) as h:
         await h.mq.declare(Topology().stream("orders"))
-        for name in ("billing", "shipping"):
-            await h.mq.send("orders", f"order of {name}")
-            async with h.mq.stream("orders", str).read(handle, name=name, start=From.first(), idempotency=claims):
+        for order, handler in (("o-1", bill), ("o-2", ship)):
+            await h.mq.send("orders", order)
+            async with h.mq.stream("orders", str).read(handler, start=From.first(), idempotency=claims):
                 await h.run_until_idle()
         (letter,) = await h.parked("orders")
-    assert (read, letter.body) == (["billing order of billing", "shipping order of shipping"], b'"order of billing"')
+    assert (read, letter.body) == (["billed o-1", "shipped o-2"], b'"o-1"')
 
 
 def test_shared_needs_an_own_key(shop):

@@ -19,7 +19,7 @@ class Billing:
         order = await self.session.get_one(
             Order, payment.order, with_for_update=True
         )
-        # A payment can be replayed after its notice has cancelled the order.
+        # A payment can be sent again after its notice has cancelled the order.
         if order.state == "cancelled":
             return False
         order.state = "paid"
