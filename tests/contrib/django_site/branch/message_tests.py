@@ -263,7 +263,7 @@ class Databases(TestCase):
             (dead,) = await harness.dead_letters("fees", int)
         assert "outside of the transaction of once()" in dead.envelope.error
 
-    async def test_a_program_that_gives_its_session_is_only_warned_of_the_orm(self):
+    async def test_a_program_that_gives_its_session_is_refused_the_orm_too(self):
         engine = create_async_engine("sqlite+aiosqlite:///other.db")
         other = App(database=engine)
         other.declare(Topology().queue("fees", dead_letter=True))
@@ -275,11 +275,10 @@ class Databases(TestCase):
 
         await other.create_tables()
         async with MessageHarness(other) as harness:
-            with self.assertLogs("acemq", "WARNING") as logged:
-                await harness.mq.send("fees", 5)
-                await harness.run_until_idle()
-            assert await harness.dead_letters("fees", int) == []
-        assert "outside of the transaction of once()" in "".join(logged.output)
+            await harness.mq.send("fees", 5)
+            await harness.run_until_idle()
+            (dead,) = await harness.dead_letters("fees", int)
+        assert "outside of the transaction of once()" in dead.envelope.error
 
     def test_bad_input_says_what_to_do(self):
         async def later(cents: int): ...
