@@ -97,7 +97,7 @@ async def test_each_order_is_paid_or_cancelled_and_never_both(places, workers):
         for order in (*placed["granted"], *placed["refused"][::2]):
             await mq.send("orders", {"id": order, "cents": 500})
         for source, answer in (("orders.dlq", "refused"), ("orders.parked", "doubtful")):
-            assert (await mq.replay(source).run()).replayed >= len(placed[answer])
+            assert (await mq.replay(source).run(force=True)).replayed >= len(placed[answer])
         for moment in ("before paid", "after paid"):
             await die_at("payments", moment)
         running = [start(service) for service in MOMENTS]

@@ -260,7 +260,10 @@ class _Play(DisturbedPlay):
             await self._send_all(mq)
             await self._check_after(1, "the duplicates")
             for queue in self._dead_letter_queues():
-                await mq.replay(queue).run()
+                plain = await mq.replay(queue).dry_run()
+                needs_force = self._way.failures_to is not None and queue.endswith(".dlq")
+                assert plain.replayed == (0 if needs_force else plain.looked_at), f"{queue}: {plain}"
+                await mq.replay(queue).run(force=needs_force)
             await self._check_after(3, "the replays", is_replayed=True)
 
 
