@@ -128,7 +128,9 @@ class _Connection(aiosqlite.Connection):
         is_statement = function.__name__ in ("execute", "executemany", "commit")
         if is_statement:
             await asyncio.sleep(0)  # the process can be killed or cancelled here
-            self._database.check_present()
+            # `with_savepoints` begins past SQLAlchemy, which alone takes this error for a lost connection.
+            if not str(*arguments[:1]).startswith("BEGIN"):
+                self._database.check_present()
             self._check_room(*arguments[:1])
         answer = await self._when_free(function, *arguments, **options)
         if function.__name__ == "commit":
