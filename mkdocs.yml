@@ -158,6 +158,7 @@ nav:
           - reference/errors.md
           - reference/metrics.md
           - reference/message-format.md
+          - reference/glossary.md
           - reference/old-data.md
           - reference/extending.md
       - Evidence:
