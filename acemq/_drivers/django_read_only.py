@@ -11,11 +11,11 @@ from acemq._drivers.django import watches
 _BEGIN = "SAVEPOINT acemq_step; SET LOCAL transaction_read_only = on"
 _END = "RELEASE SAVEPOINT acemq_step"
 """Nothing else makes the transaction writable again. Other settings outlast the release."""
-_IN_FORCE: dict[int, ReadOnly] = {}
+_IN_FORCE: dict[int, ReadOnlySavepoint] = {}
 """By the id of the driver's connection."""
 
 
-class ReadOnly:
+class ReadOnlySavepoint:
     """It raises no error of a transaction that is aborted or lost, which would cost a step its call or its record."""
 
     end_error: Exception | None = None

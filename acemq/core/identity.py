@@ -67,7 +67,7 @@ def action_for(later: Later, *, after: Ending) -> Action:
     return _ROWS[later][_COLUMNS.index(after)]
 
 
-class Arrival(msgspec.Struct, frozen=True):
+class MessageArrival(msgspec.Struct, frozen=True):
     """The facts by which the claim of a message outlasts the wait of its duplicates."""
 
     source: int
@@ -86,7 +86,7 @@ class Claimant(msgspec.Struct, frozen=True):
     headers: Headers
     note: bytes | None
     """What its claim keeps of it. `None`: each later message with its key is a duplicate."""
-    arrival: Arrival | None = None
+    arrival: MessageArrival | None = None
     plain_hashes: PlainHashes | None = None
     """Only a body that is encrypted, or is in a payload store, has them."""
 

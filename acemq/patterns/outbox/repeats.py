@@ -10,12 +10,12 @@ from acemq.codec import Codecs, Reader
 from acemq.codec.opaque import is_opaque, is_same_payload
 from acemq.errors import DecodeError
 from acemq.stores import OutboxRecord, OutboxWriter
-from acemq.stores.outbox import OutboxReading, other_message_error
+from acemq.stores.outbox import OutboxComparing, other_message_error
 
 
 async def check_repeat(record: OutboxRecord, store: OutboxWriter, within: Any, codecs: Codecs) -> None:
     """Raise `IdempotencyConflictError` unless a record that was not written has the payload of the stored one."""
-    if not (is_opaque(record.body) and implements(store, OutboxReading)):
+    if not (is_opaque(record.body) and implements(store, OutboxComparing)):
         return
     if (stored := await store.body_of(record.id, within)) is not None:
         reader = Reader(codecs, bytes)
@@ -27,7 +27,7 @@ async def check_repeat(record: OutboxRecord, store: OutboxWriter, within: Any, c
 
 
 def check_repeat_sync(record: OutboxRecord, store: OutboxWriter, within: Any, codecs: Codecs) -> None:
-    if not (is_opaque(record.body) and implements(store, OutboxReading)):
+    if not (is_opaque(record.body) and implements(store, OutboxComparing)):
         return
     if (stored := store.body_of_sync(record.id, within)) is not None:
         reader = Reader(codecs, bytes)

@@ -26,7 +26,7 @@ from sqlalchemy import Connection
 from acemq._drivers.sql.install_lock import stable_hash
 from acemq.core import headers as h
 from acemq.core.envelope import first_seen_in, to_millis
-from acemq.core.identity import Arrival
+from acemq.core.identity import MessageArrival
 from acemq.core.message import Message
 
 MAX_WAIT = timedelta(days=30)
@@ -41,14 +41,14 @@ CLAIMS_PER_EARLY_PURGE = 50
 """Claims until the first purge, so that short-lived processes purge too, and until the next after a full one."""
 
 
-def arrival_of(message: Message[Any]) -> Arrival:
+def arrival_of(message: Message[Any]) -> MessageArrival:
     delivery = message.delivery
     sent_at = first_seen_in(delivery.headers)
     if sent_at is None:
         sent_at = SENT_NOW if delivery.enqueued_at is None else to_millis(delivery.enqueued_at)
     if h.return_count(delivery.headers):
-        return Arrival(NO_SOURCE, sent_at)
-    return Arrival(_source(delivery.queue, delivery.partition, message.reader), sent_at)
+        return MessageArrival(NO_SOURCE, sent_at)
+    return MessageArrival(_source(delivery.queue, delivery.partition, message.reader), sent_at)
 
 
 @lru_cache(maxsize=4096)
@@ -77,7 +77,7 @@ class SourceProgress:
         self._growing: dict[int, SourcePurge] = {}
         self.due: list[SourcePurge] = []
 
-    def add(self, arrival: Arrival, schema: str | None, is_waiting: Callable[[Connection], bool] | None) -> None:
+    def add(self, arrival: MessageArrival, schema: str | None, is_waiting: Callable[[Connection], bool] | None) -> None:
         if (source := arrival.source) == NO_SOURCE:
             return
         with self._lock:

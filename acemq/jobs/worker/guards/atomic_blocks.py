@@ -8,7 +8,7 @@ from contextlib import ExitStack, contextmanager
 from typing import Any, NoReturn, Self
 
 from acemq._drivers.django import is_block_of_test
-from acemq._drivers.django_read_only import ReadOnly
+from acemq._drivers.django_read_only import ReadOnlySavepoint
 from acemq._guards import is_read, takes_locks
 from acemq._util.write_watches import OPEN_WATCHES
 from acemq.core.reasons import error_chain
@@ -71,7 +71,7 @@ class _StepInBlock:
     def in_force(self) -> Generator[None]:
         """The step may catch a refusal, so its end raises that again."""
         # Only the database sees a write by `copy`, by a stored function or on a cursor of the driver.
-        read_only = ReadOnly(self._database)
+        read_only = ReadOnlySavepoint(self._database)
         watch = AtomicWatch(self._database)
         has_failed = False
         try:
