@@ -94,7 +94,7 @@ async def test_a_part_that_is_replayed_after_its_notice_is_not_counted_again(loa
         await h.mq.send("baskets", module.Basket("b-1", ["a", "b", "c"]))
         await h.advance(0.5)
         prices["b"] = 20
-        assert (await h.mq.replay("lines.dlq").run()).replayed == 1
+        assert (await h.mq.replay("lines.dlq").run(force=True)).replayed == 1
         await h.advance(0.1)
         assert await payloads(h.mq, "totals", tuple[str, int, int]) == []
         prices["c"] = 3
@@ -131,7 +131,9 @@ async def test_an_order_has_one_outcome_whatever_follows_its_failure(load, url, 
         if then == "repeat":
             await h.mq.send("orders", module.Order("o-1", 500), message_id="o-1")
         else:
-            assert (await h.mq.replay("orders.parked" if first == "doubtful" else "orders.dlq").run()).replayed == 1
+            assert (
+                await h.mq.replay("orders.parked" if first == "doubtful" else "orders.dlq").run(force=True)
+            ).replayed == 1
         await h.advance(60)
         declining.resume()
         await h.run_until_idle(60)
