@@ -12,7 +12,7 @@ _BEGIN = "SAVEPOINT acemq_step; SET LOCAL transaction_read_only = on"
 _END = "RELEASE SAVEPOINT acemq_step"
 """Nothing else makes the transaction writable again. Other settings outlast the release."""
 _IN_FORCE: dict[int, ReadOnlySavepoint] = {}
-"""By the id of the driver's connection."""
+"""The savepoint that is in force on each connection, by the id of the driver's connection."""
 
 
 class ReadOnlySavepoint:

@@ -40,7 +40,7 @@ def _has_doubt(error: BaseException, seen: list[BaseException], *, was_connectin
             break
         seen.append(link)
         was_connecting = was_connecting or _is_not_connected(link)
-        # A client that cannot connect has sent nothing, whatever the socket says. The timeout of a wait is no call.
+        # A client that cannot connect has sent nothing, and a wait that times out has called no service.
         if (was_connecting and type(link).__module__ == "builtins") or isinstance(link, WaitTimeoutError):
             continue
         if _is_lost_answer(link) or _is_server_error(link):

@@ -36,7 +36,7 @@ class KeyKind(Enum):
     """Which messages a key is meant to match."""
 
     DEFAULT = auto()
-    """Those of one queue with one id and one body."""
+    """Messages are the same if they have one queue, one id and one body."""
     OWN = auto()
     """Any messages of one queue."""
     SHARED = auto()
