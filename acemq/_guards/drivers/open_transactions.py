@@ -1,11 +1,26 @@
-"""Tells whether a driver's connection is in a transaction, without the question that `may_be_busy` forbids."""
+"""Tells whether a driver's connection has a transaction with a write or a lock, as far as its database can say."""
 
 from __future__ import annotations
 
+from contextlib import closing
 from typing import Any
 
 from acemq._guards.drivers.busy_sqlite import has_write_lock
-from acemq._guards.resources import is_aiosqlite_connection, is_sqlite_connection, may_be_busy, shows_transaction
+from acemq._guards.resources import (
+    is_aiosqlite_connection,
+    is_postgresql,
+    is_sqlite_connection,
+    may_be_busy,
+    shows_transaction,
+)
+from acemq._util.inspection import class_names_of
+
+_OWN_LOCKS = (
+    "SELECT 1 FROM pg_locks WHERE pid = pg_backend_pid() AND locktype IN ('relation', 'advisory') "
+    "AND mode NOT IN ('AccessShareLock', 'SIReadLock')"
+)
+"""On PostgreSQL, each write and each `FOR UPDATE` takes a stronger lock on its table than a read."""
+_AWAITED_POSTGRESQL = {"asyncpg.Connection", "asyncpg.PoolConnectionProxy", "psycopg.AsyncConnection"}
 
 
 def has_transaction(connection: object) -> bool:
@@ -17,7 +32,33 @@ def has_transaction(connection: object) -> bool:
     return has_write_lock(connection) if may_be_busy(connection) else _has_sqlite_transaction(connection)
 
 
-async def has_transaction_in_turn(connection: Any) -> bool:
+def has_open_work(connection: Any) -> bool:
+    """Only PostgreSQL says whether a transaction has done more than read."""
+    if not (is_open := has_transaction(connection)) or not is_postgresql(connection):
+        return is_open
+    try:
+        with closing(connection.cursor()) as cursor:
+            cursor.execute(_OWN_LOCKS)
+            return bool(cursor.fetchall())
+    except connection.Error:  # The transaction has failed.
+        return True
+
+
+async def await_open_work(connection: Any) -> bool:
+    """Like `has_open_work`, but also for the drivers of asyncio."""
+    if is_aiosqlite_connection(connection):
+        return await _has_transaction_in_turn(connection)
+    if _AWAITED_POSTGRESQL.isdisjoint(class_names_of(connection)) or not has_transaction(connection):
+        return has_open_work(connection)
+    try:
+        if hasattr(connection, "fetch"):
+            return bool(await connection.fetch(_OWN_LOCKS))
+        return bool(await (await connection.execute(_OWN_LOCKS)).fetchall())
+    except Exception:  # Each driver has its own error for a failed transaction.
+        return True
+
+
+async def _has_transaction_in_turn(connection: Any) -> bool:
     """Ask aiosqlite in its own thread, after the statements that it has queued."""
     try:
         return bool(await connection._execute(_has_sqlite_transaction, connection._conn))

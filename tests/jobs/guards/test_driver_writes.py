@@ -137,9 +137,23 @@ async def test_a_step_that_ends_its_transaction_is_recorded(books, step, entries
     assert await books.fail_after(step=step) == ("succeeded", entries)
 
 
-@pytest.mark.parametrize(("driver", "state"), [("aiosqlite", "succeeded"), ("psycopg", "refused")])
-async def test_a_read_counts_if_it_begins_a_transaction(books, state):
-    assert await books.fail_after(step=[READ]) == (state, [])
+@pytest.mark.parametrize("driver", [each for each in DRIVERS if each != "asyncmy"])
+@pytest.mark.parametrize("before", [[], [READ]], ids=str)
+@pytest.mark.short(3)
+async def test_a_step_that_only_reads_is_recorded(books, before):
+    assert await books.fail_after(before=before, step=[READ]) == ("succeeded", [])
+
+
+@pytest.mark.parametrize("driver", ["asyncmy"])
+async def test_a_read_counts_where_the_database_only_says_that_a_transaction_is_open(books):
+    assert await books.fail_after(step=[READ]) == REFUSED
+
+
+@pytest.mark.parametrize("driver", ["asyncpg", "async psycopg", "psycopg", "psycopg2"])
+@pytest.mark.parametrize("lock", [f"{READ} FOR UPDATE", "SELECT pg_advisory_xact_lock(7)", "LOCK TABLE entries"])
+@pytest.mark.short(2)
+async def test_a_step_that_leaves_a_lock_on_postgresql_is_refused(books, lock):
+    assert await books.fail_after(step=[lock]) == REFUSED
 
 
 @pytest.mark.parametrize("driver", DRIVERS)
