@@ -1,7 +1,7 @@
 """Under `once`, the message for the next step of a pipeline or slip is committed with the writes and the claim."""
 
 import uuid
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 
 import pytest
 from sqlalchemy.orm import Session
@@ -20,7 +20,7 @@ from acemq import (
     SlipForm,
     Topology,
 )
-from acemq.errors import PayloadStoreError
+from acemq.errors import PayloadStoreError, PipelineTypeError
 from tests.jobs.databases import execute, sync_engine
 from tests.stores.shop import NOTE, note, on_all, running
 from tests.stores.shop import shop as shop
@@ -276,12 +276,13 @@ async def test_a_forward_to_another_broker_is_refused(shop):
         (list[str], object, False),
     ],
 )
-def test_a_container_for_a_step_that_takes_one_member_gets_a_warning(gives, takes, is_misfit, caplog):
+def test_a_container_for_a_step_that_takes_one_member_is_refused(gives, takes, is_misfit):
     async def split(order: int) -> gives: ...
     async def pick(line: takes) -> None: ...
 
-    acemq.App().pipeline("orders", int).step("split", split).step("pick", pick)
-    assert ("step 'pick' takes" in caplog.text) == is_misfit
+    splitting = acemq.App().pipeline("orders", int).step("split", split)
+    with pytest.raises(PipelineTypeError, match="called once with the whole value") if is_misfit else nullcontext():
+        assert splitting.step("pick", pick)
 
 
 class Receipt(SQLModel, table=True):

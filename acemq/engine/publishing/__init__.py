@@ -4,7 +4,7 @@ Import these names from here, and not from the modules of the package.
 """
 
 from acemq.engine.publishing import delay_queues, delays
-from acemq.engine.publishing.checks import check_envelope, check_payloads
+from acemq.engine.publishing.checks import check_collected, check_envelope, check_payloads
 from acemq.engine.publishing.copies import is_too_large, publish_smaller_copy
 from acemq.engine.publishing.delay_queues import SCHEDULED_TYPE, DelayedTarget
 from acemq.engine.publishing.delays import DelayMethod, aged_from_due_time, check_max_delay
@@ -32,6 +32,7 @@ __all__ = [
     "Receipt",
     "aged_from_due_time",
     "build_draft",
+    "check_collected",
     "check_envelope",
     "check_max_delay",
     "check_payloads",

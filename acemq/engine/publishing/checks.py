@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import logging
 from collections import deque
-from collections.abc import AsyncIterable, Iterable, Iterator, Mapping
+from collections.abc import AsyncIterable, Collection, Hashable, Iterable, Iterator, Mapping
 from typing import Any, TypeVar
 
 from acemq._util.checks import check_option_names, check_switch
@@ -17,8 +16,6 @@ from acemq.engine.publishing.options import ENVELOPE_FIELDS, PUBLISH_OPTIONS, Pu
 from acemq.errors import ConfigurationError
 
 T = TypeVar("T")
-
-log = logging.getLogger("acemq")
 
 
 def check_destination(exchange: str, routing_key: str) -> None:
@@ -84,10 +81,28 @@ def check_priority(options: PublishOptions) -> int | None:
 
 
 def check_payloads(what: str, given: Iterable[T]) -> Iterator[T]:
-    """Return an iterator. Refuse what is not iterable, and log a warning for what is more likely a single payload."""
+    """Return an iterator. Refuse what is not iterable, and what is a single payload."""
     _check_iterable(what, given)
     # Another task may empty the caller's buffer while the batch waits.
     return iter(list(given) if type(given) in (list, set, deque) else given)
+
+
+def check_collected(what: str, given: Iterable[T]) -> Iterator[T]:
+    """Like `check_payloads`, for a caller that collects payloads before it encodes them."""
+    payloads = check_payloads(what, given)
+    return payloads if isinstance(given, Collection) else _without_reuse(what, payloads)
+
+
+def _without_reuse(what: str, payloads: Iterator[T]) -> Iterator[T]:
+    last = object()
+    for payload in payloads:
+        if payload is last and not isinstance(payload, Hashable):
+            raise ConfigurationError(
+                f"{what} yields the same {type(payload).__name__} twice, so each message would get its last value; "
+                "yield a new object each time, or pass a list"
+            )
+        last = payload
+        yield payload
 
 
 def _check_iterable(what: str, given: object) -> None:
@@ -97,8 +112,9 @@ def _check_iterable(what: str, given: object) -> None:
         raise ConfigurationError(f"{what} must be an iterable, not one {kind}; {step}")
     if isinstance(given, str | bytes | Mapping):
         parts = "key" if isinstance(given, Mapping) else "character"
-        log.warning(
-            "each %s of a %s is sent as a payload; to send it whole, pass [payload], or use send()", parts, kind
+        raise ConfigurationError(
+            f"each {parts} of a {kind} would be sent as a payload; to send it whole, pass [payload], or use send(); "
+            f"if you mean each {parts}, pass list(…)"
         )
 
 
