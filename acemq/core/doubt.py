@@ -1,14 +1,15 @@
 """Tells from the error of a call whether it may have had its effect.
 
-The names of classes and attributes decide, as the errors of clients have no common base.
+The names of classes and attributes decide, and a few texts, as the errors of clients have no common base.
 """
 
 from __future__ import annotations
 
 import re
 from contextlib import suppress
+from typing import Any
 
-from acemq.core.reasons import error_chain, flatten_errors
+from acemq.core.reasons import error_chain, flatten_errors, text_of
 from acemq.errors import FatalError, WaitTimeoutError
 
 _LOST_ANSWER = re.compile(
@@ -17,6 +18,11 @@ _LOST_ANSWER = re.compile(
 )
 _BROKEN_TRANSFERS = ({"NetworkError", "ReadError"}, {"NetworkError", "WriteError"})
 """The classes of httpx. Without that base, such a name may be a refusal, as for a duplicate key in pymongo."""
+_SAYS_NO_ANSWER = re.compile(
+    r"server closed the connection unexpectedly|connection was closed in the middle|Lost connection to (MySQL )?server"
+    r"|^Connection closed by server|too many 5\d\d error responses"
+)
+"""libpq, asyncpg, MySQL's drivers, redis-py and urllib3's retries have no class of their own for this."""
 _NOT_CONNECTED = re.compile(r"Connect(ion)?Timeout|^(Connect|ClientConnector)Error$")
 _STATUS_ATTRIBUTES = ("status_code", "status", "http_status")
 _SERVER_ERRORS = range(500, 600)
@@ -43,7 +49,7 @@ def _has_doubt(error: BaseException, seen: list[BaseException], *, was_connectin
         # A client that cannot connect has sent nothing, and a wait that times out has called no service.
         if (was_connecting and type(link).__module__ == "builtins") or isinstance(link, WaitTimeoutError):
             continue
-        if _is_lost_answer(link) or _is_server_error(link):
+        if _is_lost_answer(link) or _is_server_error(link) or _reports_lost_answer(link):
             return True
         if any(_has_doubt(each, seen, was_connecting=was_connecting) for each in flatten_errors(link)):
             return True
@@ -64,8 +70,15 @@ def _is_lost_answer(error: BaseException) -> bool:
     return is_lost and not _is_not_connected(error)
 
 
+def _reports_lost_answer(error: BaseException) -> bool:
+    return _read(error, "connection_invalidated") is True or bool(_SAYS_NO_ANSWER.search(text_of(error)))
+
+
 def _is_server_error(error: BaseException) -> bool:
-    statuses = (_read(each, name) for each in (error, _read(error, "response")) for name in _STATUS_ATTRIBUTES)
+    response: Any = _read(error, "response")
+    statuses = [_read(each, name) for each in (error, response) for name in _STATUS_ATTRIBUTES]
+    with suppress(LookupError, TypeError):
+        statuses.append(response["ResponseMetadata"]["HTTPStatusCode"])  # botocore
     return any(isinstance(status, int) and status in _SERVER_ERRORS for status in statuses)
 
 

@@ -20,10 +20,11 @@ def program(folder):
             sent.write(line)
         return mail == SLOW_MAIL and Path(folder, "sent").read_text().count(line) == 1
 
-    def send(mail: int) -> None:
+    def send(mail: int) -> str:
         if note(mail):
             while not current_job().cancelled:
                 time.sleep(0.02)
+        return "sent"
 
     async def send_async(mail: int) -> None:
         if note(mail):

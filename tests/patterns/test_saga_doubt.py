@@ -8,7 +8,11 @@ from contextlib import ExitStack, asynccontextmanager, suppress
 import aiohttp
 import httpx
 import pytest
+import redis
 import requests
+from botocore.exceptions import ClientError
+from sqlalchemy.exc import DBAPIError
+from urllib3.exceptions import ResponseError
 
 from acemq import FatalError, Saga
 from tests.waiting import LIMIT_SECONDS
@@ -48,6 +52,13 @@ ERRORS = {
     "beside a fatal error": (ExceptionGroup("", [FatalError("no"), PaymentError(TimeoutError())]), True),
     "a 500 of an SDK": (PaymentError(http_status=500), True),
     "a second host": (caused(httpx.ConnectTimeout(""), caused(TimeoutError(), httpx.ReadTimeout(""))), True),
+    "a 504 of boto3": (ClientError({"ResponseMetadata": {"HTTPStatusCode": 504}}, "Charge"), True),
+    "a 400 of boto3": (ClientError({"ResponseMetadata": {"HTTPStatusCode": 400}}, "Charge"), False),
+    "a database that is lost": (DBAPIError("COMMIT", None, Exception(), connection_invalidated=True), True),
+    "a database that refuses": (DBAPIError("INSERT", None, Exception()), False),
+    "a Redis that is lost": (redis.ConnectionError("Connection closed by server."), True),
+    "a Redis that is down": (redis.ConnectionError("Error 111 connecting to localhost:6379."), False),
+    "retries of requests": (PaymentError(ResponseError(ResponseError.SPECIFIC_ERROR.format(status_code=504))), True),
     "a 499": (PaymentError(status_code=499), False),
     "a status that is no number": (PaymentError(status="declined"), False),
     "a status that is not of HTTP": (PaymentError(status=4001), False),

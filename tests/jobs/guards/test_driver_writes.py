@@ -181,6 +181,15 @@ async def test_the_step_of_a_plain_task_is_refused_whatever_leads_it_to_the_conn
     assert await books.run(handler) == REFUSED
 
 
+@pytest.mark.parametrize("driver", ["sqlite3", "psycopg2"])
+async def test_a_connection_that_the_task_has_opened_itself_counts_if_the_step_gets_it(books):
+    async def handler(job: JobContext):
+        with closing(books.connect()) as connection:
+            await job.step("book", execute, connection, DEBIT)
+
+    assert await books.run(handler) == REFUSED
+
+
 @pytest.mark.parametrize("driver", ["asyncpg", "psycopg"])
 async def test_a_test_may_keep_its_own_transaction_open(books):
     def of_test():

@@ -131,7 +131,7 @@ async def test_a_dependency_without_a_cleanup_keeps_the_result_of_a_task_whose_l
 
 def test_the_search_for_dependencies_does_not_read_all_data_of_a_step():
     first, last = Session(), Session()
-    given = given_to(partial(print, [first, *range(1000), last]))
+    given = set(map(id, given_to(partial(print, [first, *range(1000), last]))))
     assert (id(first) in given, id(last) in given) == (True, False)
 
 

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 from sqlalchemy import ForeignKey, create_engine, insert, make_url, select, text
-from sqlalchemy.ext.asyncio import create_async_engine
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Mapped, Session, composite, mapped_column, relationship
 from sqlalchemy.pool import StaticPool
 
@@ -228,6 +228,68 @@ async def test_a_parallel_step_is_refused_for_a_change_of_what_it_was_given(run,
 
     job, entries = await run(handler)
     assert (is_refused(job, "book"), entries) == (True, [0])
+
+
+@pytest.mark.parametrize("is_plain", [False, True])
+async def test_a_parallel_step_is_refused_for_what_its_repository_has_added(jobs, tmp_path, is_plain):
+    engine = create_async_engine(f"sqlite+aiosqlite:///{tmp_path / 'books.db'}")
+
+    class Entries:
+        def __init__(self, session):
+            self.session = session
+
+        def add_sync(self):
+            self.session.add(Entry(cents=5))
+
+        async def add(self):
+            self.add_sync()
+            await asyncio.sleep(0)
+
+    async def entries():
+        async with AsyncSession(engine) as session:
+            yield Entries(session)
+
+    @jobs.task("t")
+    async def task(job: JobContext, entries=Depends(entries)):
+        add = entries.add_sync if is_plain else entries.add
+        await asyncio.gather(job.step("mail", asyncio.sleep, 0), job.step("book", add))
+
+    async with jobs.work("default"):
+        assert is_refused(await (await task.enqueue()).wait(LIMIT_SECONDS), "book")
+
+
+async def test_a_parallel_step_is_not_refused_for_what_another_branch_changes_meanwhile(run, sim):
+    async def charge(entry):
+        await sim.sleep(3)
+
+    async def handler(job, session, entry):
+        async def price():
+            await job.step("price", sim.sleep, 1)
+            entry.cents = 5
+
+        await asyncio.gather(price(), job.step("charge", charge, entry))
+
+    job, entries = await run(handler)
+    assert (job.state, entries) == ("succeeded", [5])
+
+
+@pytest.mark.parametrize("write", [add, flush, execute, None])
+async def test_a_session_that_the_task_has_opened_itself_counts_if_the_step_gets_it(jobs, write):
+    engine = create_engine("sqlite://", poolclass=StaticPool)
+    Base.metadata.create_all(engine)
+
+    async def look(session, entry):
+        session.scalar(select(Entry))
+
+    @jobs.task("t")
+    async def task(job: JobContext):
+        with Session(engine) as session, session.begin():
+            await job.step("book", write or look, session, None)
+
+    async with jobs.work("default"):
+        job = await (await task.enqueue()).wait(LIMIT_SECONDS)
+    engine.dispose()
+    assert is_refused(job, "book") if write else job.state == "succeeded"
 
 
 @each_write

@@ -101,6 +101,35 @@ async def test_a_task_that_sees_a_stop_and_returns_nothing_is_dead(jobs):
 
 
 @pytest.mark.parametrize("is_async", [False, True])
+@pytest.mark.parametrize("result", [None, "done"])
+async def test_a_step_that_sees_a_stop_is_recorded_only_with_a_result(jobs, is_async, result):
+    calls = []
+
+    async def load(job):
+        calls.append(job.attempt)
+        while len(calls) == 1 and not job.cancelled:
+            with suppress(asyncio.CancelledError):
+                await asyncio.sleep(0.01)
+        return result
+
+    @jobs.task("load")
+    async def task(job: JobContext) -> str:
+        await job.step("load", load if is_async else lambda job: asyncio.run(load(job)), job)
+        return "loaded"
+
+    handle = await task.enqueue()
+    async with jobs.work("default"):
+        await until(lambda: calls)
+        await handle.cancel(by="amy")
+        job = await handle.wait()
+        if job.state == "dead":
+            await jobs.dead.requeue(handle.id, by="amy", inspected=True)
+            await handle.wait()
+
+    assert len(calls) == (1 if result else 2)
+
+
+@pytest.mark.parametrize("is_async", [False, True])
 @pytest.mark.parametrize("looks", [False, True])
 async def test_dependencies_commit_unless_the_task_has_seen_its_time_limit(jobs, is_async, looks):
     ends = []

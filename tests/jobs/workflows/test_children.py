@@ -284,6 +284,29 @@ async def test_a_wait_for_a_child_with_the_own_lock_is_fatal_and_frees_the_lock(
     assert (await world.run(handle)).state == "succeeded"
 
 
+async def test_a_saga_that_waits_for_a_child_with_its_lock_is_undone_at_its_time_limit(world, jobs):
+    post = jobs.task("post")(world.do)
+
+    async def pay_fee(account: str):
+        await current_job().wait_for_jobs("fee", [await post.options(lock="SE-1").enqueue("fee")])
+
+    close = jobs.saga(Saga("close", str).step("fee", pay_fee), timeout=HOUR)
+    assert (await world.run(await close.options(lock="SE-1").enqueue("SE-1"), 2 * HOUR)).reason == "compensated"
+
+
+async def test_a_step_that_returns_handles_in_a_dict_is_told_to_return_a_list(world, jobs):
+    post = jobs.task("post")(world.do)
+
+    async def book():
+        return {"fee": await post.enqueue("fee")}
+
+    @jobs.task("close")
+    async def close(job: JobContext):
+        await job.step("book", book)
+
+    assert "handles of jobs in a dict; return one, or a list" in (await world.run(await close.enqueue())).last_error
+
+
 async def test_a_child_may_have_the_own_lock_if_no_wait_for_it_is_endless(world, jobs):
     post = jobs.task("post")(world.do)
 

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import Depends, FatalError, JobFailedError, RetryPolicy, Saga
+from acemq import Depends, FatalError, RetryPolicy, Saga
 from acemq.jobs import BlockingJobs, JobContext, JobFilter, Place, Retention, current_job
 from tests.jobs.databases import DATABASES, new_database
 from tests.jobs.workflows.kills import open_world
@@ -67,26 +67,40 @@ async def test_a_child_without_a_result_is_collected_behind_an_unfinished_one(do
 
 
 @in_memory
-async def test_a_child_wakes_its_sleeping_parent_only_while_it_is_unfinished(world, jobs, start):
-    @jobs.task("child")
-    async def child(fails: bool):
-        if fails:
-            raise FatalError("no account")
+async def test_a_child_wakes_its_sleeping_parent_only_until_it_has_succeeded(world, jobs, start):
+    child = jobs.task("child", keep_result=60)(world.do)
 
     async def handler(job: JobContext):
         runs.append(world.clock.now() - job.created_at)
-        children = await job.step(
-            "start", jobs.enqueue_many, [child.call(True), child.options(delay=20 * HOUR).call(False)]
-        )
+        handle = await job.step("start", child.options(delay=20 * HOUR).enqueue, "late")
         await job.sleep("nap", 10 * DAY)
-        with pytest.raises(JobFailedError):
-            await job.wait_for_jobs("all", children)
-        await job.sleep("until the dead child is deleted", 30 * DAY)
-        await job.sleep("after that", DAY)
+        return await job.wait_for_jobs("all", [handle])
 
     runs = []
-    await world.result(await start(handler), 50 * DAY)
-    assert [round(each / HOUR) for each in runs] == [0, 12, 24, 240, 960, 984]
+    assert await world.result(await start(handler), 11 * DAY) == ["late"]
+    assert {round(each / HOUR) for each in runs} == {0, 12, 20, 240}
+    assert len(runs) <= 5
+
+
+@in_memory
+async def test_a_dead_child_that_is_requeued_during_the_sleep_is_collected(world, jobs, start):
+    errors, children = [FatalError("no account")], []
+
+    @jobs.task("child", keep_result=DAY)
+    async def child() -> str:
+        if errors:
+            raise errors.pop()
+        return "opened"
+
+    async def handler(job: JobContext):
+        children[:] = [await job.step("start", child.enqueue)]
+        await job.sleep("trial", 14 * DAY)
+        return await job.wait_for_jobs("all", children)
+
+    handle = await start(handler)
+    await world.advance(2 * DAY)
+    await jobs.dead.requeue(children[0].id, by="amy")
+    assert await world.result(handle, 13 * DAY) == ["opened"]
 
 
 @in_memory

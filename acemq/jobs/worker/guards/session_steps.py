@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Generator, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Container, Generator, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from functools import partial
+from types import coroutine
 from typing import Any, TypeAlias
 
 from sqlalchemy import Connection, inspect
@@ -53,14 +55,45 @@ class SessionStep:
     def has_open_statement(self) -> bool:
         return any(calls.transaction.is_active and mark in calls.writes for calls, mark in self._marks.copy().items())
 
-    def has_unflushed_change(self, given: Container[int] | None) -> bool:
+    def has_unflushed_change(self, given: Container[int] | None = None) -> bool:
         """`given` has the ids of the step's inputs, if another branch may have changed any other object."""
-        for session, earlier in self._earlier.items():
-            for state, values in (_changes_in(session) or {}).items():
-                is_changed = state not in earlier or list(map(id, values)) != list(map(id, earlier[state]))
-                if is_changed and (given is None or id(session) in given or id(state.object) in given):
-                    return True
-        return False
+        return any(
+            given is None or id(session) in given or id(state.object) in given
+            for session in self._earlier
+            for state in self._own_changes(session)
+        )
+
+    def _own_changes(self, session: Session) -> list[InstanceState[Any]]:
+        earlier = self._earlier[session]
+        return [
+            state
+            for state, values in (_changes_in(session) or {}).items()
+            if state not in earlier or list(map(id, values)) != list(map(id, earlier[state]))
+        ]
+
+    @coroutine
+    def beside_others(self, call: Awaitable[object]) -> Generator[Any, Any, object]:
+        """Await the step. What changes while it is suspended is the work of another branch."""
+        step = call.__await__()
+        resume: Callable[[], Any] = partial(step.send, None)
+        while True:
+            try:
+                awaited = resume()
+            except StopIteration as end:
+                return end.value
+            with self._excusing_changes():
+                try:
+                    resume = partial(step.send, (yield awaited))
+                except BaseException as error:
+                    resume = partial(step.throw, error)
+
+    @contextmanager
+    def _excusing_changes(self) -> Generator[None]:
+        own = {session: set(self._own_changes(session)) for session in self._earlier}
+        yield
+        for session, states in own.items():
+            changes = _changes_in(session) or {}
+            self._earlier[session] = {state: values for state, values in changes.items() if state not in states}
 
 
 def note_statement(connection: Connection, statement: str) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any, cast
 
 from acemq._guards.object_parts import attributes_of, parts_of
@@ -20,11 +21,19 @@ _MAX_ITEMS = 10
 """A longer collection among the arguments of a step is data, and has no connection."""
 
 
-def given_to(call: Callable[[], object]) -> set[int]:
-    """Return the ids of the objects that the call leads to."""
+def given_to(call: Callable[[], object]) -> list[object]:
+    """Return the objects that the call leads to."""
     inputs: list[Any] = list(_inputs_of(call, _INPUT_DEPTH))
     inputs += [each.connection for each in inputs if _is_psycopg2_cursor(each)]
-    return {*map(id, inputs), *map(id, connections_in(inputs))}
+    return [*inputs, *connections_in(inputs)]
+
+
+def passed_to(call: Callable[[], object]) -> list[object]:
+    """Return the arguments of the call, and the object whose method it calls."""
+    if not isinstance(call, partial):
+        return []
+    passed: list[Any] = [*call.args, *call.keywords.values(), getattr(call.func, "__self__", None)]
+    return [each.connection if _is_psycopg2_cursor(each) else each for each in passed]
 
 
 def _is_psycopg2_cursor(value: object) -> bool:

@@ -68,7 +68,7 @@ class JobHandlerCall(ABC):
         if (workflow := self._run.workflow) is None or self._run.own_end.holds_lock:
             return None
         steps = workflow.steps
-        return steps if steps.running and steps.guards and steps.guards.yielded() else None
+        return steps if steps.running and steps.guards.yielded() else None
 
 
 class CoroutineCall(JobHandlerCall):

@@ -469,6 +469,8 @@ class JobRun:
 
     def note_seen_stop(self) -> None:
         self._has_seen_stop = True
+        if self.workflow is not None:
+            self.workflow.steps.note_seen_stop()
 
     def report_progress(self, progress: Progress) -> None:
         if not self.is_over:

@@ -225,6 +225,7 @@ class SagaJobRun:
 
     async def _go_forward(self) -> Retry | Snooze | None:
         deadline = await self._deadline()
+        self._run.findings.has_deadline = deadline is not None
         was_cancelled = self._run.job.is_requeued and await self._was_cancelled()
         last_run = await self._last_run()
         for step in self._plan.steps[len(self._results) :]:

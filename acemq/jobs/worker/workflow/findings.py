@@ -30,6 +30,8 @@ class WorkflowFindings:
     """The entries of the signals that the job has read, if it has waits."""
     step_results: Mapping[str, Any] = MappingProxyType({})
     """The results of the steps that a saga has completed."""
+    has_deadline = False
+    """The time limit of its saga ends each wait."""
     is_in_new_saga_step = False
     """No other build has been in this step of the saga, so none has caused a fault in it."""
 

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Container
 from datetime import datetime, timedelta
+from operator import methodcaller
 from typing import TYPE_CHECKING, Any
 
 from acemq.jobs.tasks.enqueueing import JobHandle
-from acemq.jobs.worker.workflow.child_results import ChildResults, is_collected
+from acemq.jobs.values import JobView
+from acemq.jobs.worker.workflow.child_results import LONGEST_INTERVAL, ChildResults, is_collected
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.step_codec import are_handles
 
@@ -37,7 +39,20 @@ class StartedJobs:
             return children.interval
         now = await self._journal.now()
         await children.collect(now, reads_all=await self._is_first_in(children.interval, now))
-        return children.interval if children.has_unfinished else None
+        if children.has_unfinished:
+            return await self._time_to_first_end(children, now)
+        return LONGEST_INTERVAL if children.dead else None  # A requeue may let it succeed, and then be deleted.
+
+    async def _time_to_first_end(self, children: ChildResults, now: datetime) -> timedelta:
+        """A short interval begins only when the first child is due."""
+        soonest = LONGEST_INTERVAL
+        for job_id in children.left:
+            if soonest <= children.interval:
+                break
+            job = await self._journal.ask(methodcaller("get", job_id))
+            if job is not None and job.finished_at is None:
+                soonest = min(soonest, job.due_at - now if job.view is JobView.DELAYED else timedelta())
+        return max(soonest, children.interval)
 
     async def _is_first_in(self, interval: timedelta, now: datetime) -> bool:
         """Whether the job has not been suspended in the present interval of its life. Signals may wake it often."""

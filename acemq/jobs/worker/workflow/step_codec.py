@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, get_args, get_origin
 
+from acemq.errors import FatalError
 from acemq.jobs.formats.notes import Stamp
 from acemq.jobs.tasks.child_records import pack_handles, unpack_handles, with_handles
 from acemq.jobs.tasks.enqueueing import JobHandle
@@ -27,6 +28,8 @@ class StepCodec:
 
     def encode(self, value: Any, stamp: Stamp | None = None) -> EncodedResult:
         value = with_handles(value, self._runtime)
+        if _hides_handle(value):
+            raise FatalError(f"{self._what} has handles of jobs in a {type(value).__name__}; return one, or a list")
         return self._codec.encode(pack_handles(value) if are_handles(value) else value, self._what, stamp)
 
     def decode(self, encoded: EncodedResult) -> Any:
@@ -38,6 +41,11 @@ def are_handles(value: Any) -> bool:
     """Whether a result is a handle, or a list of them."""
     items = value if value.__class__ is list and value else [value]
     return all(isinstance(each, JobHandle) for each in items)
+
+
+def _hides_handle(value: Any) -> bool:
+    items = value.values() if value.__class__ is dict else value if value.__class__ is tuple else ()
+    return any(isinstance(each, JobHandle) for each in items)
 
 
 def _is_for_handles(kind: object, classes: tuple[type, ...]) -> bool:
