@@ -73,6 +73,8 @@ class AvroCodec:
     ) -> RegisteredAvroCodec:
         """Return a codec that writes with `definition`, and converts bodies of other schemas to it.
 
+        If only one of the two schemas gives a field a logical type, `definition` decides what the handler gets.
+
         Its first write registers the definition under `subject`. `timeout`: longest wait for the registry.
         `definition` and `also_reads` are those of `fixed`.
         """
@@ -163,7 +165,7 @@ class RegisteredAvroCodec(AvroCodec):
         also_reads: Collection[str | None] = (),
     ) -> None:
         super().__init__(definition, also_reads)
-        self._calls = RegistryCalls(registry, timeout, "Avro", self.content_type, self._writer_of)
+        self._calls = RegistryCalls(registry, timeout, "Avro", self.content_type, self._schema.sent_with)
         check_registration(subject, _KIND, self._definition)
         self._subject = subject
         self.without_io = FixedAvroCodec(self._definition)
@@ -195,6 +197,3 @@ class RegisteredAvroCodec(AvroCodec):
         frame = self._frame = frame_of(schema.id)
         self._calls.known[schema.id] = self._schema
         return frame
-
-    def _writer_of(self, definition: str, name: str) -> AvroSchema:
-        return self._schema if definition == self._definition else AvroSchema(definition, name)
