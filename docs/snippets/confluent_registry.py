@@ -1,4 +1,5 @@
 from hashlib import sha256
+from typing import Any
 from urllib.parse import quote
 
 import httpx
@@ -22,18 +23,23 @@ class ConfluentRegistry:
         return schema(response.json()["id"], kind, definition)
 
     async def by_id(self, id: int) -> Schema:
-        # "resolved" includes the schemas that this one refers to.
-        response = await self.client.get(
-            f"/schemas/ids/{id}", params={"format": "resolved"}
-        )
+        found = await self.fetch(id)
+        kind = found.get("schemaType", "AVRO")
+        if kind == "AVRO" and found.get("references"):
+            # This format includes the schemas that one refers to.
+            # Many registries refuse it, so ask only where it is needed.
+            found = await self.fetch(id, format="resolved")
+        return schema(id, kind, found["schema"])
+
+    async def fetch(self, id: int, **params: str) -> Any:
+        response = await self.client.get(f"/schemas/ids/{id}", params=params)
         # Another 404 may come from a proxy, and must not park messages.
         if (
             response.is_error
             and response.json()["error_code"] == NO_SUCH_SCHEMA
         ):
             raise SchemaNotFoundError(id=id)
-        found = response.raise_for_status().json()
-        return schema(id, found.get("schemaType", "AVRO"), found["schema"])
+        return response.raise_for_status().json()
 
 
 def schema(id: int, kind: str, definition: str) -> Schema:

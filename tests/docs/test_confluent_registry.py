@@ -15,6 +15,12 @@ from tests.codec.avro_versions import NEW, OLD
 from tests.codec.shop_messages import shop_file
 
 SNIPPET = Path(__file__).parents[2] / "docs" / "snippets" / "confluent_registry.py"
+LINE = {"type": "record", "name": "Line", "fields": [{"name": "cents", "type": "int"}]}
+REFERRING = {
+    "/schemas/ids/8": json.dumps({"type": "array", "items": "Line"}),
+    "/schemas/ids/8?format=resolved": json.dumps({"type": "array", "items": LINE}),
+    "/schemas/ids/9": 'syntax = "proto3";',
+}
 
 
 class Confluent(BaseHTTPRequestHandler):
@@ -25,11 +31,18 @@ class Confluent(BaseHTTPRequestHandler):
         return self.answer(200, {"id": self.server.ids.setdefault(definition, 100_001 + len(self.server.ids))})
 
     def do_GET(self):
-        schemas = {f"/schemas/ids/{id}?format=resolved": definition for definition, id in self.server.ids.items()}
+        if self.path in REFERRING:
+            return self.answer_with(REFERRING[self.path], references=[{"name": "Line", "subject": "line", "version": 1}])
+        if "format=" in self.path:
+            return self.answer(501, {"error_code": 501})
+        schemas = {f"/schemas/ids/{id}": definition for definition, id in self.server.ids.items()}
         if self.path in schemas:
-            kind = {"schemaType": "PROTOBUF"} if schemas[self.path].startswith("syntax") else {}
-            return self.answer(200, {"schema": schemas[self.path], **kind})
+            return self.answer_with(schemas[self.path])
         return self.answer(404, {"error_code": 40403 if self.path.startswith("/schemas/ids/") else 404})
+
+    def answer_with(self, definition, **more):
+        kind = {"schemaType": "PROTOBUF"} if definition.startswith("syntax") else {}
+        self.answer(200, {"schema": definition, **kind, **more})
 
     def answer(self, status, body):
         self.send_response(status)
@@ -82,3 +95,9 @@ async def test_the_same_adapter_names_the_class_of_a_protobuf_record(registry):
     refunded, placed = shop_file("Refunded", "Placed").values()
     body = b"\0" + schema.id.to_bytes(4) + b"\2\2" + refunded(cents=500).SerializeToString()
     assert await ProtobufCodec.registered(registry).decode(body, placed | refunded) == refunded(cents=500)
+
+
+async def test_only_the_references_of_avro_are_resolved(registry):
+    codec = AvroCodec.registered(registry, "lines", json.dumps({"type": "array", "items": LINE}))
+    assert await codec.decode(b"\0\0\0\0\x08\2\x0a\0", list) == [{"cents": 5}]
+    assert (await registry.by_id(9)).kind == "PROTOBUF"
