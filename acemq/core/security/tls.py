@@ -20,6 +20,8 @@ from acemq.errors import ConfigurationError, SecurityError
 class Tls:
     """How to check a server's certificate, and which certificate to show. Files are read at every connect.
 
+    On Kafka, a client reads them when it is made. It is replaced if it loses a connection after they have changed.
+
     By default, the system's trust store decides, the host name is checked, and TLS 1.2 is the minimum. Credentials are
     sent only after the certificate has been checked. These settings may add to the `tls_…` keys of the URL, but not
     differ from them. They are refused with `amqp://`, `redis://` and `memory://`.

@@ -10,6 +10,7 @@ import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from pathlib import Path
 from typing import Any, Generic, TypeVar
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
@@ -17,7 +18,7 @@ from confluent_kafka.admin import AdminClient
 
 from acemq._util.aio.forks import after_fork, never_finalize
 from acemq.core.security import Credentials
-from acemq.errors import ClosedError, ConfigurationError
+from acemq.errors import ClosedError, ConfigurationError, SecurityError
 from acemq.transports.base.events import TimedEvent
 
 from .entries import TOPOLOGY_TOPIC
@@ -33,6 +34,9 @@ CREDENTIALS_SECONDS = 30.0
 """Time after which the function for credentials is called again. A client may open a connection at any moment."""
 _RECONNECT_SECONDS = 5.0
 """Time for a client to reach a node by itself, once the cluster is known to be back."""
+_CERTIFICATES_SECONDS = 1.0
+"""Shortest time between two comparisons of the certificate files by one client."""
+_CONNECTION_ERRORS = ("_TRANSPORT", "_SSL", "_AUTHENTICATION", "_ALL_BROKERS_DOWN")
 
 
 class Clients:
@@ -79,6 +83,22 @@ class Clients:
             thread.stop()
         for thread in threads:
             await thread.ended.wait(deadline - time.monotonic())
+
+    def read_certificates(self) -> list[bytes] | None:
+        """Return the contents of the files for TLS, whose times a mounted secret can keep. `None`: one is missing."""
+        tls = self.options.tls
+        names = () if tls is None else (tls.ca_file, tls.cert_file, tls.key_file)
+        try:
+            return [Path(name).read_bytes() for name in names if name is not None]
+        except OSError:
+            return None
+
+    def can_load_certificates(self) -> bool:
+        """False in the middle of a renewal, as when the key is not yet that of the certificate."""
+        try:
+            return self.options.tls is None or bool(self.options.tls.context())
+        except SecurityError:
+            return False
 
     def _tls_settings(self) -> dict[str, object]:
         tls = self.options.tls
@@ -142,6 +162,9 @@ class ClientThread(ABC, Generic[C]):
         self._has_work = threading.Event()
         self._generation = clients.generation
         self._kind, self._defaults, self._fixed = kind, defaults, fixed or {}
+        self._certificates = clients.read_certificates()
+        self._has_connection_error = False
+        self._compare_at = 0.0
         self.client: C = self._make_client()
         after_fork(self, never_finalize)
         clients.threads.add(self)
@@ -159,7 +182,11 @@ class ClientThread(ABC, Generic[C]):
     def _close(self) -> None: ...
 
     def _make_client(self) -> C:
-        settings: dict[str, Any] = {**self._clients.settings(self._defaults), **self._fixed, "error_cb": self._on_error}
+        settings: dict[str, Any] = {
+            **self._clients.settings(self._defaults),
+            **self._fixed,
+            "error_cb": self._note_error,
+        }
         try:
             return self._kind(settings)
         except KafkaException as error:
@@ -171,6 +198,16 @@ class ClientThread(ABC, Generic[C]):
         with suppress(KafkaException):
             self._close()
         self.client = new
+
+    def _replace_client(self) -> None:
+        certificates = self._clients.read_certificates()
+        self._start_anew()
+        self._certificates = certificates
+
+    def _note_error(self, error: KafkaError) -> None:
+        if error.name() in _CONNECTION_ERRORS:
+            self._has_connection_error = True
+        self._on_error(error)
 
     def _on_error(self, error: KafkaError) -> None:
         log.debug("Kafka's client reports: %s", error.str())
@@ -190,6 +227,7 @@ class ClientThread(ABC, Generic[C]):
         while not self.is_stopping:
             try:
                 self._follow_credentials()
+                self._follow_certificates()
                 self._recover_from_outage()
                 self._step()
             except Exception:
@@ -206,6 +244,23 @@ class ClientThread(ABC, Generic[C]):
             self._credentials = latest
             self.client.set_sasl_credentials(latest.user, latest.password)
 
+    def _follow_certificates(self) -> None:
+        """Replace a client that has lost a connection, if its files were renewed. It reads them once (librdkafka 2868).
+
+        The renewal alone is no reason: all processes would leave their groups at once, although their connections work.
+        """
+        if not self._has_connection_error or time.monotonic() < self._compare_at:
+            return
+        self._compare_at = time.monotonic() + _CERTIFICATES_SECONDS
+        if not self._has_old_certificates():
+            self._has_connection_error = False
+        elif self._clients.can_load_certificates():
+            log.info("%s with a new client, as its certificates were renewed", threading.current_thread().name)
+            self._replace_client()
+
+    def _has_old_certificates(self) -> bool:
+        return self._clients.read_certificates() != self._certificates
+
     def _recover_from_outage(self) -> None:
         """Replace a client that reaches no node although the cluster is back.
 
@@ -220,7 +275,7 @@ class ClientThread(ABC, Generic[C]):
         except KafkaException as error:
             if error_in(error).name() == "_TRANSPORT" and not self.is_stopping:
                 log.info("%s with a new client, as the old one reaches no node", threading.current_thread().name)
-                self._start_anew()
+                self._replace_client()
         self._generation = generation
 
     def _end(self) -> None:

@@ -50,9 +50,11 @@ class _WrongAddress(NotConnected):
 
 
 class _AdminThread(ClientThread[AdminClient]):
-    def __init__(self, clients: Clients, on_error: Callable[[KafkaError], None]) -> None:
+    def __init__(
+        self, clients: Clients, on_error: Callable[[KafkaError], None], replace: Callable[[_AdminThread], None]
+    ) -> None:
         self.made_at = time.monotonic()
-        self._report = on_error
+        self._report, self._replace = on_error, replace
         super().__init__(clients, AdminClient, "watches Kafka", {})
 
     def _step(self) -> None:
@@ -61,6 +63,9 @@ class _AdminThread(ClientThread[AdminClient]):
 
     def _recover_from_outage(self) -> None:
         """`Cluster` replaces this client during the outage."""
+
+    def _start_anew(self) -> None:
+        self._post(self._replace, self)  # This client must still answer its open calls.
 
     def _close(self) -> None:
         """This client closes when its last reference is gone."""
@@ -109,7 +114,11 @@ class Cluster(BaseReconnector):
         old = self._thread
         least_age = PROBE_SECONDS if self.is_connected else _RENEW_IN_OUTAGE_SECONDS
         if old is not None and time.monotonic() - old.made_at > least_age:
-            self._thread = _AdminThread(self._clients, self._note_error)
+            self._replace_admin(old)
+
+    def _replace_admin(self, old: _AdminThread) -> None:
+        if old is self._thread and not old.is_stopping:
+            self._thread = _AdminThread(self._clients, self._note_error, self._replace_admin)
             self._loop.call_later(_LAST_ANSWERS_SECONDS, old.stop)
 
     async def close(self) -> None:
@@ -123,7 +132,7 @@ class Cluster(BaseReconnector):
             if self._thread is None:
                 if (tls := self._clients.options.tls) is not None:
                     await in_own_thread(tls.context, "acemq reads certificates")  # Its errors name the setting.
-                self._thread = _AdminThread(self._clients, self._note_error)
+                self._thread = _AdminThread(self._clients, self._note_error, self._replace_admin)
             self.renew_admin()
             await self._reach_nodes()
         except (TransportError, SecurityError) as error:

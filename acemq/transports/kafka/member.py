@@ -90,12 +90,14 @@ class GroupMember(ClientThread[Consumer]):
 
     @property
     def is_stuck(self) -> bool:
-        """Whether a call has lasted for a whole session, and keeps new credentials or addresses from the client.
+        """Whether a call has lasted for a whole session, and keeps new credentials, files or addresses from the client.
 
         The client repeats a commit without end while it cannot connect, and takes no other call meanwhile.
         """
+        if time.monotonic() - self._tried_at <= self._session:
+            return False
         is_behind = (self._credentials, self._generation) != (self._clients.credentials, self._clients.generation)
-        return is_behind and time.monotonic() - self._tried_at > self._session
+        return is_behind or (self._has_old_certificates() and self._clients.can_load_certificates())
 
     def abandon(self) -> None:
         """Give up all partitions without the thread, which ends if its call ever returns."""

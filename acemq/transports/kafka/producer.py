@@ -43,6 +43,8 @@ _SETTINGS = {
     "topic.metadata.refresh.interval.ms": 5_000,
     "metadata.max.age.ms": 900_000,  # By default, it would shrink with that interval.
 }
+_FLUSH_SECONDS = 2.0
+"""Time for the records of a producer that is replaced. Only those for a node that it cannot reach should fail."""
 _TOO_LARGE = ("MSG_SIZE_TOO_LARGE", "RECORD_LIST_TOO_LARGE")
 _OF_A_BATCH = (*_TOO_LARGE, "INVALID_RECORD", "_INVALID_DIFFERENT_RECORD")
 """The broker refuses a whole batch with these errors, although they may apply to one record, or to none."""
@@ -60,7 +62,10 @@ class _Sending:
 
 class _ProducerThread(ClientThread[Producer]):
     def __init__(self, clients: Clients, unanswered: set[_Sending], *, is_alone: bool) -> None:
+        self.has_answered = TimedEvent()
+        """Set when it has stopped, and none of its records waits any more."""
         self._unanswered = unanswered
+        self._is_replaced = False
         fixed = {"batch.num.messages": 1} if is_alone else {}
         super().__init__(clients, Producer, "writes to Kafka", _SETTINGS, fixed)
 
@@ -99,20 +104,28 @@ class _ProducerThread(ClientThread[Producer]):
             self._post(self.stop)
 
     def _start_anew(self) -> None:
+        self._is_replaced = True
         self._post(self.stop)  # The next write makes a new producer.
 
     def _close(self) -> None:
-        self.client.purge()
-        self.client.flush(1)
+        try:
+            if self._is_replaced:
+                self.client.flush(_FLUSH_SECONDS)
+            self.client.purge()
+            self.client.flush(1)
+        finally:
+            self._post(self.has_answered.set)
 
 
 class RecordWriter:
-    """The producers of a transport. They are made at their first use, and again after a fatal error."""
+    """The producers of a transport. They are made at their first use, and again after one has stopped."""
 
     def __init__(self, clients: Clients, admin: Admin) -> None:
         self._clients, self._admin = clients, admin
         self._producers: dict[bool, _ProducerThread] = {}
         self._unanswered: set[_Sending] = set()
+        self._turn = asyncio.Lock()
+        """Keeps the order of the writes that wait for a new producer."""
         self._loop = asyncio.get_running_loop()
 
     @property
@@ -151,11 +164,17 @@ class RecordWriter:
     async def _send(
         self, records: Sequence[NewRecord], within: float, *, is_alone: bool
     ) -> dict[int, KafkaError | None]:
-        producer = self._producers.get(is_alone)
-        if producer is None or producer.is_stopping:
-            producer = self._producers[is_alone] = _ProducerThread(self._clients, self._unanswered, is_alone=is_alone)
-        sending = producer.send(records)
-        await sending.answered.wait(within)
+        deadline = self._loop.time() + within
+        async with self._turn:
+            producer = self._producers.get(is_alone)
+            if producer is None or producer.is_stopping:
+                # The records of a new producer must not pass those that the old one still sends.
+                if producer is not None and not await producer.has_answered.wait(deadline - self._loop.time()):
+                    return {}
+                producer = _ProducerThread(self._clients, self._unanswered, is_alone=is_alone)
+                self._producers[is_alone] = producer
+            sending = producer.send(records)
+        await sending.answered.wait(deadline - self._loop.time())
         return sending.answers.copy()
 
     async def _result_of(self, record: NewRecord, error: KafkaError | None, deadline: float) -> PublishResult:
