@@ -653,6 +653,10 @@ class FindsUnread(Protocol):
         """Return a warning if messages wait in the queue, and its consumers may look for them elsewhere."""
         ...
 
+    async def has_other_reader(self, queue: str) -> bool:
+        """Whether another program is seen to read the queue's messages. It may ask the broker many questions."""
+        ...
+
 
 @runtime_checkable
 class PublishesLate(Protocol):

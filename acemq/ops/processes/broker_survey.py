@@ -319,7 +319,9 @@ class _Survey:
         """The backlog of another service is not the sender's concern, so the queue of a command is not counted."""
         with suppress(AcemqError):  # The user may lack the right to see that group.
             if (text := await transport.why_unread(command)) is not None:
-                self._unserved_commands[command] = text
+                self._unserved_commands[command] = text  # It stays if the next question fails.
+                if await transport.has_other_reader(command):
+                    del self._unserved_commands[command]
 
     async def _count_again(self, first: BrokerQueue) -> None:
         """Tells a queue that nothing serves from one whose consumers do not answer.

@@ -231,6 +231,19 @@ class Admin:
             if each.offset >= 0
         }
 
+    async def groups(self) -> list[str]:
+        """Return the groups that the user may see."""
+        found = await self._ask(
+            "list the groups of", lambda admin, limit: {"cluster": admin.list_consumer_groups(request_timeout=limit)}
+        )
+        return [each.group_id for each in found["cluster"].valid]
+
+    async def has_offsets(self, group: str, topic: Topic) -> bool:
+        """Ask about another program's group, for which no client stays open."""
+        asked = [TopicPartition(*each) for each in topic.partitions]
+        found = await self._ask("describe group", lambda _, limit: {group: self._commits.ask_once(group, asked, limit)})
+        return any(each.offset >= 0 for each in found[group])
+
     async def count_members(self, group: str) -> int:
         found = await self._ask(
             "describe group",

@@ -81,6 +81,13 @@ class CommitReader:
         self._open[group] = client, asyncio.get_running_loop().call_later(_IDLE_SECONDS, self._end, group)
         return client.ask(partitions, seconds)
 
+    def ask_once(self, group: str, partitions: list[TopicPartition], seconds: float) -> _Answer:
+        """Ask through a client that ends with its answer."""
+        client = _GroupClient(self._clients, group)
+        answer = client.ask(partitions, seconds)
+        answer.add_done_callback(lambda _: client.stop())
+        return answer
+
     def _end(self, group: str) -> None:
         client, _ = self._open.pop(group)
         client.stop()

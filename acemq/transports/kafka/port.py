@@ -35,6 +35,7 @@ from acemq.transports.base.life_cycle import LifeCycle
 from .capabilities import capabilities_for
 from .clients import log
 from .declarations import no_topic
+from .groups import has_any_group
 from .keys import murmur2
 from .layout import TopicLayout
 from .needs import list_needs
@@ -186,8 +187,15 @@ class KafkaTransport(LifeCycle[KafkaParts]):
         return (
             f"messages wait in topic {place.entry.topic!r}, and its group has neither members nor offsets. If another "
             f"service handles {queue!r}, start it with the same prefix {prefix!r}, or name its topic in full and "
-            "declare that with external=True"
+            "declare that with external=True. If a program without acemq reads this topic, name it in full here, and "
+            "declare it as external"
         )
+
+    async def has_other_reader(self, queue: str) -> bool:
+        parts = self._require_open()
+        topic = (await parts.registry.require(queue)).entry.topic
+        found = await parts.admin.topics([topic])
+        return topic in found and await has_any_group(parts.admin, found[topic])
 
     # Partitions
 

@@ -154,3 +154,20 @@ async def test_the_overview_lists_a_command_only_until_its_handler_has_run(run, 
     async with shipping_at(url_of("shop"), handled).lifespan():
         await until(lambda: handled)
     assert await overview_after_a_send() == (0, False)
+
+
+async def test_the_overview_leaves_out_a_command_that_another_group_reads(run, url_of, other, monkeypatch, caplog):
+    shop = App(url_of("shop"), name="shop")
+    monkeypatch.setattr(sys.modules[__name__], "app", shop, raising=False)
+    bus = shop.bus(ROUTES)
+    overview = ("overview", "--timeout", "60s", "--app", f"{__name__}:app")
+    other.create("news")
+    for number in range(40):
+        other.commit(f"archive-{number}", "news", 0)
+    async with shop.lifespan():
+        await bus.send(BookCourier("7"), timeout=30)
+        unread = await run(*overview)
+        other.commit("couriers", "shop.book-courier", 1)
+        read = await run(*overview)
+    assert (unread.code, read.code) == (1, 0)
+    assert "If a program without acemq reads this topic" in " ".join(unread.out.split())
