@@ -25,6 +25,7 @@ from acemq.transports.base.subscription import PolledSubscription
 from .admin import Commit, Topic
 from .entries import QueueEntry
 from .fetcher import RECORD_OVERHEAD_BYTES, FetchCursor, offset_of, weight_of
+from .gaps import RecordGap
 from .member import Assignment
 from .progress import MAX_NOTE_BYTES, FeedProgress
 from .records import Origin, to_delivery
@@ -36,14 +37,18 @@ CAREFUL_DELIVERIES = 200
 
 class RecordReceipt(DeliveryLease):
     feed: Feed
-    message: Message
+    message: Message | RecordGap
     offset: int
     count: int
     may_repeat: bool
     """The record may have been delivered before."""
 
     def deliver(self) -> Delivery:
-        delivery = to_delivery(self.message, self.feed.origin, self, self.count, redelivered=self.may_repeat)
+        message, origin = self.message, self.feed.origin
+        if isinstance(message, RecordGap):
+            delivery = message.to_delivery(origin, self, self.count, redelivered=self.may_repeat)
+        else:
+            delivery = to_delivery(message, origin, self, self.count, redelivered=self.may_repeat)
         self.holder.held[self] = delivery
         return delivery
 
@@ -93,8 +98,8 @@ class Feed(FetchCursor):
         self._awaited = set(progress.open)
         """Offsets that an earlier owner has left open, and that have not arrived yet."""
         self._careful = CAREFUL_DELIVERIES if progress.is_owned else 0
-        self._ready: deque[Message] = deque()
-        self._returned: list[tuple[int, Message]] = []
+        self._ready: deque[Message | RecordGap] = deque()
+        self._returned: list[tuple[int, Message | RecordGap]] = []
         self._is_note_full = False
 
     # The methods of `FetchCursor`
@@ -124,6 +129,14 @@ class Feed(FetchCursor):
         if self.problem is not None:
             self.problem = None
             self.reader.update()
+
+    def add_gap(self, missing: int, earliest: int, text: str) -> None:
+        """Add a stand-in for the deleted records from `missing` to before `earliest`, unless all are finished."""
+        first = min(self._awaited, default=max(missing, self._known_end))
+        if first < earliest:
+            self._awaited.discard(first)
+            self._ready.append(RecordGap(first, text))
+            self.freed_bytes -= RECORD_OVERHEAD_BYTES  # It was never fetched, but its delivery frees as much.
 
     def drop_before(self, offset: int) -> bool:
         """Drop the waiting records before an offset. Return whether there may have been any."""
@@ -177,7 +190,7 @@ class Feed(FetchCursor):
         self.unsettled.update(taken)
         return taken
 
-    def _next(self, *, only_open: bool) -> Message | None:
+    def _next(self, *, only_open: bool) -> Message | RecordGap | None:
         if self._returned:
             return heappop(self._returned)[1]
         if not self._ready or (self.source.wait_ms and self.seconds_until_due > 0):

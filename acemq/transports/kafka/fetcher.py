@@ -12,6 +12,7 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Message, Topic
 
 from .admin import Partition
 from .clients import POLL_SECONDS, Clients, ClientThread, is_denied, log
+from .gaps import RecordGap
 
 MAX_BUFFERED_BYTES = 4 * 2**20
 """Memory for the records of one partition that wait in this process. Its fetching goes on when half of it is free."""
@@ -37,11 +38,11 @@ _SETTINGS = {
 _UNREADABLE = ("_BAD_MSG", "_BAD_COMPRESSION", "_NOT_IMPLEMENTED", "MSG_SIZE_TOO_LARGE")
 
 
-def offset_of(message: Message) -> int:
+def offset_of(message: Message | RecordGap) -> int:
     return cast("int", message.offset())
 
 
-def weight_of(messages: Sequence[Message]) -> int:
+def weight_of(messages: Sequence[Message | RecordGap]) -> int:
     return sum(map(len, messages)) + RECORD_OVERHEAD_BYTES * len(messages)
 
 

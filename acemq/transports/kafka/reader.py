@@ -239,6 +239,8 @@ class QueueReader:
         if self.entry.kind == "work":
             text = f"offsets {missing} to {earliest - 1} of {where} were deleted before {feed.queue!r} had read them"
             self._parts.report_lost(feed.queue, earliest - missing, f"{text}; raise the retention")
+            if feed.origin.ordered_queue is not None:
+                feed.add_gap(missing, earliest, text)
         self.fetched(feed, [], earliest)
 
     # Partitions that come
