@@ -227,6 +227,8 @@ class Delivery(msgspec.Struct, frozen=True, kw_only=True, eq=False, weakref=True
     arrived_at: datetime | None = None
     """The time at which the broker delivered it as unexpired. Only a message with `expires_in` has one."""
     ordering_key: str | None = None
+    has_foreign_key: bool = False
+    """Whether a message of an ordered queue has a key from a producer that does not know this queue."""
     partition: str = ""
     """Names the part of the queue that it comes from, if one part can fall behind the others."""
     amqp: AmqpProperties | None = None

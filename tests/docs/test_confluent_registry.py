@@ -32,7 +32,9 @@ class Confluent(BaseHTTPRequestHandler):
 
     def do_GET(self):
         if self.path in REFERRING:
-            return self.answer_with(REFERRING[self.path], references=[{"name": "Line", "subject": "line", "version": 1}])
+            return self.answer_with(
+                REFERRING[self.path], references=[{"name": "Line", "subject": "line", "version": 1}]
+            )
         if "format=" in self.path:
             return self.answer(501, {"error_code": 501})
         schemas = {f"/schemas/ids/{id}": definition for definition, id in self.server.ids.items()}

@@ -22,7 +22,7 @@ class MessageAddress(msgspec.Struct, frozen=True):
     exchange: str
     routing_key: str
     options: PublishOptions
-    key: str | None = None
+    key: str | bytes | None = None
     """Messages with this key keep their order."""
     target: str | None = None
     """The kind of destination that the sender expects. See `acemq.patterns.base.targets`."""
@@ -38,7 +38,7 @@ class Destination(Protocol[T_contra]):
     """An ordered queue, a pipeline, a stream, a bus or a publisher."""
 
     def address_of(
-        self, payload: T_contra, key: str | None, options: PublishOptions, encoder: Encoder, /
+        self, payload: T_contra, key: str | bytes | None, options: PublishOptions, encoder: Encoder, /
     ) -> MessageAddress:
         """Return the address of a message for an outbox. Refuses what a direct send would refuse. No I/O."""
         ...

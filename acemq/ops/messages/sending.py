@@ -13,6 +13,7 @@ from acemq.errors import ConfigurationError, DecodeError, TopologyError, Unrouta
 from acemq.mq import AceMQ
 from acemq.ops.messages.queues import missing_queue
 from acemq.patterns.base.partition_count import count_partitions
+from acemq.patterns.base.partition_keys import shown_key
 from acemq.patterns.ordered.builder import Ordered
 from acemq.patterns.ordered.queue import OrderedQueue
 from acemq.patterns.ordered.topics import as_on_its_broker
@@ -94,16 +95,16 @@ async def _send_ordered(
     queue = OrderedQueue(described)
     if key is None and described.key is None:
         raise ConfigurationError(f"{name!r} is an ordered queue, whose messages need a key; add --key KEY")
+    own: str | bytes | None = key
     if described.key is not None:
         try:
             own = described.key(value)
         except Exception as error:
             raise ConfigurationError(f"keyed_by of {name!r} raised {type(error).__name__}: {error}") from error
-        if key not in (None, own):
+        if key not in (None, shown_key(own)):
             raise ConfigurationError(f"--key is {key!r}, but the program reads the key {own!r} from this payload")
-        key = own
     payload, options = _for_codec(mq, body, value, options)
-    return await queue.send(payload, key=key, **options)
+    return await queue.send(payload, key=own, **options)
 
 
 def pattern_of(program: Program | None, name: str) -> PatternPart[Any, Any] | None:

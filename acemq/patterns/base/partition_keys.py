@@ -21,30 +21,35 @@ _PRIME = 16777619
 _MASK = 0xFFFFFFFF
 
 
-def fnv1a(key: str) -> int:
-    """Return the 32-bit FNV-1a hash of the UTF-8 bytes. Python's own `hash()` differs in every process."""
+def fnv1a(key: str | bytes) -> int:
+    """Return the 32-bit FNV-1a hash. Text counts as UTF-8. Python's own `hash()` differs in every process."""
     value = _OFFSET
-    for byte in key.encode():
+    for byte in key.encode() if isinstance(key, str) else key:
         value = (value ^ byte) * _PRIME & _MASK
     return value
 
 
-def partition_of(key: str, count: int) -> int:
+def partition_of(key: str | bytes, count: int) -> int:
     """Return a number from 0 to `count` - 1. Libraries of all languages agree only if `count` is a power of two."""
     return hash_of(key) % check_count(count)
 
 
-def hash_of(key: str, brokers_hash: Callable[[bytes], int] | None = None) -> int:
+def hash_of(key: str | bytes, brokers_hash: Callable[[bytes], int] | None = None) -> int:
     """Return the hash of a key. Raises `ConfigurationError` for a value that cannot be a key."""
-    if not isinstance(key, str):  # pyright: ignore[reportUnnecessaryIsInstance]
-        raise ConfigurationError(f"key {key!r} must be text, as it chooses the partition; str() makes it so")
+    if not isinstance(key, str | bytes):  # pyright: ignore[reportUnnecessaryIsInstance]
+        raise ConfigurationError(f"key {key!r} must be text or bytes, as it chooses the partition; str() makes it so")
     try:
-        return fnv1a(key) if brokers_hash is None else brokers_hash(key.encode())
+        return (brokers_hash or fnv1a)(key.encode() if isinstance(key, str) else key)
     except UnicodeEncodeError:
         raise ConfigurationError(f"key {key!r} contains a lone surrogate, which UTF-8 cannot encode") from None
 
 
-def key_headers(name: str, key_hash: int, given_key: str | None, codecs: Codecs) -> h.Headers:
+def shown_key(key: str | bytes) -> str:
+    """Return a key as an operator sees it. Bytes that are not UTF-8 are escaped."""
+    return key.decode(errors="backslashreplace") if isinstance(key, bytes) else str(key)
+
+
+def key_headers(name: str, key_hash: int, given_key: str | bytes | None, codecs: Codecs) -> h.Headers:
     """Return the headers by which a consumer tells keys apart before it decodes a message.
 
     The hash stands beside the name of the ordered queue, because other libraries pass the header on to other queues.
@@ -54,7 +59,7 @@ def key_headers(name: str, key_hash: int, given_key: str | None, codecs: Codecs)
     A consumer that cannot read the hash runs the message alone, so the order holds.
     """
     if not codecs.encrypts:
-        shown = {} if given_key is None else {h.KEY: given_key[:_MAX_KEY_CHARACTERS]}
+        shown = {} if given_key is None else {h.KEY: shown_key(given_key)[:_MAX_KEY_CHARACTERS]}
         return {h.KEY_HASH: f"{name}:{key_hash}", h.KEY_IS_OWN: True, **shown}
     if not codecs.acemq_ciphers:
         return {}

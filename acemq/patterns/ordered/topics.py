@@ -1,4 +1,4 @@
-"""What `reading()` means on each broker, and the check that all producers of a topic place its keys alike.
+"""What `reading()` means on each broker.
 
 | the program               | on Kafka                     | in memory | on other brokers          |
 |---------------------------|------------------------------|-----------|---------------------------|
@@ -10,24 +10,19 @@ In memory, the number of partitions is not checked.
 
 from __future__ import annotations
 
-import logging
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from msgspec.structs import replace
 
 from acemq._util.inspection import implements
-from acemq.core import headers as h
-from acemq.core.transport import Delivery, DividesTopics
+from acemq.core.transport import DividesTopics
 from acemq.core.transport_registry import imitates_topics
 from acemq.engine.connection import runtime_of
-from acemq.patterns.base.partition_keys import KeyHashes
 
 if TYPE_CHECKING:
     from acemq.patterns.ordered.builder import Ordered
 
 T = TypeVar("T")
-
-log = logging.getLogger("acemq")
 
 
 def writes_its_topic(described: Ordered[Any]) -> bool:
@@ -50,25 +45,3 @@ def checks_count(described: Ordered[Any]) -> bool:
 
 def external_advice(topic: str) -> str:
     return f"If this service also writes to that topic, declare Topology().queue({topic!r}, external=True)"
-
-
-class KeyPlacement:
-    """Warns once if another producer has put a key into another partition than this queue would."""
-
-    def __init__(self, name: str, topic: str, partitions: int, hashes: KeyHashes) -> None:
-        self._name, self._topic, self._partitions, self._hashes = name, topic, partitions, hashes
-        self._has_warned = False
-
-    def check(self, delivery: Delivery, partition: int) -> None:
-        if self._has_warned or (written := self._hashes.of(delivery)) is None:
-            return
-        key_hash = h.integer(written.rpartition(":")[2])
-        if key_hash is None or key_hash % self._partitions == partition:
-            return
-        self._has_warned = True
-        log.warning(
-            "topic %r has record %s in partition %d, but ordered queue %r sends its key to partition %d, so the "
-            "messages of one key can pass each other. Unless the topic has got more partitions, another producer "
-            "places keys differently; give it partitioner=murmur2_random while the topic has no lag",
-            self._topic, delivery.message_id, partition, self._name, key_hash % self._partitions,
-        )  # fmt: skip

@@ -22,6 +22,7 @@ from confluent_kafka import Message
 
 from acemq.core import headers as h
 from acemq.core.envelope import message_id_in
+from acemq.core.gaps import GAP_CONTENT_TYPE
 from acemq.core.tombstones import RECORD_HEADER
 from acemq.core.transport import PARTITION_KEY, BadHeader, Delivery, MessageRefused, Outgoing
 from acemq.errors import ConfigurationError
@@ -91,8 +92,8 @@ def to_record(out: Outgoing, *, with_routing_key: bool) -> NewRecord:
     record = NewRecord("", -1, None, out.body, [], len(out.body))
     key = out.headers.get(PARTITION_KEY, out.ordering_key)
     try:
-        if isinstance(key, str):
-            record.key = key.encode()
+        if isinstance(key, (str, bytes)):
+            record.key = key.encode() if isinstance(key, str) else key
             record.size += len(record.key)
         if out.is_copy and _ODDITIES in out.headers:
             _restore_oddities(record, out.headers[_ODDITIES])
@@ -223,20 +224,25 @@ def to_delivery(message: Message, origin: Origin, receipt: object, count: int, *
     key_text = None if key is None else key.decode(errors="backslashreplace")
     if body is None:
         headers.setdefault(_ODDITIES, {})["is_null"] = True
+    has_foreign_key = False
     if key is not None and key_text is not None:
         if not key.isascii() and key_text.encode() != key:
             headers.setdefault(_ODDITIES, {})["key"] = key
-        if origin.ordered_queue is not None:
+        if origin.ordered_queue is not None and not _names_key(headers, origin.ordered_queue):
+            has_foreign_key = True
             _name_key(headers, origin.ordered_queue, key, key_text)
     named = headers.pop(ROUTING_KEY, None)
     routing_key = named if isinstance(named, str) else origin.routing_key
     if is_derived:
         headers[h.DERIVED_AS] = routing_key
+    content_type = h.text(headers.pop(_OWN_CONTENT_TYPE, None) or headers.pop(_CONTENT_TYPE, None))
+    if content_type == GAP_CONTENT_TYPE and origin.ordered_queue is not None:
+        fault = (body or b"").decode(errors="replace")  # A replay must not bring a parked stand-in to a handler.
     return Delivery(
         queue=origin.queue,
         body=body or b"",
         message_id=_take_id(headers) or f"{origin.id_prefix}{message.offset()}",
-        content_type=h.text(headers.pop(_OWN_CONTENT_TYPE, None) or headers.pop(_CONTENT_TYPE, None)),
+        content_type=content_type,
         reply_to=h.text(headers.pop(_REPLY_TO)) if _REPLY_TO in headers else None,
         headers=headers,
         exchange=origin.exchange,
@@ -245,6 +251,7 @@ def to_delivery(message: Message, origin: Origin, receipt: object, count: int, *
         deliveries=count,
         enqueued_at=_time_of(message.timestamp()[1]),
         ordering_key=key_text,
+        has_foreign_key=has_foreign_key,
         partition=origin.id_prefix,
         fault=fault,
         receipt=receipt,
@@ -312,10 +319,12 @@ def _take_id(headers: dict[str, Any]) -> str | None:
     return h.identity(own)
 
 
+def _names_key(headers: dict[str, Any], ordered_queue: str) -> bool:
+    return h.KEY_IS_OWN in headers and str(headers.get(h.KEY_HASH)).startswith(f"{ordered_queue}:")
+
+
 def _name_key(headers: dict[str, Any], ordered_queue: str, key: bytes, key_text: str) -> None:
     """Give the record of another program the headers by which an ordered queue tells keys apart."""
-    if h.KEY_IS_OWN in headers and str(headers.get(h.KEY_HASH)).startswith(f"{ordered_queue}:"):
-        return
     headers[h.KEY_HASH] = f"{ordered_queue}:{murmur2(key)}"
     headers[h.KEY_IS_OWN] = True
     headers[h.KEY] = key_text[:_MAX_SHOWN_KEY]

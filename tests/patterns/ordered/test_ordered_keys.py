@@ -16,6 +16,7 @@ from acemq import (
     JsonCodec,
     Keyring,
     MemoryPayloadStore,
+    PartitionFailure,
 )
 from acemq.core.clock import sleep
 from acemq.patterns.base.partition_keys import fnv1a, key_hash_in
@@ -343,3 +344,16 @@ async def test_fetching_anew_keeps_the_order_on_rabbitmq(rabbit_url, name, monke
         await ledger.consume(apply, concurrency=2)
         await until(lambda: set(booked) == set(sent))
     assert sorted(booked, key=key_of) == sorted(sent, key=key_of)
+
+
+async def test_a_key_may_be_bytes_and_text_counts_as_its_utf8():
+    async with acemq.connect("memory://") as mq:
+        described = mq.ordered("ledger", int).partitions(8).keyed_by(lambda number: number.to_bytes(2))
+        ledger = await described.on_failure(PartitionFailure.STOP, attempts=1).declare()
+        assert [ledger.partition_of(key) for key in "äöüß"] == [ledger.partition_of(key.encode()) for key in "äöüß"]
+        await ledger.send_many([0x41FF, 0x41FF])
+        await ledger.send(0, key=b"B\xfe")
+        async with ledger.consume(lambda _: 1 / 0):
+            await until(lambda: len(ledger.halted_partitions) == 2)
+            halted = {number: halt.key for number, halt in ledger.halted_partitions.items()}
+    assert halted == {ledger.partition_of(b"A\xff"): "A\\xff", ledger.partition_of(b"B\xfe"): "B\\xfe"}

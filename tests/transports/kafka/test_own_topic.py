@@ -1,5 +1,7 @@
 """A service writes to the topic that it reads."""
 
+import json
+import re
 import sys
 from dataclasses import dataclass
 
@@ -108,17 +110,76 @@ async def test_a_service_that_only_reads_cannot_send_although_another_may(mq, ur
     assert [each.key() for each in other.read("transfers")] == [b"a"]
 
 
-@pytest.mark.parametrize("writes", [True, False])
-async def test_a_writer_is_warned_once_of_a_producer_with_another_partitioner(writes, url, engine, other, caplog):
-    bank = Bank(url, engine, topic := other.create("transfers", 6), writes=writes)
-    producer = Producer(other.settings)
-    for number in range(20):
-        producer.produce(topic, b'{"account":"a"}', key=str(number))
+def as_json(transfer):
+    return json.dumps(transfer.account)
+
+
+def as_number(transfer):
+    """Return the bytes of Java's `IntegerSerializer`. Only some of them are UTF-8."""
+    return int(transfer.account).to_bytes(4)
+
+
+ACCOUNTS = [str(number) for number in range(120, 132)]
+
+
+async def health_after_takeover(bank, other, key_of, partitioner="murmur2_random", *, with_sends=False):
+    producer = Producer(other.settings | {"partitioner": partitioner})
+    for account in ACCOUNTS:
+        producer.produce(f"{other.prefix}transfers", json.dumps({"account": account}), key_of(Transfer(account)))
+    for partition in (0, 1):
+        producer.produce(f"{other.prefix}transfers", b'{"account":"7"}', partition=partition)
     assert producer.flush(30) == 0
     await bank.app.create_tables()
     async with bank.app.lifespan():
-        await bank.inbox.has(20)
-    assert caplog.text.count("partitioner=murmur2_random") == writes
+        for key in "abcdef" if with_sends else ():
+            await bank.queue.send(Transfer("7"), key=key)
+        await bank.inbox.has(len(ACCOUNTS) + 2 + 6 * with_sends)
+        return (await bank.app.mq.health()).status
+
+
+async def test_a_producer_with_other_keys_degrades_the_health_and_both_keys_are_shown(url, engine, other, caplog):
+    bank = Bank(url, engine, other.create("transfers", 6))
+    assert await health_after_takeover(bank, other, as_json) == "degraded"
+    assert re.search(r"""key '"(\d+)"' in partition \d, but .* with key '\1' to partition""", caplog.text)
+
+
+@pytest.mark.parametrize(("writes", "health"), [(True, "degraded"), (False, "up")])
+async def test_another_partitioner_degrades_only_a_writer(writes, health, url, engine, other, caplog):
+    bank = Bank(url, engine, other.create("transfers", 6), writes=writes)
+    assert await health_after_takeover(bank, other, lambda transfer: transfer.account, "consistent_random") == health
+    assert ("partitioner=murmur2_random" in caplog.text) == writes
+
+
+async def test_repartitioning_allows_other_keys(url, engine, other):
+    bank = Bank(url, engine, other.create("transfers", 6))
+    bank.queue.repartitioning()
+    assert await health_after_takeover(bank, other, as_json) == "up"
+
+
+@pytest.mark.parametrize("key_of", [as_json, as_number])
+async def test_equal_keys_records_without_a_key_and_own_sends_keep_the_health_up(key_of, url, engine, other):
+    bank = Bank(url, engine, other.create("transfers", 6))
+    bank.queue.keyed_by(key_of)
+    assert await health_after_takeover(bank, other, key_of, with_sends=True) == "up"
+
+
+async def test_each_way_to_send_writes_the_bytes_of_a_key_unchanged(url, engine, other):
+    bank = Bank(url, engine, topic := other.create("transfers", 6))
+    bank.queue.keyed_by(as_number)
+    transfers = [Transfer(account) for account in ("7", "128", "65535")]
+    other.create("theirs", 6)
+    other.write_each("theirs", [{"key": as_number(each), "value": b""} for each in transfers])
+    await bank.app.create_tables()
+    async with bank.app.lifespan():
+        for transfer in transfers:
+            for send in bank.ways:
+                await send(transfer)
+            await bank.queue.send(Transfer("0"), key=as_number(transfer))
+            async with AsyncSession(engine) as session, session.begin():
+                await bank.outbox.bind(session).send(topic, transfer, key=as_number(transfer))
+        await bank.inbox.has(15)
+    ours, theirs = ([(each.key(), each.partition()) for each in other.read(name)] for name in ("transfers", "theirs"))
+    assert sorted(ours) == sorted(theirs * 5)
 
 
 async def test_the_command_sends_to_the_topic(run, url, engine, other, monkeypatch):
