@@ -40,7 +40,7 @@ class Publisher(Generic[T_contra]):
         )
 
     def address_of(
-        self, payload: T_contra, key: str | None, options: PublishOptions, encoder: Encoder, /
+        self, payload: T_contra, key: str | bytes | None, options: PublishOptions, encoder: Encoder, /
     ) -> MessageAddress:
         """Called by an outbox that sends to this publisher's destination."""
         return MessageAddress(self._exchange, self._routing_key, self._with(options), key, declared=self._declared)

@@ -352,8 +352,8 @@ async def test_a_key_may_be_bytes_and_text_counts_as_its_utf8():
         ledger = await described.on_failure(PartitionFailure.STOP, attempts=1).declare()
         assert [ledger.partition_of(key) for key in "äöüß"] == [ledger.partition_of(key.encode()) for key in "äöüß"]
         await ledger.send_many([0x41FF, 0x41FF])
-        await ledger.send(0, key=b"B\xfe")
+        await ledger.send(0, key=b"B\xff")
         async with ledger.consume(lambda _: 1 / 0):
             await until(lambda: len(ledger.halted_partitions) == 2)
             halted = {number: halt.key for number, halt in ledger.halted_partitions.items()}
-    assert halted == {ledger.partition_of(b"A\xff"): "A\\xff", ledger.partition_of(b"B\xfe"): "B\\xfe"}
+    assert halted == {ledger.partition_of(b"A\xff"): "A\\xff", ledger.partition_of(b"B\xff"): "B\\xff"}

@@ -60,8 +60,8 @@ def test_fewer_than_one_partition_is_refused(count: int) -> None:
         queues_of("ledger", count)
 
 
-@pytest.mark.parametrize("key", [None, 7, b"bytes", "half \ud83d"])
-def test_a_key_that_is_no_text_is_refused(key: Any) -> None:
+@pytest.mark.parametrize("key", [None, 7, bytearray(b"k"), "half \ud83d"])
+def test_a_key_that_is_neither_text_nor_bytes_is_refused(key: Any) -> None:
     with pytest.raises(ConfigurationError):
         partition_of(key, 8)
 
