@@ -351,7 +351,7 @@ async def test_a_send_that_was_under_way_during_the_change_is_reported(connect, 
     old, new = await described(await connect(name="old")).declare(), await connect()
     broker = MemoryBroker.named(name)
     broker.faults.next("publish", delay(10))
-    sending = asyncio.ensure_future(getattr(old, method)("a", timeout=60))
+    sending = asyncio.ensure_future(getattr(old, method)("a" if method == "send" else ["a"], timeout=60))
     await described(new, 8).declare()
     await sending
     await until(lambda: KEY_MISPLACED in [each.name for each in diagnostics])
@@ -372,7 +372,7 @@ async def test_a_send_that_waited_for_the_broker_during_the_change_is_refused(co
         broker.refuse_dials()
         broker.disconnect("no route", client="old")
     await asyncio.sleep(0.1)
-    sending = asyncio.ensure_future(getattr(old, method)("a", timeout=60))
+    sending = asyncio.ensure_future(getattr(old, method)("a" if method == "send" else ["a"], timeout=60))
     grown = await described(new, 8).declare()
     broker.refuse_dials(False)
     broker.unblock()
@@ -508,7 +508,7 @@ async def test_processes_of_a_new_build_start_together_after_the_old_ones_have_s
 async def test_a_consumer_reports_messages_that_were_sent_for_another_number(connect, diagnostics, sender, status):
     ledger = await described(mq := await connect(), 8).declare()
     await ledger.consume(ignore)
-    await ledger.send_many("abcdefgh")
+    await ledger.send_many(list("abcdefgh"))
     unchecked = await described(await connect(), 4).repartitioning().declare()
     for _ in range(2):
         await (unchecked.send("a") if sender == "current" else mq.send("ledger.0", "a"))

@@ -118,6 +118,6 @@ async def test_a_harness_is_idle_although_a_service_only_sends_to_its_topic():
     app.declare(EXTERNAL)
     queue = app.ordered("settle", str).reading("transfers").keyed_by(str)
     async with MessageHarness(app) as harness:
-        await queue.send_many("abcdefgh")
+        await queue.send_many(list("abcdefgh"))
         await harness.run_until_idle()
         assert len(harness.published(str, queue="settle")) == 8
