@@ -19,6 +19,7 @@ from zlib import crc32
 
 import msgspec
 from confluent_kafka import Message
+from msgspec.structs import replace
 
 from acemq.core import headers as h
 from acemq.core.envelope import message_id_in
@@ -238,7 +239,7 @@ def to_delivery(message: Message, origin: Origin, receipt: object, count: int, *
     content_type = h.text(headers.pop(_OWN_CONTENT_TYPE, None) or headers.pop(_CONTENT_TYPE, None))
     if content_type == GAP_CONTENT_TYPE and origin.ordered_queue is not None:
         fault = (body or b"").decode(errors="replace")  # A replay must not bring a parked stand-in to a handler.
-    return Delivery(
+    delivery = Delivery(
         queue=origin.queue,
         body=body or b"",
         message_id=_take_id(headers) or f"{origin.id_prefix}{message.offset()}",
@@ -251,11 +252,12 @@ def to_delivery(message: Message, origin: Origin, receipt: object, count: int, *
         deliveries=count,
         enqueued_at=_time_of(message.timestamp()[1]),
         ordering_key=key_text,
-        has_foreign_key=has_foreign_key,
         partition=origin.id_prefix,
         fault=fault,
         receipt=receipt,
     )
+    # With a sixteenth keyword, Python would build a dict for the call above, which slows each record.
+    return replace(delivery, has_foreign_key=True) if has_foreign_key else delivery
 
 
 def _pairs_of(message: Message) -> _Pairs | None:
