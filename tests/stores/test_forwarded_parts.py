@@ -104,3 +104,55 @@ async def test_a_forward_that_has_raised_is_no_part_and_another_result_of_a_step
         await h.advance(20)
         assert (await h.mq.depth("pack.parked")).ready == 0
     assert ([each.id for each in packed], len(runs), failures) == (["order-7"], 2, [])
+
+
+@pytest.mark.parametrize("changes", [{}, {"origin": "split"}], ids=["same envelope", "changed envelope"])
+async def test_a_message_and_its_duplicate_in_one_batch_give_the_same_parts(shop, changes):
+    app, sizes = shop.app(), []
+    packing(shop, app)
+
+    @app.consume_batches("split", list[str], most=2)
+    async def split(orders: Batch[list[str]]):
+        sizes.append(len(orders))
+        for order in orders:
+            envelope = order.envelope.replace(**changes) if changes else order.envelope
+            for line in order.payload:
+                await app.mq.forward(RoutingSlip.of(order).advance(), line, envelope)
+
+    async with running(app) as h:
+        for _ in range(2):
+            await h.mq.send_along(RoutingSlip.start_of("split", "pack"), LINES, message_id="order-7")
+        await h.advance(20)
+    assert (sizes, shop.notes()) == ([2], LINES)
+
+
+@pytest.mark.parametrize("interop", [False, True])
+async def test_each_part_passes_the_steps_of_a_pipeline_behind_another_service(shop, interop):
+    app, runs = shop.app(interop=interop), []
+
+    async def pack(line: str, unit: UnitOfWork) -> str:
+        return line
+
+    async def ship(line: str, session: shop.Session) -> None:
+        await note(session, line)
+
+    pipeline = app.pipeline("orders", list[str]).elsewhere("split", str)
+    pipeline.step("pack", app.once()(pack)).step("ship", app.once()(ship))
+    app.declare(Topology().queue("split").queue("pack"))
+
+    @app.consume("split", list[str])
+    async def split(order: Message[list[str]]):
+        runs.append(order.id)
+        for line in order.payload:
+            await app.mq.forward(RoutingSlip.of(order).advance(), line, order.envelope)
+        if len(runs) == 1:
+            raise ConnectionError("the audit is away")
+
+    @app.consume("pack", str)
+    async def pass_to_pipeline(part: Message[str]):
+        await app.mq.send("orders.pack", part.payload, envelope=part.envelope)
+
+    async with running(app, app.outbox()) as h:
+        await h.mq.send_along(RoutingSlip.start_of("split", "pack", "ship"), LINES)
+        await h.advance(20)
+    assert (shop.notes(), len(runs)) == (LINES, 2)
