@@ -254,6 +254,10 @@ class DjangoOutbox(DjangoStore[DbOutboxStore]):
         store = self.table_owner if self._of_test is None else self._writer
         store.add_on(connection, record)
 
+    def body_of_sync(self, id: str, within: Any, /) -> bytes | None:
+        with self._joining(within) as database:
+            return self._writer.body_of_sync(id, database)
+
     def cancel_sync(self, id: str, within: Any, /) -> bool:
         with self._joining(within) as database:
             return self._writer.cancel_sync(id, database)

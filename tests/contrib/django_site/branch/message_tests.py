@@ -20,8 +20,11 @@ from acemq import (
     ClosedError,
     ConfigurationError,
     DbOutboxStore,
+    EncryptedCodec,
     HandlerTypeError,
     IdempotencyConflictError,
+    JsonCodec,
+    Keyring,
     Topology,
     UnitOfWork,
 )
@@ -86,12 +89,14 @@ class OnceCases:
         assert "moved to fees.parked: it may be a duplicate" in logs.output[0]
 
     def test_the_outbox_refuses_other_work_under_a_known_id(self):
-        with transaction.atomic():
-            send = outbox.bind_sync(connection).send
-            written = [send("fees", each, message_id="fee-2").is_written for each in (5, 5)]
-            with pytest.raises(IdempotencyConflictError):
-                send("fees", 6, message_id="fee-2")
-        assert written == [True, False]
+        encrypted = EncryptedCodec(JsonCodec(), Keyring({"k": bytes(32)}, current="k"))
+        for id, codec in (("fee-2", JsonCodec()), ("fee-3", encrypted)):
+            with transaction.atomic():
+                send = outbox.bind_sync(connection).send
+                written = [send("fees", each, message_id=id, codec=codec).is_written for each in (5, 5)]
+                with pytest.raises(IdempotencyConflictError):
+                    send("fees", 6, message_id=id, codec=codec)
+            assert written == [True, False]
 
     def test_a_failing_key_is_held_and_then_runs_in_order(self):
         booked = Booking.objects.order_by("id").values_list("cents", flat=True)
