@@ -77,3 +77,40 @@ async def test_a_send_that_gets_another_key_is_handled(shop, case):
             await h.mq.send("calls", "ada")
         await h.advance(10)
     assert seen == ["ada", "again"]
+
+
+async def test_a_plain_queue_with_a_name_like_that_of_a_partition_is_another_queue(shop):
+    app, seen = shop.app(), []
+    app.declare(Topology().queue("invoices").queue("invoices.2027"))
+
+    @app.consume("invoices", str)
+    @app.once()
+    async def route(invoice: Message[str], unit: UnitOfWork):
+        await unit.send("invoices.2027", invoice.payload, message_id=invoice.id)
+
+    @app.consume("invoices.2027", str)
+    @app.once()
+    async def book(invoice: Message[str], unit: UnitOfWork):
+        seen.append(invoice.id)
+
+    async with running(app, app.outbox()) as h:
+        await h.mq.send("invoices", "rent", message_id="i-1")
+        await h.advance(5)
+    assert seen == ["i-1"]
+
+
+async def test_a_refused_send_is_blamed_on_the_handler_and_not_on_the_dependency_of_its_session(shop):
+    app = shop.app()
+    app.declare(Topology().queue("calls"))
+
+    @app.consume("calls", str)
+    @app.once()
+    async def call(message: Message[str], session: shop.Session):
+        await app.mq.send("calls", "again")
+
+    async with running(app) as h:
+        await h.mq.send("calls", "ada")
+        await h.advance(5)
+        (letter,) = await h.dead_letters("calls", str)
+    assert letter.failure.raised_in.endswith(".call")
+    assert "_get_session" not in letter.failure.traceback

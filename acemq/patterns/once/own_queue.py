@@ -20,6 +20,11 @@ def sent_again_among(handled: Iterable[Message[Any]], queue: str, options: Mappi
         id = options.get("message_id")
     if id is None:
         return None
-    names = (queue, ordered_queue_of(queue))
-    same = (each for each in handled if each.id == id and each.declared_queue in names)
+    same = (each for each in handled if each.id == id and _is_queue_of(each, queue))
     return next((each for each in same if readable_slip(each.wire_headers) is None), None)
+
+
+def _is_queue_of(message: Message[Any], queue: str) -> bool:
+    """A plain queue can have a name like that of a partition, so only the message shows that its queue has any."""
+    declared = message.declared_queue
+    return queue == declared or ordered_queue_of(queue) == ordered_queue_of(message.queue) == declared
