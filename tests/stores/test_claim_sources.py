@@ -7,13 +7,14 @@ from datetime import timedelta
 import pytest
 from sqlalchemy.ext.asyncio import async_sessionmaker
 
-from acemq import Ack, Batch, Envelope, Message, RetryPolicy, Topology, UnitOfWork
+from acemq import Ack, Batch, Envelope, Message, RetryPolicy, Topology, UnitOfWork, envelope_id
 from acemq.core.envelope import to_millis
+from acemq.core.notes import KeyKind
 from acemq.core.transport import Delivery
 from acemq.stores.sql import claim_sources
 from acemq.stores.sql.claim_sources import SENT_NOW, arrival_of
 from tests.stores.places import DATABASES, place_at, url_for
-from tests.waiting import until
+from tests.waiting import until, until_async
 
 DAY = timedelta(days=1)
 BUSY = 12
@@ -26,6 +27,7 @@ class Bank:
     def __init__(self, place, mq, inbox):
         self.place, self.mq, self.inbox = place, mq, inbox
         self.booked, self.failing = [], set()
+        self.keys = {}
         self._numbers = itertools.count()
 
     async def book(self, message: Message[str], unit: UnitOfWork):
@@ -44,7 +46,7 @@ class Bank:
 
     @asynccontextmanager
     async def serving(self, queue, *, batches=False):
-        options = {"session": async_sessionmaker(self.place.engine), "inbox": self.inbox}
+        options = {"session": async_sessionmaker(self.place.engine), "inbox": self.inbox, **self.keys}
         handler = self.mq.once(self.book_all if batches else self.book, **options)
         consume, most = (self.mq.consume_batches, {"most": 5}) if batches else (self.mq.consume, {})
         async with consume(
@@ -122,6 +124,34 @@ async def test_a_late_replay_is_skipped_if_a_repeat_has_done_its_work(bank, has_
     assert bank.booked.count("e") == 1
 
 
+async def test_a_copy_that_is_parked_after_its_original_was_handled_is_skipped_at_a_late_replay(bank):
+    await bank.work_off("pay", entry := bank.envelope("e"))
+    await bank.send("pay", entry)
+
+    async def book_number(number: int, unit: UnitOfWork): ...
+
+    handler = bank.mq.once(book_number, session=async_sessionmaker(bank.place.engine), inbox=bank.inbox)
+    async with bank.mq.consume("pay", int, handler):
+        await until_async(bank.mq.replay("pay.parked").pending)
+    for _ in range(2):
+        await bank.place.advance(3 * DAY)
+        await bank.work_off("pay", others=BUSY)
+    assert (await bank.mq.replay("pay.parked").run()).replayed == 1
+    await bank.work_off("pay")
+    assert bank.booked.count("e") == 1
+
+
+async def test_a_shared_key_is_kept_for_a_queue_that_stands_still(bank):
+    bank.keys = {"key": envelope_id}
+    await bank.work_off("pay", entry := bank.envelope("e"))
+    await bank.send("mail", entry)
+    for _ in range(2):
+        await bank.place.advance(3 * DAY)
+        await bank.work_off("pay", others=BUSY)
+    await bank.work_off("mail")
+    assert bank.booked.count("e") == 1
+
+
 async def test_an_id_may_be_used_again_after_the_retention_and_a_late_first_message_is_handled(bank):
     late = bank.envelope("late")
     for _ in range(2):
@@ -162,7 +192,7 @@ async def test_a_lease_that_has_ended_does_not_hold_up_an_older_message(bank):
 
 def arrival(**fields):
     plain = {"queue": "q", "body": b"", "headers": {}, "message_id": "m", "content_type": None}
-    return arrival_of(Message(None, Delivery(**{**plain, **fields}, exchange="", routing_key="q")))
+    return arrival_of(Message(None, Delivery(**{**plain, **fields}, exchange="", routing_key="q")), KeyKind.DEFAULT)
 
 
 def test_a_message_of_another_client_counts_from_the_time_of_its_broker_or_from_now():

@@ -6,7 +6,7 @@ end. The column `source` says who may delete it:
     source             row of                                          deleted
     empty              a lease, `claim_within`, or a version before    at its end
     a queue's hash     a message of that queue, partition or reader    when that has got to messages sent after its end
-    `NO_SOURCE`        a refusal, a claim after one, or a replay       by age alone, as a dead letter may still wait
+    `NO_SOURCE`        a key with a dead letter, or a shared key       by age alone, as a copy may wait in another queue
 
 Any process deletes a row that has ended `MAX_WAIT` ago. A queue that stands still deletes nothing. For an hour
 after it goes on, it keeps the rows of its last day, because other processes may still hold the front of its backlog.
@@ -28,6 +28,7 @@ from acemq.core import headers as h
 from acemq.core.envelope import first_seen_in, to_millis
 from acemq.core.identity import MessageArrival
 from acemq.core.message import Message
+from acemq.core.notes import KeyKind
 
 MAX_WAIT = timedelta(days=30)
 GRACE_SHARE = 1 / 24
@@ -41,12 +42,12 @@ CLAIMS_PER_EARLY_PURGE = 50
 """Claims until the first purge, so that short-lived processes purge too, and until the next after a full one."""
 
 
-def arrival_of(message: Message[Any]) -> MessageArrival:
+def arrival_of(message: Message[Any], key_kind: KeyKind) -> MessageArrival:
     delivery = message.delivery
     sent_at = first_seen_in(delivery.headers)
     if sent_at is None:
         sent_at = SENT_NOW if delivery.enqueued_at is None else to_millis(delivery.enqueued_at)
-    if h.return_count(delivery.headers):
+    if key_kind is KeyKind.SHARED or h.return_count(delivery.headers):
         return MessageArrival(NO_SOURCE, sent_at)
     return MessageArrival(_source(delivery.queue, delivery.partition, message.reader), sent_at)
 

@@ -43,7 +43,7 @@ _DELETE = "DELETE FROM {} WHERE seq = :seq AND key_hash = :key_hash AND message_
 
 
 class _Properties(msgspec.Struct, omit_defaults=True):
-    """The further fields of a `Delivery` that its handler or its dead letter needs."""
+    """The further fields of a `Delivery` that its handler, its claim or its dead letter needs."""
 
     queue: str
     exchange: str
@@ -52,6 +52,8 @@ class _Properties(msgspec.Struct, omit_defaults=True):
     reply_to: str | None = None
     ordering_key: str | None = None
     amqp: AmqpProperties | None = None
+    enqueued_at: datetime | None = None
+    partition: str = ""
 
 
 class DbHeldStore(TableStore):
@@ -244,6 +246,7 @@ def _row(found: Any) -> HeldRow:
 def _delivery(found: Any) -> Delivery:
     row = _row(found)
     properties = msgspec.convert(json.loads(found.properties), _Properties)
+    properties.enqueued_at = properties.enqueued_at or row.held_at  # Not each broker says it, and 0.7 has not kept it.
     return Delivery(
         body=bytes(found.body),
         headers=h.from_text(found.headers),

@@ -313,11 +313,13 @@ class DbIdempotencyStore(TableStore):
             if claim is None or claim.answer == "in_progress":
                 return "later"
             if claim.answer == "duplicate":
-                if undone is None or not _is_plain_duplicate(claim, claimant):
-                    return "remembered"
+                row = {"key": given["key"]}
+                is_done = _is_plain_duplicate(claim, claimant)
                 # A run can fail after its own commit, and that failure must stay visible.
-                committed = connection.execute(sql.read_token, {"key": given["key"]}).scalar()
-                return "remembered" if committed == undone.token else "handled"
+                if is_done and undone is not None and connection.scalar(sql.read_token, row) != undone.token:
+                    return "handled"
+                connection.execute(sql.clear_source, row)  # The dead letter waits while its queue goes on.
+                return "remembered"
             stored = bytes(StoredRefusal.of(claimant, refusal))
             connection.execute(sql.refuse, {"key": given["key"], "token": claim.token, "fingerprint": stored})
         if also is not None:

@@ -157,6 +157,7 @@ class IdempotencyStatements:
             f"UPDATE {t} SET state = '{REFUSED}', fingerprint = :fingerprint, expires_at = -expires_at, "
             f"source = {NO_SOURCE} {held}"
         )
+        self.clear_source = sql(f"UPDATE {t} SET source = {NO_SOURCE} WHERE message_id = :key")
 
         def by_index(name: str) -> str:
             return f"{t} FORCE INDEX (`{table.name}_{name}`)" if kind == "mysql" else t

@@ -6,10 +6,12 @@ import time
 import tracemalloc
 import uuid
 from collections.abc import AsyncIterator
+from datetime import UTC, datetime
 from itertools import groupby
 from typing import Annotated
 
 import pytest
+from msgspec.structs import replace
 from sqlalchemy import MetaData, create_engine, event, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
@@ -33,8 +35,11 @@ from acemq import (
     UnitOfWork,
 )
 from acemq.core.clock import sleep
+from acemq.core.notes import KeyKind
 from acemq.engine.connection import runtime_of
 from acemq.patterns.ordered.held import fence, intake
+from acemq.stores.sql.claim_sources import arrival_of
+from acemq.stores.sql.held import DbHeldStore
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile
 from tests.patterns.held_bank import HeldBank
@@ -86,6 +91,17 @@ async def test_a_failing_key_stops_only_itself_and_then_runs_in_order(engine, co
         assert (await bank.booked(), await bank.held(), await bank.rows()) == ("b1 b2 a1 a2 a3", [], 0)
         assert (await h.mq.health()).status == "up"
     assert [each.name for each in diagnostics if each.level == "error"] == ["acemq.partition.key.held"]
+
+
+@pytest.mark.parametrize("stored_at", [datetime(2026, 1, 2, tzinfo=UTC), None], ids=["Kafka", "RabbitMQ"])
+async def test_a_held_message_of_another_client_keeps_the_time_and_the_source_of_its_claim(engine, stored_at):
+    await hold(engine, "a1")
+    store = DbHeldStore(engine)
+    (first,) = await store.after(0)
+    await store.add(first.receipt, arrived := replace(first, headers={}, enqueued_at=stored_at, partition="3"))
+    (held,) = await store.after(first.receipt.seq)
+    expected = replace(arrived, enqueued_at=stored_at or first.receipt.held_at)
+    assert arrival_of(Message(None, held), KeyKind.DEFAULT) == arrival_of(Message(None, expected), KeyKind.DEFAULT)
 
 
 @ON_EACH_DATABASE
