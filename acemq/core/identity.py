@@ -88,7 +88,7 @@ class Claimant(msgspec.Struct, frozen=True):
     """What its claim keeps of it. `None`: each later message with its key is a duplicate."""
     arrival: MessageArrival | None = None
     plain_hashes: PlainHashes | None = None
-    """Only a body that is encrypted, or is in a payload store, has them."""
+    """Only a message of a consumer with encryption or claim checks has them."""
 
 
 class Send(msgspec.Struct, frozen=True):
@@ -168,10 +168,10 @@ def is_same_content(one: bytes, other: bytes) -> bool:
 
 
 def _content_hashes(claimant: Claimant) -> Iterator[str]:
-    if claimant.plain_hashes is not None:
-        yield from (each[:HASH_BYTES].hex() for each in claimant.plain_hashes())
-    elif (content := _sorted_json(claimant.body)) is not None:
+    if (content := _sorted_json(claimant.body)) is not None:
         yield _short_hash(content)[:16]
+    elif claimant.plain_hashes is not None:
+        yield from (each[:HASH_BYTES].hex() for each in claimant.plain_hashes())
 
 
 def _short_hash(data: bytes) -> str:

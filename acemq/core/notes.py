@@ -28,7 +28,7 @@ HASH_BYTES = 8
 PlainHashes: TypeAlias = Callable[[], Iterator[bytes]]
 """Yields the hashes of a body without its encryption and claim check, or none if that is not known.
 
-The first is the one to store. The others are those that a process with another current key has stored.
+The first is the one to store. The others are those that a process with another codec or current key has stored.
 """
 
 

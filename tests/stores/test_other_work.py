@@ -5,6 +5,7 @@ import pytest
 from acemq import (
     App,
     ClaimCheckCodec,
+    Codecs,
     ConfigurationError,
     DbIdempotencyStore,
     EncryptedCodec,
@@ -118,6 +119,25 @@ async def test_a_repeat_is_known_after_a_rotation_of_the_keys(shop, way):
         await send(h, "refunds", 500, id="refund-7")
         keys.use("new")
         await send(h, "refunds", 500, 300, id="refund-7")
+        assert (service.done, len(await h.parked("refunds"))) == (["refunds 500"], 1)
+
+
+SWITCHES = {
+    "encryption on": (JsonCodec(), sealed()),
+    "encryption off": (sealed(), JsonCodec()),
+    "claim checks on": (JsonCodec(), ClaimCheckCodec(JsonCodec(), MemoryPayloadStore())),
+    "stored payloads on": (JsonCodec(), ClaimCheckCodec(JsonCodec(), MemoryPayloadStore(), threshold=0)),
+}
+
+
+@by_each_way
+@pytest.mark.parametrize(("before", "after"), SWITCHES.values(), ids=SWITCHES)
+async def test_a_repeat_is_known_after_a_change_of_the_codec(shop, way, before, after):
+    service = Service(shop, way, codec=Codecs(after, before)).serve("refunds")
+    async with service.running() as h:
+        for cents, codec in ((500, before), (500, after), (300, after)):
+            await h.mq.send("refunds", cents, message_id="refund-7", codec=codec)
+            await h.advance(1)
         assert (service.done, len(await h.parked("refunds"))) == (["refunds 500"], 1)
 
 

@@ -46,6 +46,7 @@ async def check_second_sends(store, bind):
         bound = bind(mq.outbox(store))
         for id, options in {**cases, "stored": {"codec": stored}, "inline": {"codec": inline}}.items():
             assert await sends(id, payloads, **options) == "written skipped skipped refused", id
+        assert await sends("now", payloads, codec=ENCRYPTED) == "skipped skipped skipped refused"
         assert await send("now", payloads[0], delay=60) == "refused"
         assert [await send("later", 1, delay=each) for each in (60, 60, 90, 0)] == [
             *("written", "skipped", "skipped", "refused")
@@ -66,14 +67,15 @@ async def test_the_store_in_memory_does_the_same():
 
 
 @EACH
-async def test_a_synchronous_send_compares_an_encrypted_body_too(place, mq):
+@pytest.mark.parametrize("first", [ENCRYPTED, JsonCodec()], ids=["encrypted", "plain"])
+async def test_a_synchronous_send_compares_an_encrypted_body_too(place, mq, first):
     outbox = mq.outbox(await place.outbox())
 
-    def send(session, cents):
-        return outbox.bind_sync(session).send("q", cents, message_id="refund-7", codec=ENCRYPTED).is_written
+    def send(session, cents, codec=ENCRYPTED):
+        return outbox.bind_sync(session).send("q", cents, message_id="refund-7", codec=codec).is_written
 
     async with place.session() as session, session.begin():
-        assert [await session.run_sync(send, 500) for _ in range(2)] == [True, False]
+        assert [await session.run_sync(send, 500, each) for each in (first, ENCRYPTED)] == [True, False]
         with pytest.raises(IdempotencyConflictError, match="Give other work an id of its own"):
             await session.run_sync(send, 300)
 

@@ -20,8 +20,8 @@ async def check_repeat(record: OutboxRecord, store: OutboxWriter, within: Any, c
     if (stored := await store.body_of(record.id, within)) is not None:
         reader = Reader(codecs, bytes)
         with suppress(DecodeError):  # Its key is retired, or its payload is deleted.
-            old, new = [await reader.read_async(body, record.content_type) for body in (stored, record.body)]
-            if is_same_payload(old, new):
+            old = await reader.read_async(stored, record.content_type) if is_opaque(stored) else stored
+            if is_same_payload(old, await reader.read_async(record.body, record.content_type)):
                 return
     raise other_message_error(record)
 
@@ -32,7 +32,7 @@ def check_repeat_sync(record: OutboxRecord, store: OutboxWriter, within: Any, co
     if (stored := store.body_of_sync(record.id, within)) is not None:
         reader = Reader(codecs, bytes)
         with suppress(DecodeError):
-            old, new = [reader.read(body, record.content_type) for body in (stored, record.body)]
-            if is_same_payload(old, new):
+            old = reader.read(stored, record.content_type) if is_opaque(stored) else stored
+            if is_same_payload(old, reader.read(record.body, record.content_type)):
                 return
     raise other_message_error(record)
