@@ -122,9 +122,9 @@ def create_tables(access: TablesAccess) -> None:
     """Create the tables, or add what this version needs. Safe to repeat."""
     began = time.monotonic()
     reports = access.examine(create=True)
-    created = sum(each.state == "created" for each in reports)
+    changed = sum(each.state != "ready" for each in reports)
     took = timedelta(seconds=time.monotonic() - began)
-    access.output.json_result(created, skipped={}, took=took, items=reports)
+    access.output.json_result(changed, skipped={}, took=took, items=reports)
 
 
 @command(tables, "sql", example="acemq tables sql --only jobs > jobs.sql", codes="0, 2", without=("timeout", "wide"))

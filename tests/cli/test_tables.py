@@ -65,6 +65,16 @@ async def test_the_tables_of_jobs_are_created_where_the_commands_for_jobs_look(r
     assert (await run("jobs", "check")).code == ExitCode.DONE
 
 
+async def test_a_table_of_an_older_version_is_outdated_and_gets_upgraded(run, tmp_path):
+    at = ("--database", f"sqlite:///{tmp_path}/shop.db", "--only", "idempotency")
+    await run("tables", "create", *at)
+    with closing(sqlite3.connect(tmp_path / "shop.db")) as database:
+        database.executescript("DROP INDEX acemq_idempotency_source; ALTER TABLE acemq_idempotency DROP source")
+    assert await states(run, "check", *at) == (ExitCode.ATTENTION, [("idempotency", "outdated")])
+    assert await states(run, "create", *at) == (ExitCode.DONE, [("idempotency", "upgraded")])
+    assert await states(run, "check", *at) == (ExitCode.DONE, [("idempotency", "ready")])
+
+
 async def test_the_table_of_offsets_is_created_on_request(run, url):
     at = ("--database", url, "--only", "offsets")
     assert await states(run, "check", *at) == (ExitCode.ATTENTION, [("offsets", "missing")])

@@ -55,6 +55,9 @@ async def test_a_start_names_the_command_which_keeps_the_claims(place, store):
     with pytest.raises(TopologyError, match=r"needs an upgrade, as it has no source.*`acemq tables create --app"):
         async with app.lifespan():
             pass
+    with pytest.raises(TopologyError, match="Upgrade it") as outdated:
+        await store.check()
+    assert "create_table_sql" not in str(outdated.value)
     with pytest.raises(TopologyError, match="upgrade it: `acemq tables create"):
         await store.claim("new", lease=LEASE)
     assert [await store.create(), await store.create()] == [True, False]
@@ -84,6 +87,30 @@ async def test_it_gives_up_on_a_transaction_that_never_ends(place, store):
         await slow.execute(sa.text(OLD_CLAIM), {"key": "slow"})
         with pytest.raises(StoreUnavailableError, match="open transactions keep it in use"):
             await connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())], tries=1)
+
+
+@pytest.mark.parametrize("place", ["postgresql"], indirect=True)
+async def test_it_names_a_session_that_changes_the_table_and_gives_up_on_it(place, store, caplog):
+    async with place.engine.begin() as other, place.engine.connect() as connection:
+        await other.execute(sa.text("ANALYZE acemq_idempotency"))
+        pid = await other.scalar(sa.text("SELECT pg_backend_pid()"))
+        with pytest.raises(StoreUnavailableError, match="open transactions keep it in use"):
+            await connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())], tries=1)
+    assert f"waits for the PostgreSQL session with pid {pid}" in caplog.text
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("place", ["postgresql"], indirect=True)
+async def test_it_waits_for_the_index_that_another_upgrade_builds(place, store, caplog):
+    await place.execute("ALTER TABLE acemq_idempotency ADD source bigint")
+    async with place.engine.connect() as connection:
+        async with place.engine.begin() as slow:
+            await slow.execute(sa.text(OLD_CLAIM), {"key": "slow"})
+            first = asyncio.create_task(store.create())
+            await until_upgrade_waits(place)
+            second = asyncio.create_task(connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())], tries=1))
+            await until(lambda: "waits for the PostgreSQL session" in caplog.text)
+        assert await asyncio.gather(first, second) == [True, True]
 
 
 @pytest.mark.parametrize("place", ["postgresql", "psycopg"], indirect=True)

@@ -151,7 +151,16 @@ def upgrade_copies(connection: sa.Connection, table: sa.Table) -> bool:
 
 def _upgrade_table(connection: sa.Connection, table: sa.Table, tries: int) -> None:
     races = 0
+    awaited: int | None = None
     while (statement := _next_statement(connection, table)) is not None:
+        if isinstance(statement, _OtherSession):
+            if statement.pid != awaited:
+                awaited = statement.pid
+                log.warning("the upgrade of %r waits for the PostgreSQL session with pid %d", table.fullname, awaited)
+            if not statement.builds_index and not (tries := tries - 1):  # A build takes as long as our own would.
+                raise _in_use_error(table)
+            _run_alone(connection, _pause(connection))
+            continue
         try:
             _run_alone(connection, statement)
         except DBAPIError as error:
@@ -162,36 +171,47 @@ def _upgrade_table(connection: sa.Connection, table: sa.Table, tries: int) -> No
             else:
                 raise
             if not tries:
-                raise StoreUnavailableError(
-                    f"the table {table.fullname!r} was not upgraded, as open transactions keep it in use. End them, or "
-                    "stop its workers for a moment, and repeat `acemq tables create`"
-                ) from error
+                raise _in_use_error(table) from error
             _run_alone(connection, _pause(connection))
     if _kind_of(connection) == "postgresql":  # The planner would guess that few rows have an empty new column.
         _run_alone(connection, f"ANALYZE {connection.dialect.identifier_preparer.format_table(table)}")
 
 
-_IS_BEING_CHANGED = sa.text("""
-SELECT count(*) > 0 FROM pg_locks JOIN pg_stat_activity USING (pid)
+def _in_use_error(table: sa.Table) -> StoreUnavailableError:
+    return StoreUnavailableError(
+        f"the table {table.fullname!r} was not upgraded, as open transactions keep it in use. End them, or stop its "
+        "workers for a moment, and repeat `acemq tables create`"
+    )
+
+
+class _OtherSession(NamedTuple):
+    """A session of PostgreSQL that changes the table, perhaps that of a killed upgrade."""
+
+    pid: int
+    builds_index: bool
+
+
+_OTHER_SESSION = sa.text("""
+SELECT pid, pid IN (SELECT pid FROM pg_stat_progress_create_index) FROM pg_locks JOIN pg_stat_activity USING (pid)
 WHERE database = datid AND datname = current_database() AND relation = to_regclass(:table)
-  AND mode = 'ShareUpdateExclusiveLock' AND usesysid IS NOT NULL""")
-"""Whether a session builds an index, perhaps that of a killed upgrade. Autovacuum has no user, and gives way."""
+  AND mode = 'ShareUpdateExclusiveLock' AND usesysid IS NOT NULL ORDER BY granted DESC, pid""")
+"""Autovacuum has no user, and gives way."""
 _IS_INVALID = sa.text("""
 SELECT CAST(CAST(indexrelid AS regclass) AS text) FROM pg_index JOIN pg_class i ON i.oid = indexrelid
 WHERE indrelid = to_regclass(:table) AND relname = :index AND NOT indisvalid""")
 
 
-def _next_statement(connection: sa.Connection, table: sa.Table) -> str | None:
+def _next_statement(connection: sa.Connection, table: sa.Table) -> str | _OtherSession | None:
     name = connection.dialect.identifier_preparer.format_table(table)
     is_postgresql = _kind_of(connection) == "postgresql"
     with _short_transaction(connection):
         # Two builds at once would deadlock. This comes first, because an index is invalid during its build.
-        is_being_changed = is_postgresql and connection.scalar(_IS_BEING_CHANGED, {"table": name})
+        other = connection.execute(_OTHER_SESSION, {"table": name}).first() if is_postgresql else None
         lacking = lacking_parts(table, {each.name for each in find_parts(connection, [table.name], table.schema)})
         if not lacking:
             return None
-        if is_being_changed:
-            return _pause(connection)
+        if other is not None:
+            return _OtherSession(*other)
         if isinstance(part := lacking[0], sa.Column):
             add = f"ALTER TABLE {name} ADD {CreateColumn(part).compile(connection)}"
             return _with_short_wait(name, add) if is_postgresql else add

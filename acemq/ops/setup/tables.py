@@ -27,6 +27,7 @@ from acemq.ops.setup.databases import reaching
 from acemq.ops.setup.sequences import sequences_behind
 from acemq.stores.sql import DbIdempotencyStore, DbOffsetStore, DbOutboxStore, DbSchemaRegistry
 from acemq.stores.sql.held import DbHeldStore
+from acemq.stores.sql.store_engine import NEEDS_UPGRADE
 
 _STORES: dict[str, type[Any]] = {
     "jobs": DbJobStore,
@@ -62,8 +63,8 @@ class TablesReport(msgspec.Struct, frozen=True):
     part: str
     database: str
     table: str
-    state: Literal["ready", "created", "missing", "behind"]
-    """`created` and `missing` also stand for tables of another version. `behind`: a sequence would repeat numbers."""
+    state: Literal["ready", "created", "upgraded", "missing", "outdated", "behind"]
+    """`missing` also stands for tables that this version cannot upgrade. `behind`: a sequence would repeat numbers."""
     detail: str
 
 
@@ -120,11 +121,14 @@ async def examine(part: Part, *, within: Duration, create: bool) -> TablesReport
                 problem = await _problem_of(owner)
                 if not (create or problem) and (behind := await _behind_in(owner)):
                     return TablesReport(name, database, table, "behind", behind)
+            is_missing = bool(problem) and NEEDS_UPGRADE not in problem
             if not create:
-                return TablesReport(name, database, table, "missing" if problem else "ready", problem)
+                state = "missing" if is_missing else "outdated" if problem else "ready"
+                return TablesReport(name, database, table, state, problem)
             # `create` runs even without a problem, because tables from a migration lack some rows.
             is_changed = await owner.create() or problem
-            return TablesReport(name, database, table, "created" if is_changed else "ready", "")
+            state = "created" if is_missing else "upgraded" if is_changed else "ready"
+            return TablesReport(name, database, table, state, "")
     finally:
         await owner.close()
         if owner.location.engine is not None:

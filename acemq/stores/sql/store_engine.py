@@ -37,6 +37,8 @@ from acemq.stores.sql.kept_connection import KeptConnection
 R = TypeVar("R")
 _IDENTIFIER = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,47}")
 """PostgreSQL cuts names at 63 characters, and the names of indexes are longer than those of their table."""
+NEEDS_UPGRADE = "needs an upgrade"
+"""The words by which `acemq tables` tells an outdated table from a missing one."""
 
 NOW_MILLISECONDS: dict[DatabaseKind, str] = {
     "postgresql": f"({POSTGRESQL.statement_now} / 1000)",
@@ -52,9 +54,13 @@ class StoreEngine:
 
     def __init__(self, engine: AsyncEngine | Engine, part: str) -> None:
         """`part`: the store's name in `acemq tables create --only`."""
+        ways = (
+            f"`acemq tables create --only {part} --app module:app` (or --database URL), table(metadata) for Alembic, "
+            "or await create()"
+        )
+        self._upgrade_advice = f"Upgrade it: {ways}"
         self._create_advice = (
-            f"Create or upgrade it: `acemq tables create --only {part} --app module:app` (or --database URL), "
-            f"create_table_sql(), table(metadata) for Alembic, or await create(). {OTHER_SCHEMA_ADVICE}"
+            f"Create or upgrade it: {ways}. For a new table, there is also create_table_sql(). {OTHER_SCHEMA_ADVICE}"
         )
         self.sync_engine = engine.sync_engine if isinstance(engine, AsyncEngine) else engine
         self.dialect = self.sync_engine.dialect
@@ -211,8 +217,8 @@ class StoreEngine:
             raise TopologyError(f"there is no table {table.fullname!r}", advice=advice)
         _check_is_ours(table, parts)
         if lacking := [str(each.name) for each in lacking_parts(table, parts) if is_added(each)]:
-            text = f"table {table.fullname!r} needs an upgrade, as it has no {', '.join(lacking)}"
-            raise TopologyError(text, advice=self._create_advice)
+            text = f"table {table.fullname!r} {NEEDS_UPGRADE}, as it has no {', '.join(lacking)}"
+            raise TopologyError(text, advice=self._upgrade_advice)
 
     def translate_errors(self, table: Table) -> AbstractContextManager[None, None]:
         """Raise `TopologyError` for a driver's error about a missing table or column."""
