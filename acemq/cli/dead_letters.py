@@ -92,7 +92,8 @@ def show_dead_letters(
     show_force_warning(dead_letters.force_warning(scan.needs_force), output)
     if limit is None:
         _show_faults(scan.faults, output)
-        broker.advise(remedies.for_first_fault(source, scan.faults[0].fault, where or ()))
+        all_need_force = sum(scan.needs_force.values()) == scan.matches
+        broker.advise(remedies.for_first_fault(source, scan.faults[0].fault, where or (), needs_force=all_need_force))
         output.line()
     _show_rows(messages, output)
     if scan.matches > len(messages):

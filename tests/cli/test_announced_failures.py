@@ -47,6 +47,14 @@ async def test_force_replays_it_and_a_purge_needs_none(run, mq, words, left):
     assert ((await run(*words)).code, await depths(mq)) == (ExitCode.DONE, left)
 
 
+@pytest.mark.parametrize(("where", "is_forced"), [((), False), (("--where", "id=o-1"), True)], ids=["some", "all"])
+async def test_the_suggested_replay_has_force_if_all_messages_need_it(run, mq, where, is_forced):
+    await fail(mq)
+    ended = await run("dlq", "show", "charges.dlq", *where)
+    (suggested,) = (line for line in ended.out.splitlines() if "acemq replay" in line)
+    assert ("--force" in suggested) == is_forced
+
+
 async def test_the_json_counts_the_messages_that_need_force(run, mq):
     await fail(mq)
     assert (await run("dlq", "show", "charges.dlq", "--json")).json["needs_force"] == {REASON: 1}

@@ -114,9 +114,15 @@ class Operator:
         sys.modules["shop"] = self._shop.build()
         return await self._run(*words)
 
-    async def _steps(self):
+    async def _listed(self, field):
         items = (await self._type("overview", "--app", "shop:app", "--timeout", self.timeout, "--json")).json["items"]
-        return [each["next_step"] for each in items if (each["source"], each["what"]) == self._entry]
+        return [each[field] for each in items if (each["source"], each["what"]) == self._entry]
+
+    async def _steps(self):
+        return await self._listed("next_step")
+
+    async def details(self):
+        return await self._listed("detail")
 
     async def notices(self):
         async def is_listed():
@@ -215,10 +221,13 @@ async def test_other_work_under_a_known_id_is_replayed_by_force(operator, shop, 
     for number in (1, 2):
         await mq.send("orders", number, message_id="o-1")
     await operator.notices()
-    operator.repairs("only by force, as a message with this id and another body was handled")
+    assert await operator.details() == [
+        "orders.parked has 1 message; the last is replayed only by force, as a message with this id and another body "
+        "was handled, so the work may be done"
+    ]
     await operator.follows("dlq show")
     operator.repairs("replay it with --force")
-    await operator.follows("replay", "--yes", "--force")
+    await operator.follows("replay", "--yes")
     await operator.sees_it_end(done=[1, 2])
 
 

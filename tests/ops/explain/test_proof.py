@@ -86,6 +86,7 @@ async def test_a_duplicate_with_another_body_is_parked_and_one_with_the_same_is_
         await service.send("payments", 6, "other")
         await service.send("payments", 5, "same")
         assert "only by force, as a message with this id" in await note_of(service, "other", "parked")
+        assert (await service.until("other", "payments: parked")).parts[0].outcome.error == ""
         await service.app.mq.purge("payments.parked")
         assert "an earlier message with another body" in await note_of(service, "other", "other body")
         assert (await service.until("same", "payments: handled")).heading.text == "Handled in payments"
