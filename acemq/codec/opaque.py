@@ -28,11 +28,11 @@ def is_same_payload(one: bytes, other: bytes) -> bool:
 
 def plain_hashes(body: bytes, ciphers: Sequence[EncryptedCodec]) -> Iterator[bytes]:
     """See `PlainHashes`. The hash of an encrypted body is keyed, or a reader of the claims could test guesses at it."""
-    plain = body.removeprefix(INLINE)
+    inner = body.removeprefix(INLINE)
+    if (plain := _decrypted(inner, ciphers) if is_opaque(body) else inner) is None:
+        return
     if not is_opaque(body):
         yield body_hash(body)
-    elif (plain := _decrypted(plain, ciphers)) is None:
-        return
     for cipher in ciphers:
         yield from cipher.acemq_hashes(without_marks(plain))
     # The first send may have been made before the program began to encrypt, or to use claim checks.

@@ -55,6 +55,7 @@ class TableOwner(Protocol):
 
 Part: TypeAlias = tuple[str, TableOwner]
 """`messages`, `jobs`, `outbox`, `idempotency`, `schemas`, `offsets` or `held`, and the owner of its tables."""
+_State: TypeAlias = Literal["ready", "created", "upgraded", "missing", "outdated", "behind"]
 
 
 class TablesReport(msgspec.Struct, frozen=True):
@@ -63,7 +64,7 @@ class TablesReport(msgspec.Struct, frozen=True):
     part: str
     database: str
     table: str
-    state: Literal["ready", "created", "upgraded", "missing", "outdated", "behind"]
+    state: _State
     """`missing` also stands for tables that this version cannot upgrade. `behind`: a sequence would repeat numbers."""
     detail: str
 
@@ -123,11 +124,11 @@ async def examine(part: Part, *, within: Duration, create: bool) -> TablesReport
                     return TablesReport(name, database, table, "behind", behind)
             is_missing = bool(problem) and NEEDS_UPGRADE not in problem
             if not create:
-                state = "missing" if is_missing else "outdated" if problem else "ready"
-                return TablesReport(name, database, table, state, problem)
+                found: _State = "missing" if is_missing else "outdated" if problem else "ready"
+                return TablesReport(name, database, table, found, problem)
             # `create` runs even without a problem, because tables from a migration lack some rows.
             is_changed = await owner.create() or problem
-            state = "created" if is_missing else "upgraded" if is_changed else "ready"
+            state: _State = "created" if is_missing else "upgraded" if is_changed else "ready"
             return TablesReport(name, database, table, state, "")
     finally:
         await owner.close()
