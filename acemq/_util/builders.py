@@ -1,4 +1,5 @@
 """Refuses a call on a builder whose result is thrown away: `ledger.partitions(8)` as a statement changes nothing.
+The same holds for a coroutine that would store something: `mail.enqueue(7)` without `await`.
 
 The check reads the caller's next instruction. A finalizer could not tell such a statement from a copy that a program
 keeps and then does not need, and it would report the mistake only after the work has begun.
@@ -12,7 +13,7 @@ import re
 import sys
 from collections.abc import Callable, Collection
 from itertools import takewhile
-from types import FrameType, FunctionType
+from types import CoroutineType, FrameType, FunctionType, MethodType
 from typing import Any, TypeVar, cast
 
 from acemq.errors import ConfigurationError
@@ -56,12 +57,48 @@ def needs_call(advice: str) -> Callable[[F], F]:
     return lambda method: _checked(method, f"{method.__name__}() {advice}", ())
 
 
+def needs_await(in_plain_code: str) -> Callable[[F], F]:
+    """Decorate an `async def` method, so that it raises if a statement drops its coroutine."""
+
+    def decorate(method: F) -> F:
+        problem = (
+            f"{method.__name__}() was not awaited, so this statement has done nothing; "
+            f"write `await` before it, or in a function without `async`, call {in_plain_code}"
+        )
+        return cast("F", _CheckedCoroutineMethod(method, _checked(method, problem, ())))
+
+    return decorate
+
+
+class _CheckedCoroutineMethod:
+    """Stands for an `async def` in `inspect` and `mock`. Python 3.11 cannot mark a plain function as one."""
+
+    __class__ = FunctionType  # pyright: ignore[reportAssignmentType]
+
+    def __init__(self, method: Callable[..., object], checked: Callable[..., object]) -> None:
+        functools.update_wrapper(self, method)
+        self._method, self._checked = method, checked
+
+    def __get__(self, owner: object, kind: type | None = None) -> Callable[..., object]:
+        return self._method if owner is None else MethodType(self, owner)
+
+    def __getattr__(self, name: str) -> object:
+        return getattr(self._method, name)
+
+    @property
+    def __call__(self) -> Callable[..., object]:
+        """As a property, it puts no frame between the check and the caller."""
+        return self._checked
+
+
 def _checked(method: F, problem: str, limits: Collection[str]) -> F:
     @functools.wraps(method)
     def call(*arguments: Any, **options: Any) -> object:
         result = method(*arguments, **options)
         caller = sys._getframe().f_back  # pyright: ignore[reportPrivateUsage]
         if caller is not None and _drops_result(caller, method.__name__, limits):
+            if isinstance(result, CoroutineType):
+                result.close()  # Python would warn of it, too.
             raise ConfigurationError(problem)
         return result
 

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping
+from difflib import get_close_matches
 from functools import cache, wraps
 from typing import Any, TypeVar, cast
 
-from acemq._util.inspection import check_plain_function
+from acemq._util.inspection import check_plain_function, is_async, signature_of
 from acemq.errors import ConfigurationError
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -47,12 +48,38 @@ def _refuse_text(option: str, value: object, step: str) -> None:
         raise ConfigurationError(f"{option}={value!r} is text, as variables of the environment are; pass {step}")
 
 
-def check_option_names(call: str, given: Mapping[str, object], known: Collection[str]) -> None:
-    """Raise the `TypeError` that Python raises for an unknown keyword, with a list of the known ones."""
+def check_option_names(
+    call: str, given: Mapping[str, object], known: Collection[str], advice: Mapping[str, str] | None = None
+) -> None:
+    """Raise the `TypeError` that Python raises for an unknown keyword, with its `advice` or the known keywords."""
     if unknown := given.keys() - known:
-        raise TypeError(
-            f"{call}() got an unexpected keyword argument {min(unknown)!r}; known: {', '.join(sorted(known))}"
-        )
+        name = min(unknown)
+        problem = f"{call}() got an unexpected keyword argument {name!r}"
+        if advice and name in advice:
+            raise TypeError(f"{problem}; {advice[name]}")
+        nearest = "".join(f". Did you mean {each!r}?" for each in get_close_matches(name, known, n=1, cutoff=0.7))
+        raise TypeError(f"{problem}; known: {', '.join(sorted(known))}{nearest}")
+
+
+def checks_option_names(advice: Mapping[str, str]) -> Callable[[F], F]:
+    """Decorate a method that spells out its keywords, so that `check_option_names` refuses any other."""
+
+    def decorate(method: F) -> F:
+        known = frozenset(signature_of(method).parameters) - {"self"}
+        call = method.__qualname__.removesuffix(".__init__").rpartition(".")[2]
+
+        @wraps(method)
+        def checked(*args: object, **options: object) -> Any:
+            check_option_names(call, options, known, advice)
+            return method(*args, **options)
+
+        @wraps(method)
+        async def checked_async(*args: object, **options: object) -> object:
+            return await checked(*args, **options)
+
+        return cast("F", checked_async if is_async(method) else checked)
+
+    return decorate
 
 
 def check_option_types(given: Mapping[str, object], options: type) -> None:

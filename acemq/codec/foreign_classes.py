@@ -10,6 +10,7 @@ import sys
 from collections.abc import Callable, Iterator, Mapping
 from functools import cached_property, lru_cache
 from math import isfinite
+from pathlib import PurePath
 from typing import Any
 
 import msgspec
@@ -67,11 +68,15 @@ def unreadable_in(into: Any) -> type | None:
 def _unreadable_in(into: Any) -> type | None:
     for each in _types_in(into, needed=True):
         kind: type | None = getattr(each, "cls", None)
-        if is_pydantic(kind) or kind is object or isinstance(kind, StandIn):
+        if is_pydantic(kind) or kind is object or isinstance(kind, StandIn) or _is_path(kind):
             continue
         if isinstance(each, inspect.CustomType) or (is_row(kind) and _has_mapped_fields(each)):
             return kind
     return None
+
+
+def _is_path(kind: object) -> bool:
+    return isinstance(kind, type) and issubclass(kind, PurePath)
 
 
 def _has_mapped_fields(row: Any) -> bool:
@@ -114,6 +119,8 @@ def encoding_hook(*, has_marks: bool, exclude_unset: bool) -> Callable[[Any], An
 def encode_single(value: Any) -> Any:
     """Convert a value that has no fields, such as a URL of pydantic."""
     kind: Any = value.__class__
+    if _is_path(kind):
+        return str(value)
     if issubclass(kind, (str, int, float)) or not is_pydantic_type(kind):
         return to_builtin(value)
     if hasattr(value, "get_secret_value"):
@@ -131,6 +138,8 @@ def decode_foreign(kind: Any, value: Any) -> Any:
         return validated(kind.__pydantic_validator__, value)
     if isinstance(kind, StandIn):
         return kind.read(value)
+    if _is_path(kind):
+        return kind(value)
     if is_pydantic_type(kind):
         return validated(adapter_of(kind), value)
     raise TypeError(f"a body cannot be decoded into {kind.__name__}")

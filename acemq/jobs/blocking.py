@@ -5,16 +5,13 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from typing import Any, ParamSpec, Self, TypeVar, overload
 
-from acemq._util.aio import Portal
 from acemq._util.aio.daemons import is_in_last_finalizer
-from acemq._util.aio.no_loop import run_at_once
 from acemq._util.checks import check_kind
 from acemq.core.clock import Duration
 from acemq.errors import ConfigurationError
 from acemq.jobs.jobs import Jobs, runtime_of
 from acemq.jobs.limits import check_batch
 from acemq.jobs.tasks.enqueueing import JobHandle
-from acemq.jobs.tasks.once import transaction_on
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.task import Call, ConfiguredTask
 from acemq.jobs.values import CancelResult, JobRecord
@@ -24,7 +21,9 @@ T = TypeVar("T")
 
 
 class BlockingJobs:
-    """Enqueues and reads jobs with plain calls, from any thread: `with BlockingJobs(jobs) as plain:`.
+    """Makes the calls of `Jobs` without `await`, from any thread: `with BlockingJobs(jobs) as plain:`.
+
+    To enqueue one job, `task.enqueue_sync(…)` suffices.
 
     Calls run in the event loop of a worker or of `async with jobs`, and otherwise in a background thread.
     A worker in that thread drains at the normal end of the program.
@@ -84,9 +83,8 @@ class BlockingJobs:
 
     def run(self, work: Callable[[Jobs], Awaitable[T]]) -> T:
         """Make any other call: `plain.run(lambda jobs: jobs.queues.all())`."""
-        if not self._runtime.is_open or self._runtime.store_loop.is_in_program_loop:
-            self._has_opened = True
-        return self._call(lambda: work(self._jobs))
+        self._note_opening()
+        return self._runtime.call_from_thread(lambda: work(self._jobs))
 
     def close(self) -> None:
         """Drain workers and close the store, if this object has opened it in the background. Safe to repeat."""
@@ -95,16 +93,15 @@ class BlockingJobs:
         has_opened, self._has_opened = self._has_opened, False
         store_loop = self._runtime.store_loop
         if has_opened and store_loop.has_background and not store_loop.is_in_program_loop:
-            self._call(self._jobs.close)
+            self._runtime.call_from_thread(self._jobs.close)
 
     def _write(self, runtime: JobRuntime, work: Callable[[Jobs], Coroutine[Any, Any, T]]) -> T:
-        """The transaction of a plain step or task under `once` belongs to this thread, so the call stays here."""
-        joined = transaction_on(runtime.store_loop)
-        return self.run(work) if joined is None or joined.is_async else run_at_once(work(self._jobs))
+        self._note_opening()
+        return runtime.write_from_thread(lambda: work(self._jobs))
 
-    def _call(self, work: Callable[[], Awaitable[T]]) -> T:
-        with self._runtime.store_loop.loop_for_thread() as loop:
-            return Portal(loop, f"the job store {self._runtime.store.name}").call(work)
+    def _note_opening(self) -> None:
+        if not self._runtime.is_open or self._runtime.store_loop.is_in_program_loop:
+            self._has_opened = True
 
     def __enter__(self) -> Self:
         return self

@@ -115,7 +115,7 @@ async def test_a_drain_that_would_outlast_the_kill_is_refused_before_the_store_o
     (tmp_path / "shop.py").write_text(PROGRAM)
     monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=":")
     monkeypatch.setenv("ACEMQ_DATABASE_URL", f"sqlite:///{tmp_path}/jobs.db")
-    words = ("jobs", "work", "shop:jobs", "default", "--drain", "30s", "--kill-after", "30s")
+    words = ("jobs", "work", "shop:jobs", "default", "--drain", "30", "--kill-after", "30s")
     with Pty(*words, url="", output=tmp_path / "output") as terminal:
         assert terminal.ended() != ExitCode.DONE
     assert "a stop can take 35 s" in terminal.output

@@ -10,9 +10,9 @@ from dataclasses import dataclass
 from datetime import UTC, date, datetime
 from decimal import Decimal
 from enum import Enum
+from fractions import Fraction
 from functools import cached_property
 from gzip import compress
-from pathlib import PurePosixPath
 from typing import Any, ClassVar, Literal, TypedDict
 from uuid import UUID
 
@@ -304,25 +304,25 @@ def test_json_refuses_numbers_that_it_would_write_as_null(number: float) -> None
 
 @dataclass
 class Upload:
-    path: PurePosixPath
+    share: Fraction
 
 
 @dataclass
 class Event:
     details: dict[str, object]
-    path: PurePosixPath | None = None
+    share: Fraction | None = None
 
 
 @dataclass
 class Linked:
-    links: list[PurePosixPath]
+    links: list[Fraction]
 
 
 def test_a_field_may_be_any_object_but_not_of_a_class_that_nothing_reads() -> None:
     assert Reader(DEFAULT, Event).read(b'{"details":{"n":[1]}}', None) == Event({"n": [1]})
     assert Reader(DEFAULT, Linked).read(b'{"links":[]}', None) == Linked([])
-    for payload in (Upload, list[Upload], PurePosixPath):
-        with pytest.raises(HandlerTypeError, match="PurePosixPath"):
+    for payload in (Upload, list[Upload], Fraction):
+        with pytest.raises(HandlerTypeError, match="Fraction"):
             Reader[Any](DEFAULT, payload)
     Reader(DEFAULT.with_codec(Upper()), Upload)  # a codec from outside may read it
 

@@ -42,6 +42,16 @@ def pid() -> int:
     return os.getpid()
 
 
+def wait_for_child(url: str, queue: str) -> str:
+    from acemq.jobs import BlockingJobs, Jobs
+
+    jobs = Jobs(url)
+    with BlockingJobs(jobs) as plain:
+        return plain.wait(
+            jobs.task("price")(pid).options(queue=queue, delay=3600 if queue == "default" else 0.5).enqueue_sync()
+        ).state
+
+
 def span_id() -> str:
     return f"{trace.get_current_span().get_span_context().span_id:x}"
 

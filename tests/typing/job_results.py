@@ -24,6 +24,8 @@ async def results(jobs: Jobs, session: AsyncSession, plain_session: Session) -> 
 
     assert_type(await (await awaited.options(priority=1).enqueue(1)).result(), float)
     assert_type(await (await plain.enqueue(1)).result(), str)
+    assert_type(awaited.options(priority=1).enqueue_sync(1, name="amy"), JobHandle[float])
+    assert_type(plain.enqueue_sync(1), JobHandle[str])
     assert_type(await awaited.enqueue_in(session, 1), JobHandle[float])
     assert_type(await plain.enqueue_in(session, 1), JobHandle[str])
     assert_type(awaited.enqueue_in_sync(plain_session, 1), JobHandle[float])
@@ -31,6 +33,13 @@ async def results(jobs: Jobs, session: AsyncSession, plain_session: Session) -> 
     assert_type(awaited.handle("id"), JobHandle[float])
     assert_type(plain.handle("id"), JobHandle[str])
 
+    plain.enqueue_sync("1")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    awaited.enqueue_sync(1, delay=5)  # type: ignore[call-overload]  # pyright: ignore[reportCallIssue]
+    plain.delay(1)  # type: ignore[attr-defined]  # pyright: ignore[reportAttributeAccessIssue, reportUnknownMemberType]
+    plain.options(countdown=5)  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
+    jobs.revoke("id")  # type: ignore[attr-defined]  # pyright: ignore[reportAttributeAccessIssue, reportUnknownMemberType]
+    jobs.schedule("a", "@daily", plain.call(1), timezone="UTC")  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
+    jobs.task("b", retries=3)  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
     jobs.task("c", keep_result="1h")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     jobs.task("d", rate="10/m")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     Rate(1, per="60")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]

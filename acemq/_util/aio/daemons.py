@@ -15,6 +15,7 @@ from collections.abc import Callable, Generator
 from contextlib import contextmanager, suppress
 
 from acemq._util.aio.exit_hooks import before_pools_close
+from acemq._util.aio.forks import never_finalize
 
 _EXIT_WAIT_SECONDS = 2.0
 """For all threads together. A login takes a second to give up."""
@@ -45,9 +46,13 @@ def stopped_at_exit(stop: Callable[[], None]) -> Generator[threading.Event]:
 def paused_at_exit(loop: asyncio.AbstractEventLoop) -> Generator[None]:
     """Let the exit pause the loop between two callbacks. Cancelling its tasks would run more of the program."""
 
+    def stand_still() -> None:
+        never_finalize(asyncio.all_tasks())  # Python would collect those that wait, and complain of each.
+        _wait_for_ever(is_safe)
+
     def pause() -> None:
         with suppress(RuntimeError):  # The loop is closed.
-            loop.call_soon_threadsafe(lambda: _wait_for_ever(is_safe))
+            loop.call_soon_threadsafe(stand_still)
 
     with stopped_at_exit(pause) as is_safe:
         yield

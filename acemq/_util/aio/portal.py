@@ -15,6 +15,7 @@ from typing import TypeVar
 
 from acemq._util.aio.daemons import is_in_last_finalizer, paused_at_exit
 from acemq._util.aio.event_loops import chosen_loop
+from acemq._util.aio.greenlets import start_in_real_thread
 from acemq._util.aio.log_thread import LogThread
 from acemq.errors import ClosedError, LoopError
 
@@ -208,8 +209,10 @@ def _hand_over(outcome: Future[T], if_cancelled: Callable[[], Exception], task: 
 class LoopThread:
     """An event loop in a thread of its own, from `start` to `stop`."""
 
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, *, beside_gevent: bool = False) -> None:
+        """`beside_gevent`: run even under gevent, where the threads that the loop starts take turns with it."""
         self._name = name
+        self._beside_gevent = beside_gevent
         self._over: asyncio.Event
         self._loop: asyncio.AbstractEventLoop
         self._thread: threading.Thread | None = None
@@ -222,7 +225,10 @@ class LoopThread:
         # Python does not wait for it at the end of the program.
         serve = partial(self._serve, running, threading.get_native_id())
         self._thread = threading.Thread(target=serve, name=self._name, daemon=True)
-        self._thread.start()
+        if self._beside_gevent:
+            start_in_real_thread(self._thread)
+        else:
+            self._thread.start()
         running.result()
         return self._loop
 

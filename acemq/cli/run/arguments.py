@@ -24,8 +24,13 @@ def size(text: str) -> int:
     return math.ceil(float(found[1]) * math.pow(base, "kmgt".index(found[2].lower()) + 1))
 
 
+def _seconds_or_duration(text: str) -> timedelta:
+    """Other options need a unit: `--older-than 30` may mean days."""
+    return duration(f"{text}s" if text[-1:].isdigit() else text)
+
+
 def _time(help: str) -> Any:
-    return typer.Option(parser=duration, metavar="TIME", help=help)
+    return typer.Option(parser=_seconds_or_duration, metavar="TIME", help=help)
 
 
 CloseTimeout = Annotated[

@@ -55,6 +55,7 @@ class Project:
         self.jobs = Jobs(cast("JobStore", self.store), **self._given(_OF_JOBS))
         self._declared: DeclaredTasks | None = None
         self._blocking = BlockingJobs(self.jobs)
+        runtime_of(self.jobs).enqueue_of_framework = self.enqueue
 
     def _given(self, names: tuple[str, ...]) -> dict[str, Any]:
         given = {name: self.options[name] for name in names if name in self.options}

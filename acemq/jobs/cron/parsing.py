@@ -111,7 +111,10 @@ class CronToken(msgspec.Struct, frozen=True):
 def parse(expression: object) -> CronPattern:
     """Raises `ScheduleError` with the position of the fault, and what was expected there."""
     if not isinstance(expression, str) or len(expression) > MAX_EXPRESSION_LENGTH:
-        text = f"a CRON expression must be a text of at most {MAX_EXPRESSION_LENGTH} characters, such as '0 2 * * *'"
+        text = (
+            f"a CRON expression must be a text of at most {MAX_EXPRESSION_LENGTH} characters, such as '0 2 * * *', "
+            "or '@every 2s' for an interval"
+        )
         raise ScheduleError(text, expression=str(expression))
     if expression.isascii() and (every := re.fullmatch(r"\s*@every\b\s*(.*?)\s*", expression, re.IGNORECASE)):
         return _every(CronToken(expression, *every.span(1)))

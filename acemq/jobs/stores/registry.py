@@ -51,6 +51,11 @@ def job_store_at(url: str, **options: object) -> JobStore:
     return _job_store(backend_of(url), url, **options)
 
 
+def job_store_for(url: str, clock: Clock) -> JobStore:
+    """Return the store of a program. Unlike a command, a program can use one in its own memory."""
+    return _job_store("memory", clock=clock) if url == "memory://" else job_store_at(url)
+
+
 def job_store_of(transport: Transport, clock: Clock) -> JobStore:
     """Return a store in the database, Redis or memory that the transport uses."""
     backend = transport.capabilities.transport

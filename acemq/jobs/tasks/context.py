@@ -24,7 +24,7 @@ from acemq.errors import ConfigurationError, FatalError, JobRefusedError, JobSto
 from acemq.jobs.formats.ids import new_job_id
 from acemq.jobs.limits import BATCH_LIMIT, NOTE_LIMIT, check_text, cut
 from acemq.jobs.tasks.once import once_of
-from acemq.jobs.values import GROUP_HEADER, STEP_NAME_LIMIT, FencedId, FetchedJob, Progress
+from acemq.jobs.values import GROUP_HEADER, STEP_NAME_LIMIT, FencedId, FetchedJob, JobRecord, Progress
 
 if TYPE_CHECKING:
     from sqlalchemy import Connection
@@ -117,6 +117,10 @@ class RunControl(Protocol):
     def has_lease(self) -> bool: ...
     @property
     def steps(self) -> StepControl: ...
+    def shares_worker_with(self, other: JobRecord) -> bool:
+        """Whether the run goes on, in a worker that could also run the other job."""
+        ...
+
     def note_seen_stop(self) -> None: ...
     def report_progress(self, progress: Progress) -> None: ...
     async def finish_in(self, within: AsyncSession | AsyncConnection, result: object) -> None: ...
@@ -297,8 +301,8 @@ class JobContext:
         """Run a step as `step` does, in a handler that is a plain function. The call runs in the handler's thread."""
         if is_async(call):
             raise FatalError(
-                f"step {name!r} must be awaited; pass a plain function, such as a method of BlockingJobs to enqueue, "
-                "or make the handler async, and use `await job.step(…)`"
+                f"step {name!r} must be awaited; pass a plain function, such as task.enqueue_sync or a method of "
+                "BlockingJobs, or make the handler async, and use `await job.step(…)`"
             )
         with within_step(name, call):
             retry = _take_policy(call, kwargs)
@@ -551,6 +555,9 @@ class DirectCall:
         context = JobContext(job, self, now)
         self.steps = _UnrecordedSteps(context)
         return context
+
+    def shares_worker_with(self, other: JobRecord) -> bool:
+        return False
 
     def note_seen_stop(self) -> None: ...
     def report_progress(self, progress: Progress) -> None: ...

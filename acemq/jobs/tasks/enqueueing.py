@@ -15,14 +15,20 @@ from typing import TYPE_CHECKING, Any, Generic, TypeAlias, TypeVar, cast
 
 from msgspec.structs import replace
 
+from acemq._util.aio.portal import is_in_a_loop
+from acemq._util.builders import needs_await
+from acemq._util.checks import checks_option_names
+from acemq._util.guesses import advising
 from acemq._util.inspection import implements
 from acemq.core.clock import Duration, check_duration
 from acemq.core.direct_calls import DIRECT_CALL_WATCHER
 from acemq.errors import (
     CapabilityError,
     ConfigurationError,
+    FatalError,
     JobFailedError,
     JobRefusedError,
+    LoopError,
     StoreUnavailableError,
     UnknownTaskError,
 )
@@ -30,6 +36,8 @@ from acemq.jobs.formats.headers import check_headers, has_expiry
 from acemq.jobs.formats.ids import new_job_ids
 from acemq.jobs.limits import check_batch, check_id
 from acemq.jobs.stores import JobStateReader, JobStore, TransactionalJobWriter, WorkflowStore
+from acemq.jobs.tasks.advice import FOR_GET, HANDLE_METHODS
+from acemq.jobs.tasks.context import CURRENT_JOB, run_of
 from acemq.jobs.tasks.deaths import error_line
 from acemq.jobs.tasks.once import ONCE_TRANSACTION, transaction_on
 from acemq.jobs.tasks.runtime import JobRuntime
@@ -74,23 +82,29 @@ class JobHandle(Generic[R_co]):
         self.was_new = was_new
         """False if another job has the dedupe key. `id` is that job."""
 
+    @checks_option_names(FOR_GET)
     async def get(self) -> JobRecord | None:
         """Return the stored job, or `None` if it has ended and was deleted since."""
         return await self._runtime.get(self.id)
 
+    @needs_await("BlockingJobs(jobs).cancel(handle.id, by=…)")
     async def cancel(self, *, by: str = "code", note: str = "") -> CancelResult:
         """Cancel the job. A running one is asked to stop, wherever it runs."""
         return await self._runtime.cancel(self.id, by, note)
 
     async def wait(self, timeout: Duration | None = None) -> JobRecord:
-        """Return the job once it has succeeded or is dead, also after retries and outages. Raises `TimeoutError`."""
+        """Return the job once it has succeeded or is dead, also after retries and outages. Raises `TimeoutError`.
+
+        Within a job, it raises `FatalError` for an unfinished job that the same worker could run, because waiting jobs
+        could leave that worker no room for it. Use `JobContext.wait_for_jobs` there.
+        """
         async with asyncio.timeout(None if timeout is None else check_duration("timeout", timeout).total_seconds()):
             return await self._poll(self._read_if_ended)
 
     async def result(self, timeout: Duration | None = None) -> R_co:
         """Wait for the end of the job, and return what its handler has returned. The task needs `keep_result`.
 
-        Raises `JobFailedError` if the job is dead, `LookupError` if the store has no result, and `TimeoutError`.
+        Raises `JobFailedError` if the job is dead, `LookupError` if the store has no result, and as `wait` does.
         Raises `UnreadableResultError` if the result does not fit the return annotation; give new fields a default.
 
         Annotate the contents too: in a `dict[str, Any]`, a date comes back as text. The call polls, so it can return
@@ -133,14 +147,28 @@ class JobHandle(Generic[R_co]):
             pause = min(pause * 1.5, longest)
 
     async def _read_if_ended(self, store: JobStore) -> JobRecord | None:
-        if implements(store, JobStateReader) and await store.state_of_job(self.id) not in (None, *_ENDED):
+        caller = CURRENT_JOB.get()
+        is_state_enough = caller is None and implements(store, JobStateReader)
+        if is_state_enough and await cast("JobStateReader", store).state_of_job(self.id) not in (None, *_ENDED):
             return None
         if (record := await self.get()) is None:
             raise LookupError(f"job {self.id} is not in the store; ended jobs are deleted after a time")
-        return record if record.state in _ENDED else None
+        if record.state in _ENDED:
+            return record
+        # A queue of another store may have the same name.
+        if caller is not None and run_of(caller).shares_worker_with(record) and await store.get(caller.id) is not None:
+            raise FatalError(
+                f"a job of {caller.task!r} must not wait for one of {record.task!r}, because waiting jobs could fill "
+                f"each worker of queue {record.queue!r}; enqueue it in a step and call job.wait_for_jobs(…), continue "
+                f"in a job with after=[handle], or give {record.task!r} a queue and a worker of its own"
+            )
+        return None
 
     def __repr__(self) -> str:
         return f"<job {self.id} of {self.task!r}>"
+
+    if not TYPE_CHECKING:
+        __getattr__ = advising(HANDLE_METHODS)
 
 
 class Enqueuer:
@@ -175,6 +203,15 @@ class Enqueuer:
 
     async def enqueue(self, call: Call) -> JobHandle:
         return (await self.enqueue_all((call,)))[0]
+
+    def enqueue_sync(self, call: Call) -> JobHandle:
+        if is_in_a_loop() and transaction_on(self.runtime.store_loop) is None:
+            raise LoopError(
+                "enqueue_sync() would block the event loop that runs in this thread; write `await task.enqueue(…)`, "
+                "or call this function in a thread: `await asyncio.to_thread(…)`"
+            )
+        enqueuer = self.with_context_read()
+        return self.runtime.write_from_thread(lambda: enqueuer.enqueue(call))
 
     async def enqueue_as(self, job_id: str, call: Call) -> JobHandle:
         """Store a call under this id, unless the store has that job in any state."""

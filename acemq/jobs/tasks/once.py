@@ -57,7 +57,7 @@ class OnceTransaction:
         if threading.get_ident() != self._thread:
             raise FatalError(
                 f"{self.name!r} enqueues or signals in another thread than that of its transaction; make the call in "
-                "the function itself, and in a plain function with enqueue() or signal() of BlockingJobs"
+                "the function itself, and in a plain function with enqueue_sync(), or signal() of BlockingJobs"
             )
         async with self._turn:
             if not self._is_open:

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-from collections.abc import AsyncGenerator, Callable, Generator
+from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Generator
 from contextlib import asynccontextmanager, contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 from weakref import WeakSet
 
+from acemq._util.aio import Portal
 from acemq._util.aio.forks import after_fork
+from acemq._util.aio.greenlets import expecting_real_threads
+from acemq._util.aio.no_loop import run_at_once
 from acemq.codec import Codecs
 from acemq.core.clock import Clock, sleep
 from acemq.core.direct_calls import DIRECT_CALL_WATCHER, DirectCallWatcher
@@ -22,6 +25,7 @@ from acemq.jobs.limits import JobLimits, actor_of, check_id, check_note
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.deaths import deaths_of
 from acemq.jobs.tasks.deaths import DeathReports
+from acemq.jobs.tasks.once import transaction_on
 from acemq.jobs.tasks.records import readable
 from acemq.jobs.tasks.store_loop import StoreLoop
 from acemq.jobs.tasks.task import Call, Task
@@ -30,6 +34,8 @@ from acemq.jobs.values import Actor, CancelResult, JobRecord, JobStoreCapabiliti
 
 if TYPE_CHECKING:
     from acemq.jobs.tasks.enqueueing import JobHandle
+
+T = TypeVar("T")
 
 _IN_LOOP_OF_CALLER = frozenset({"insert_in", "finish_in", "signal_in"})
 """These calls use only the connection of their caller."""
@@ -77,6 +83,8 @@ class JobRuntime:
         """The names of the tasks that keep their results, but store nothing for `None`."""
         self.handle_makers: dict[type, Callable[[Any], JobHandle]] = {}
         """Maps a framework's own class for an enqueued job, such as Django's `TaskResult`, to its conversion."""
+        self.enqueue_of_framework: Callable[..., JobHandle] | None = None
+        """Takes the task and the arguments of each `enqueue_sync`, to store the job in the framework's transaction."""
         self.deaths = DeathReports(self.tasks, report, self.telemetry)
         self.death_hooks: dict[str, Callable[[JobRecord], Call]] = {}
         """Functions that return the call that follows a dead job, by the names of the tasks that have a hook."""
@@ -118,6 +126,16 @@ class JobRuntime:
             self._join()
             await self.store_loop.call(_nothing, can_repeat=True, hold=hold)
         return self.store
+
+    def call_from_thread(self, work: Callable[[], Awaitable[T]]) -> T:
+        """Run `work` in the event loop that holds the store, or in the background, and wait for it."""
+        with expecting_real_threads(), self.store_loop.loop_for_thread() as loop:
+            return Portal(loop, f"the job store {self.store.name}").call(work)
+
+    def write_from_thread(self, work: Callable[[], Coroutine[Any, Any, T]]) -> T:
+        """The transaction of a plain step or task under `once` belongs to this thread, so the call stays here."""
+        joined = transaction_on(self.store_loop)
+        return self.call_from_thread(work) if joined is None or joined.is_async else run_at_once(work())
 
     def use_directly(self, store: JobStore) -> None:
         """Call a store that never waits and needs no opening, so that the calls need no event loop."""

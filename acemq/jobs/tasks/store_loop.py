@@ -272,7 +272,7 @@ class StoreLoop:
 
     def _start_background(self) -> asyncio.AbstractEventLoop:
         if self._background is None:
-            thread = LoopThread("acemq jobs loop")
+            thread = LoopThread("acemq jobs loop", beside_gevent=True)
             self._background = thread.start()
             self._thread = thread
         return self._background

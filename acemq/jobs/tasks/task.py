@@ -14,7 +14,9 @@ from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Protocol
 import msgspec
 from msgspec.structs import force_setattr, replace
 
-from acemq._util.checks import check_kind
+from acemq._util.builders import needs_await
+from acemq._util.checks import check_kind, checks_option_names
+from acemq._util.guesses import advising
 from acemq._util.inspection import check_plain_function, is_async, signature_of
 from acemq.core.clock import Duration
 from acemq.core.retry import RetryPolicy
@@ -38,6 +40,7 @@ from acemq.jobs.limits import (
     check_span,
     check_text,
 )
+from acemq.jobs.tasks import advice
 from acemq.jobs.tasks.arguments import Arguments, has_succeeded
 from acemq.jobs.tasks.context import DirectCall, JobContext
 from acemq.jobs.tasks.results import ResultCodec, result_type
@@ -176,6 +179,7 @@ class ConfiguredTask(Generic[P, R_co]):
         self._function, self._enqueuer = function, enqueuer
         self._options = EnqueueOptions()
 
+    @checks_option_names(advice.FOR_CALL)
     def options(
         self,
         *,
@@ -219,7 +223,10 @@ class ConfiguredTask(Generic[P, R_co]):
         delay = check_due(delay, run_at)
         expires_in = check_expiry(expires_in, expires_at)
         if dedupe is not None:
-            check_kind("dedupe", dedupe, Dedupe)
+            if not isinstance(dedupe, Dedupe):  # pyright: ignore[reportUnnecessaryIsInstance]
+                raise ConfigurationError(
+                    f"dedupe={dedupe!r} must be a Dedupe, for example Dedupe('a', until=Until.DONE)"
+                )
             check_text("dedupe key", dedupe.key, KEY_LIMIT)
             if isinstance(dedupe.until, timedelta):
                 check_addable("until", dedupe.until)
@@ -254,7 +261,11 @@ class ConfiguredTask(Generic[P, R_co]):
 
     def call(self, /, *args: P.args, **kwargs: P.kwargs) -> Call:
         """Encode a call, for `enqueue_many`. Nothing runs."""
-        payload, content_type = self.arguments.encode(self.arguments.bind(args, kwargs))
+        try:
+            arguments = self.arguments.bind(args, kwargs)
+        except TypeError as error:
+            raise TypeError(f"{error}{_advice_on_options(kwargs.keys() - self.arguments.names)}") from None
+        payload, content_type = self.arguments.encode(arguments)
         return Call(
             task=self.name,
             payload=payload,
@@ -269,9 +280,23 @@ class ConfiguredTask(Generic[P, R_co]):
     async def enqueue(self: ConfiguredTask[P, Awaitable[R]], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R]: ...
     @overload
     async def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R_co]: ...
+    @needs_await("enqueue_sync(…)")
     async def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
         """Store a call of the task. Returns once the store has committed it."""
         return await self._enqueuer.enqueue(self.call(*args, **kwargs))
+
+    @overload
+    def enqueue_sync(self: ConfiguredTask[P, Awaitable[R]], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R]: ...
+    @overload
+    def enqueue_sync(self, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R_co]: ...
+    def enqueue_sync(self, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
+        """Store a call as `enqueue` does, from a function without `async`, in any thread or process.
+
+        A task of Django's `get_jobs()` joins `transaction.atomic()`. Raises `LoopError` in a running event loop.
+        """
+        if (of_framework := self._enqueuer.runtime.enqueue_of_framework) is not None:
+            return of_framework(self, *args, **kwargs)
+        return self._enqueuer.enqueue_sync(self.call(*args, **kwargs))
 
     @overload
     async def enqueue_in(
@@ -283,6 +308,7 @@ class ConfiguredTask(Generic[P, R_co]):
     ) -> JobHandle[R]: ...
     @overload
     async def enqueue_in(self, within: AsyncTransaction, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R_co]: ...
+    @needs_await("enqueue_in_sync(…)")
     async def enqueue_in(self, within: AsyncTransaction, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
         """Store a call in your own transaction. The job exists once that commits."""
         return await self._enqueuer.enqueue_in(within, self.call(*args, **kwargs))
@@ -307,6 +333,9 @@ class ConfiguredTask(Generic[P, R_co]):
 
     def __repr__(self) -> str:
         return f"<task {self.name!r}>"
+
+    if not TYPE_CHECKING:
+        __getattr__ = advising(advice.TASK_METHODS)
 
 
 class Task(ConfiguredTask[P, R_co]):
@@ -430,6 +459,16 @@ class Register(Protocol):
     def __call__(self, function: Callable[Concatenate[JobContext, P], R], /) -> Task[P, R]: ...
     @overload
     def __call__(self, function: Callable[P, R], /) -> Task[P, R]: ...
+
+
+def _advice_on_options(unknown: Iterable[str]) -> str:
+    """Return what to write if a keyword that the function lacks is meant as an option of the job."""
+    for name in sorted(unknown):
+        if name in advice.FOR_CALL:
+            return f"; {advice.FOR_CALL[name]}"
+        if name in EnqueueOptions.__struct_fields__:
+            return f"; for the option of a job, write task.options({name}=…).enqueue(…)"
+    return ""
 
 
 def _check_for_process(task: str, function: Callable[..., Any]) -> None:

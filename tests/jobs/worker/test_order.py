@@ -91,11 +91,11 @@ async def test_a_job_inherits_no_lock_and_may_wait_for_the_one_that_enqueues_it(
     @sim.jobs.task("parent")
     async def parent(job: JobContext):
         await note.options(after=[job.id]).enqueue("afterwards")
-        await (await note.enqueue("meanwhile")).wait()
+        await (await note.options(queue="notes").enqueue("meanwhile")).wait()
         ran.append("parent")
 
     await parent.options(lock="a").enqueue()
-    async with sim.jobs.work("default"):
+    async with sim.jobs.work("default"), sim.jobs.work("notes"):
         await sim.advance(30)
     assert ran == ["meanwhile", "parent", "afterwards"]
 

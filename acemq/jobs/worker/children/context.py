@@ -10,7 +10,7 @@ from typing import Any, NoReturn, cast
 
 from acemq.errors import FatalError, JobStoppedError
 from acemq.jobs.tasks.context import CancelReason, JobContext, RunControl
-from acemq.jobs.values import Progress
+from acemq.jobs.values import JobRecord, Progress
 from acemq.jobs.worker.children.messages import Channel, Question, Reply, RunTask
 from acemq.jobs.worker.children.pickling import loads
 
@@ -69,6 +69,10 @@ class ChildRun:
     @property
     def results(self) -> Mapping[str, Any]:
         return _Results(self)
+
+    def shares_worker_with(self, other: JobRecord) -> bool:
+        """A child knows only one queue of its worker."""
+        return not self._is_over and other.queue == self.call.job.queue
 
     def report_progress(self, progress: Progress) -> None:
         with self._talking:

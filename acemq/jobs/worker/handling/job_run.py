@@ -34,6 +34,7 @@ from acemq.jobs.values import (
     EncodedResult,
     FetchedJob,
     JobOutcome,
+    JobRecord,
     KeptResult,
     Progress,
     Snooze,
@@ -497,6 +498,12 @@ class JobRun:
     @property
     def has_lease(self) -> bool:
         return not self.is_over and self.cancelled is not CancelReason.LEASE_LOST and self.lease_left > 0
+
+    def shares_worker_with(self, other: JobRecord) -> bool:
+        """A harness serves all queues, which says nothing about the workers of the program."""
+        worker = self._worker
+        queues = (self.job.queue,) if worker.children is None else worker.describe().queues
+        return not self.is_over and other.queue in queues and other.task in worker.runtime.tasks
 
     def lease_lost_error(self) -> LeaseLostError:
         return LeaseLostError(f"job {self.job.job.id}", self.job.job.fence)

@@ -48,6 +48,15 @@ class WithoutHarness(TestCase):
         assert get_job(old).reason == "cancelled"
         assert [each.by for each in call_jobs(lambda jobs: jobs.audit.page()).rows] == ["bob"]
 
+    def test_enqueue_sync_counts_with_its_transaction(self):
+        with transaction.atomic():
+            lost = count.enqueue_sync("lost")
+            transaction.set_rollback(True)
+        kept = count.options(delay=DAY).enqueue_sync("kept")
+        assert (get_job(lost), get_job(kept).arguments) == (None, {"label": "kept"})
+        with pytest.raises(ConfigurationError, match="enqueue_sync"):
+            count.enqueue("dropped")
+
     def test_a_debounced_job_is_cancelled_in_the_same_transaction(self):
         debounced = with_options(later, dedupe=Dedupe("k", until=Until.STARTED, replace=True))
         first = debounced.enqueue("first")
