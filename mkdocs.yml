@@ -159,6 +159,7 @@ nav:
           - reference/metrics.md
           - reference/message-format.md
           - reference/glossary.md
+          - reference/job-queues.md
           - reference/old-data.md
           - reference/extending.md
       - Evidence:

@@ -1,14 +1,21 @@
 """The code of the pages on web frameworks, and on moving from other libraries. `tests/examples` runs Django's."""
 
 import asyncio
+import os
+import subprocess
 import sys
 from datetime import timedelta
 
 import aio_pika
 import pytest
+import sqlalchemy as sa
+from alembic.autogenerate import compare_metadata
+from alembic.migration import MigrationContext
 from httpx import ASGITransport, AsyncClient
 
+from acemq.jobs import Jobs
 from acemq.testing import JobsHarness, MessageHarness
+from tests.snippets import SNIPPETS
 from tests.waiting import until
 
 
@@ -61,6 +68,37 @@ async def test_flask_sends_only_what_it_commits(snippet, monkeypatch, tmp_path):
             assert [each.payload for each in await h.mq.pull_many("orders", str)] == ["o-1"]
     finally:
         module.engine.dispose()
+
+
+async def test_a_flask_view_enqueues_a_task_that_has_the_application_context(snippet, monkeypatch, capsys):
+    monkeypatch.setenv("ACEMQ_JOBS_URL", "memory://")
+    module = snippet("frameworks/flask_jobs.py")
+    async with JobsHarness(module.jobs) as h:
+        await asyncio.to_thread(module.web.test_client().post, "/users/ada")
+        await h.run_until_idle()
+    assert capsys.readouterr().out == "Welcome to the shop, ada\n"
+
+
+async def test_alembic_keeps_the_tables_of_plain_jobs_that_it_is_shown(tmp_path):
+    url, metadata = f"sqlite:///{tmp_path}/shop.db", sa.MetaData()
+    async with Jobs(url) as jobs:
+        jobs.store.tables(metadata)
+    with sa.create_engine(url, poolclass=sa.NullPool).connect() as connection:
+        assert compare_metadata(MigrationContext.configure(connection), metadata) == []
+
+
+@pytest.mark.full
+async def test_each_migrate_applies_the_schedule_of_the_configuration(tmp_path):
+    (tmp_path / "settings.py").write_text(
+        "INSTALLED_APPS = ['acemq.contrib.django', 'archive']\n"
+        "DATABASES = {'default': {'ENGINE': 'django.db.backends.sqlite3', 'NAME': 'archive.db'}}\n"
+    )
+    command = [sys.executable, "-m", "django", "migrate", "--settings", "settings"]
+    for cron in ("disable", "0 2 * * *", "0 4 * * *", "disable", "0 4 * * *"):
+        variables = {"EMPTY_TRASH_CRON": cron, "PYTHONPATH": str(SNIPPETS / "django_project")}
+        await asyncio.to_thread(subprocess.run, command, cwd=tmp_path, env=os.environ | variables, check=True)
+        async with Jobs(f"sqlite:///{tmp_path}/archive.db") as jobs:
+            assert [each.cron for each in await jobs.schedules.all()] == ([] if cron == "disable" else [cron])
 
 
 async def test_the_chord_and_the_schedule_from_celery(snippet, monkeypatch):

@@ -1,5 +1,6 @@
 """The code of the README does what its text says."""
 
+import asyncio
 import re
 import shutil
 import subprocess
@@ -25,12 +26,26 @@ def test_the_first_program_runs_as_it_is_pasted(tmp_path):
 
 
 @pytest.mark.full
+async def test_the_first_job_runs_in_the_worker_that_is_printed(snippet, tmp_path):
+    tasks = snippet("readme/tasks.py")
+    shutil.copy(tasks.__file__, tmp_path)
+    (command,) = re.findall(r"`(acemq jobs work [^`]+)`", README.read_text())
+    worker = await asyncio.create_subprocess_exec(sys.executable, "-m", *command.split(), cwd=tmp_path)
+    try:
+        async with tasks.jobs:
+            assert await tasks.ask() == 3
+    finally:
+        worker.terminate()
+        await worker.wait()
+
+
+@pytest.mark.full
 async def test_the_commands_as_they_are_printed_make_the_bank_book_a_payment(tmp_path, monkeypatch):
     folder = "docs/snippets/readme"
     shutil.copytree(ROOT / folder, tmp_path / folder, ignore=shutil.ignore_patterns("*.db*"))
     page = README.read_text()
     _installation, commands = (text for language, text in blocks(README) if language == "sh")
-    in_sentences = re.findall(r"`(acemq [^`]+)`", FENCE.sub("", page))
+    in_sentences = re.findall(r"`(acemq [^`]+)`", FENCE.sub("", page.partition("## A service")[2]))
     assert {line.split()[1] for line in in_sentences} == {"replay", "overview"}
     with Reader(tmp_path) as reader:
         for line in commands.splitlines():

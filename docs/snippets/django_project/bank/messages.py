@@ -4,7 +4,6 @@ from dataclasses import dataclass
 from django.db import connection
 
 from acemq import App
-from acemq.contrib.django import enqueue
 from bank import statements, tasks
 from bank.models import Booking
 
@@ -24,7 +23,7 @@ ledger = app.ordered("ledger", Entry).keyed_by(lambda entry: entry.account)
 @app.once()
 def book(entry: Entry) -> None:
     booking = Booking.objects.create(account=entry.account, cents=entry.cents)
-    enqueue(tasks.confirm, booking.pk)
+    tasks.confirm.enqueue_sync(booking.pk)
 
 
 # [pipeline]
