@@ -73,14 +73,14 @@ def needs_await(in_plain_code: str) -> Callable[[F], F]:
 class _CheckedCoroutineMethod:
     """Stands for an `async def` in `inspect` and `mock`. Python 3.11 cannot mark a plain function as one."""
 
-    __class__ = FunctionType  # pyright: ignore[reportAssignmentType]
+    __class__ = FunctionType  # type: ignore[assignment]  # pyright: ignore[reportAssignmentType, reportIncompatibleMethodOverride]
 
     def __init__(self, method: Callable[..., object], checked: Callable[..., object]) -> None:
-        functools.update_wrapper(self, method)
+        functools.update_wrapper(cast("Any", self), method)
         self._method, self._checked = method, checked
 
     def __get__(self, owner: object, kind: type | None = None) -> Callable[..., object]:
-        return self._method if owner is None else MethodType(self, owner)
+        return self._method if owner is None else MethodType(cast("Any", self), owner)
 
     def __getattr__(self, name: str) -> object:
         return getattr(self._method, name)

@@ -43,7 +43,7 @@ async def test_rows_messages_jobs_and_signals_of_a_failed_attempt_are_undone(sho
     def book_plain(label: str, session: Annotated[Session, shop.plain_session]) -> str:
         session.execute(entry(label))
         shop.outbox.bind_sync(session).send("booked", label)
-        blocking.enqueue(child, 1)
+        child.enqueue_sync(1)
         blocking.enqueue_many([child.call(2)])
         shop.calls.append(blocking.signal(waiting.id, "paid"))
         fail()
