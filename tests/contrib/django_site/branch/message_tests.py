@@ -179,7 +179,7 @@ class InTestCase(OnceCases, TestCase):
     def test_entries_keep_their_order_past_a_failure(self):
         for cents in range(4):
             self.client.post(f"/deposits/ada/{cents}")
-        with patch("bank.messages.enqueue", side_effect=[None, TimeoutError, None, None, None]):
+        with patch("bank.tasks.confirm.enqueue_sync", side_effect=[None, TimeoutError, None, None, None]):
             self.harness.run_until_idle()
         assert [each.cents for each in Booking.objects.order_by("pk")] == [0, 1, 2, 3]
 
