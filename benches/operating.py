@@ -64,4 +64,4 @@ def run_on_store(places: Places, database: str, client: str, task: Task) -> Figu
     if database != REDIS:
         return run_on(places, database, client, task)
     with RedisServer.obtain(appendonly="no") as server:
-        return run_client(python_client(client, replace(task, url=server.url)), task.limit)
+        return run_client(python_client(client, replace(task, url=f"{server.url}?allow_loss=true")), task.limit)

@@ -63,9 +63,8 @@ def measures(server: RedisServer, backlogs: RedisServer, *, quick: bool = False)
         return {name: partial(_run, server, CLIENTS[name], each) for name, each in tasks.items()}
 
     def fetch(state: str, waiting: int) -> Callable[[], Figures]:
-        task = Task(
-            job=state, url=backlogs.url, queue=f"{state}-{waiting}", waiting=waiting, count=200 if quick else 500
-        )
+        url = f"{backlogs.url}?allow_loss=true"
+        task = Task(job=state, url=url, queue=f"{state}-{waiting}", waiting=waiting, count=200 if quick else 500)
         return partial(run_client, python_client(CLIENTS[OURS], task), _PATIENCE_SECONDS)
 
     paced = replace(base, rate=200, count=200 if quick else 800, limit=30)

@@ -128,7 +128,7 @@ async def _seed(jobs: Jobs) -> None:
 
 
 def _copy_in_redis(url: str, copies: int, ids: Mapping[str, Sequence[str]]) -> None:
-    with redis.Redis.from_url(url) as client:  # pyright: ignore[reportUnknownMemberType]
+    with redis.Redis.from_url(url.partition("?")[0]) as client:  # pyright: ignore[reportUnknownMemberType]
         copy = client.register_script(_COPY_IN_REDIS)
         for place, kept in _KEPT.items():
             step = kept // copies // timedelta.resolution

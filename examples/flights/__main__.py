@@ -2,11 +2,13 @@
 
     make demo                                  needs no server: the broker is a file
     ACEMQ_URL=amqp://localhost make demo       the same on RabbitMQ
-    ACEMQ_URL=redis://localhost make demo      the same on Redis
     ACEMQ_URL=kafka://localhost make demo      the same on Kafka
     ACEMQ_URL=memory:// make demo              the same in memory, without the kill
     ACEMQ_URL=sqs://eu-west-1 make demo ARGS="--departures 150"      the first 150 on SQS
     ACEMQ_URL='postgresql://localhost/demo?create_schema=true' make demo
+    ACEMQ_URL='redis://localhost?allow_loss=true' make demo
+
+Redis needs that option unless it keeps its data in a crash, as after `redis-cli config set appendonly yes`.
 
 Without make, as on Windows: `pip install ".[sql,cli,deck]"`, and then `python -m examples.flights`.
 

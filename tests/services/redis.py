@@ -74,6 +74,10 @@ class RedisServer(LocalServer):
     def url(self) -> str:
         return self.url_through(self.port)
 
+    @property
+    def has_aof(self) -> bool:
+        return self._settings["appendonly"] == "yes"
+
     def url_through(self, port: int) -> str:
         """The URL for a proxy on this port."""
         return f"{self.scheme}://{_login(self.password)}{LOOPBACK}:{port}/0"

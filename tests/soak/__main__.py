@@ -43,8 +43,8 @@ def parse_options():
     add("--store", action="store_true", help="store the results, also of a failed run")
     add("--table", action="store_true", help="print the table of the stored results, and run nothing")
     options = parser.parse_args()
-    if options.store and options.broker == WITHOUT_DISK:
-        parser.error(f"a run on {WITHOUT_DISK} only tests the soak itself; leave out --store")
+    if (options.store or options.bad_day) and options.broker == WITHOUT_DISK:
+        parser.error(f"a run on {WITHOUT_DISK} only tests the soak itself; leave out --store and --bad-day")
     if (options.events or options.database) and (options.store or not options.bad_day):
         parser.error("--events and --database vary the bad day; use them with --bad-day, and without --store")
     if options.backup and (options.bad_day or options.store):

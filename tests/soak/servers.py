@@ -50,8 +50,12 @@ class Servers:
             re.sub(r"(?<=:)\d+\b", lambda port: str(ports.get(int(port[0]), port[0])), server.url)
             for server in (self.broker, self.database)
         )
-        job_store = broker if isinstance(self.broker, RedisServer) else database
-        return {"broker": f"{broker}?{_lease_option(self.broker)}", "database": database, "job_store": job_store}
+        options, job_store = _lease_option(self.broker), database
+        if isinstance(self.broker, RedisServer):
+            job_store = broker
+            if not self.broker.has_aof:
+                options, job_store = f"{options}&allow_loss=true", f"{broker}?allow_loss=true"
+        return {"broker": f"{broker}?{options}", "database": database, "job_store": job_store}
 
     async def create_tables(self):
         for store in (DbOutboxStore(self.database.url), DbJobStore(self.database.url)):

@@ -11,12 +11,13 @@ from .client import RedisClient
 from .connection import Argument, RedisConnection
 from .errors import CommandRefused, ForeignKeyFound, ReplyLost
 from .scripts import LuaScript
-from .server import RedisFacts
+from .server import LossGuard, RedisFacts
 
 __all__ = [
     "Argument",
     "CommandRefused",
     "ForeignKeyFound",
+    "LossGuard",
     "LuaScript",
     "RedisAddress",
     "RedisClient",

@@ -25,7 +25,7 @@ from .driver import check_private_names
 from .errors import error_code
 from .primaries import RedisPrimaries
 from .scripts import LuaScript
-from .server import RedisFacts, check_primary, refuse_eviction
+from .server import LossGuard, RedisFacts, check_primary, refuse_eviction
 
 MAX_REDIRECTS = 20
 MAX_IDLE_CONNECTIONS = 16
@@ -53,6 +53,7 @@ class RedisClient:
         tls: Tls | None = None,
         credentials: CredentialsSource | None = None,
         sentinel_credentials: CredentialsSource | None = None,
+        loss_guard: LossGuard | None = None,
         allow_eviction: bool = False,
         has_expiring_data: bool = False,
         check: Callable[[RedisFacts], None] = lambda _: None,
@@ -60,11 +61,13 @@ class RedisClient:
     ) -> None:
         """`check` raises to refuse a primary. `on_lost` gets the reason when the shared connection to one has ended.
 
+        `loss_guard`: refuses a server without an append-only file, unless `allow_eviction` accepts losses anyway.
         `has_expiring_data`: keys that matter have a time to live, so the `volatile-*` policies would delete them.
         """
         check_private_names()
         self.address = address
         self._allow_eviction, self._has_expiring_data = allow_eviction, has_expiring_data
+        self._loss_guard = loss_guard or LossGuard(is_loss_allowed=True)
         self._check = check
         self._on_lost = on_lost
         self._connector = RedisConnector(
@@ -95,6 +98,7 @@ class RedisClient:
                 nodes.remove(node)
                 if not nodes:
                     raise
+        self._loss_guard.end()
         return min((self._facts[node] for node in nodes), key=lambda facts: facts.safety)
 
     async def close(self, *, for_good: bool = False) -> None:
@@ -179,7 +183,9 @@ class RedisClient:
         if connection is not None and connection.lost is None:
             return connection
         await self._refresh_if_due()
-        return await self._connection_to(self._primaries.of(key))
+        connection = await self._connection_to(self._primaries.of(key))
+        self._loss_guard.end()
+        return connection
 
     async def _refresh_if_due(self) -> None:
         if not self.is_connected or time.monotonic() >= self._refreshed_at + REFRESH_SECONDS:
@@ -199,6 +205,7 @@ class RedisClient:
             self._check(facts)
             if not self._allow_eviction:
                 refuse_eviction(node, facts, has_expiring_data=self._has_expiring_data)
+                self._loss_guard.check(node, facts)
 
         connection = await self._connector.connect(node, check)
         self._shared[node] = connection

@@ -27,13 +27,18 @@ class RedisFacts(msgspec.Struct, frozen=True, kw_only=True):
     """Settings of a primary at the time of connecting."""
 
     version: str
-    has_aof: bool
-    """The server writes an append-only file, so data survives a restart."""
+    appendonly: str
+    """`yes` or `no`. `unknown` where INFO does not say it."""
     appendfsync: str
     """`always`, `everysec` or `no`. `unknown` where CONFIG GET is forbidden."""
     replicas: int
     eviction: str
     """The server's setting `maxmemory-policy`."""
+
+    @property
+    def has_aof(self) -> bool:
+        """Whether the server is known to write an append-only file, so that data survives a restart."""
+        return self.appendonly == "yes"
 
     @property
     def keeps_lasting_keys(self) -> bool:
@@ -77,7 +82,7 @@ async def check_primary(connection: RedisConnection, mode: Mode) -> RedisFacts:
         setting = []
     return RedisFacts(
         version=version,
-        has_aof=info.get("aof_enabled") == "1",
+        appendonly={"1": "yes", "0": "no"}.get(info.get("aof_enabled", ""), "unknown"),
         appendfsync=setting[1].decode() if setting else "unknown",
         replicas=int(info.get("connected_slaves", 0)),
         eviction=info.get("maxmemory_policy", "unknown"),
@@ -100,6 +105,29 @@ def refuse_eviction(node: RedisNode, facts: RedisFacts, *, has_expiring_data: bo
         raise ConfigurationError(
             f"Redis at {node} {found}, so it may delete data when its memory is full. Set maxmemory-policy to "
             "noeviction, or accept the loss with ?allow_eviction=true in the URL"
+        )
+
+
+class LossGuard:
+    """Refuses a server that loses confirmed writes in a crash. The clients of one store share it."""
+
+    def __init__(self, *, is_loss_allowed: bool) -> None:
+        self._is_over = is_loss_allowed
+
+    def end(self) -> None:
+        """Call this once a client has connected. From then on, a refusal would stop a running service at a failover."""
+        self._is_over = True
+
+    def check(self, node: RedisNode, facts: RedisFacts) -> None:
+        if self._is_over or facts.appendonly != "no":
+            return
+        # The command comes first: a server that is restarted with only its file changed can come up empty.
+        raise ConfigurationError(
+            f"Redis at {node} has appendonly no, so a crash loses data that it has confirmed. To keep the data, run\n"
+            f"    redis-cli -h {node.host} -p {node.port} config set appendonly yes\n"
+            "and only then add `appendonly yes` to the server's configuration file. To accept the loss, as on a "
+            "laptop or in CI, add to the URL\n"
+            "    ?allow_loss=true"
         )
 
 

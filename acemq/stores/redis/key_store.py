@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Mapping
 from datetime import timedelta
 from functools import partial
 from math import ceil
 from typing import Self, TypedDict
 
 from acemq._drivers.credentials import as_source
-from acemq._drivers.redis import RedisAddress, RedisClient, check_prefix, parse
+from acemq._drivers.redis import LossGuard, RedisAddress, RedisClient, check_prefix, parse
 from acemq._util.urls import tls_hint
 from acemq.core.clock import Duration, check_duration
 from acemq.core.security import CredentialsSource, Tls
@@ -23,8 +24,10 @@ _FLAGS = {"true": True, "1": True, "yes": True, "false": False, "0": False, "no"
 class RedisKeyOptions(TypedDict, total=False):
     prefix: str
     """First part of all keys. Default: `acemq`."""
+    allow_loss: bool
+    """Accept a server without an append-only file, which loses data in a crash. Default: `False`."""
     allow_eviction: bool
-    """Accept a server that deletes keys when its memory is full. Default: `False`."""
+    """Accept a server that deletes keys when its memory is full. Implies `allow_loss`. Default: `False`."""
     tls: Tls | None
     credentials: CredentialsSource | None
     sentinel_credentials: CredentialsSource | None
@@ -38,10 +41,7 @@ class RedisKeyStore:
     ) -> None:
         address, query = (url, dict[str, str]()) if isinstance(url, RedisAddress) else parse(url)
         _refuse_unknown("option", set(options), set(RedisKeyOptions.__annotations__))
-        _refuse_unknown("query key", set(query), {"prefix", "allow_eviction"})
-        allow_eviction = options.get("allow_eviction", _FLAGS.get(query.get("allow_eviction", "false").lower()))
-        if not isinstance(allow_eviction, bool):
-            raise ConfigurationError("allow_eviction must be true or false")
+        _refuse_unknown("query key", set(query), {"prefix", "allow_loss", "allow_eviction"})
         self._prefix = f"{check_prefix(options.get('prefix', query.get('prefix', 'acemq')))}:{kind}:"
         self._make_client = partial(
             RedisClient,
@@ -50,7 +50,8 @@ class RedisKeyStore:
             tls=options.get("tls"),
             credentials=as_source(options.get("credentials")),
             sentinel_credentials=as_source(options.get("sentinel_credentials")),
-            allow_eviction=allow_eviction,
+            loss_guard=LossGuard(is_loss_allowed=_read_flag("allow_loss", options, query)),
+            allow_eviction=_read_flag("allow_eviction", options, query),
             has_expiring_data=has_expiring_data,
         )
         self._endpoint = self._make_client().address.endpoint  # a client checks its options
@@ -91,6 +92,13 @@ class RedisKeyStore:
 def check_milliseconds(option: str, duration: Duration) -> int:
     """Return a positive duration in milliseconds, rounded up."""
     return ceil(min(check_duration(option, duration), _LONGEST_DURATION) / timedelta(milliseconds=1))
+
+
+def _read_flag(name: str, options: Mapping[str, object], query: Mapping[str, str]) -> bool:
+    flag = options.get(name, _FLAGS.get(query.get(name, "false").lower()))
+    if not isinstance(flag, bool):
+        raise ConfigurationError(f"{name} must be true or false")
+    return flag
 
 
 def _refuse_unknown(what: str, given: set[str], known: set[str]) -> None:

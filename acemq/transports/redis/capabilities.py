@@ -47,8 +47,10 @@ def capabilities_for(options: RedisOptions, facts: RedisFacts | None) -> Capabil
 def _notes(options: RedisOptions, facts: RedisFacts) -> Iterator[str]:
     if facts.has_aof:
         yield f"appendfsync {facts.appendfsync}: {_POWER_FAILURE.get(facts.appendfsync, 'an unknown setting')}."
-    else:
+    elif facts.appendonly == "no":
         yield "appendonly no: a crash of the server loses all messages since its last snapshot."
+    else:
+        yield "appendonly unknown: the server does not say what a crash loses."
     if options.replicas:
         yield f"Replicas: {facts.replicas}. A publish is confirmed when {options.replicas} of them have it."
     elif facts.replicas:

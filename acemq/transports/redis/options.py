@@ -9,7 +9,7 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._drivers.credentials import as_source
-from acemq._drivers.redis import RedisAddress, RedisClient, check_prefix
+from acemq._drivers.redis import LossGuard, RedisAddress, RedisClient, check_prefix
 from acemq._util.urls import parse_bool, parse_number
 from acemq.core.clock import SYSTEM, Clock, check_duration
 from acemq.core.retry import Backoff
@@ -52,6 +52,8 @@ class RedisOptions(msgspec.Struct, frozen=True, kw_only=True):
     """Replicas that must have a message before its publish is confirmed. Not on a cluster."""
     replica_wait: timedelta = timedelta(seconds=1)
     """Longest wait for those replicas, up to 5 s. After it the publish fails, and the primary has the message."""
+    allow_loss: bool = False
+    """Accept `appendonly no`, with which a crash loses messages. `replicas` and `allow_eviction` accept it, too."""
     allow_eviction: bool = False
     """Accept the policies `allkeys-*`, with which full memory loses messages without an error."""
 
@@ -67,6 +69,7 @@ def read_options(address: RedisAddress, query: Mapping[str, str], given: Mapping
     make_client(address, options)  # this checks TLS and credentials
     return replace(
         options,
+        allow_loss=options.allow_loss or options.replicas > 0,
         tls=options.tls or address.tls,
         credentials=as_source(options.credentials),
         sentinel_credentials=as_source(options.sentinel_credentials),
@@ -74,7 +77,10 @@ def read_options(address: RedisAddress, query: Mapping[str, str], given: Mapping
 
 
 def make_client(
-    address: RedisAddress, options: RedisOptions, on_lost: Callable[[str], None] | None = None
+    address: RedisAddress,
+    options: RedisOptions,
+    on_lost: Callable[[str], None] | None = None,
+    loss_guard: LossGuard | None = None,
 ) -> RedisClient:
     return RedisClient(
         address,
@@ -82,6 +88,7 @@ def make_client(
         tls=options.tls,
         credentials=options.credentials,
         sentinel_credentials=options.sentinel_credentials,
+        loss_guard=loss_guard,
         allow_eviction=options.allow_eviction,
         on_lost=on_lost,
     )
@@ -105,6 +112,7 @@ QUERY_PARSERS: dict[str, QueryParser] = {
     "max_message": parse_number,
     "replicas": parse_number,
     "replica_wait": parse_seconds,
+    "allow_loss": parse_bool,
     "allow_eviction": parse_bool,
 }
 
@@ -114,5 +122,6 @@ _OPTION_CHECKS: dict[str, OptionCheck] = {
     "max_message": check_between(1_024, MAX_MESSAGE_BYTES),
     "replicas": check_between(0, 100),
     "replica_wait": _check_replica_wait,
+    "allow_loss": _check_bool,
     "allow_eviction": _check_bool,
 }

@@ -79,7 +79,7 @@ class RedisTransport(LifeCycle[RedisParts]):
     @property
     def store_options(self) -> dict[str, object]:
         """Arguments for a store on the same server, under the same prefix."""
-        shared = ("prefix", "allow_eviction", "tls", "credentials", "sentinel_credentials")
+        shared = ("prefix", "allow_loss", "allow_eviction", "tls", "credentials", "sentinel_credentials")
         return {"url": self.address, **{name: getattr(self.options, name) for name in shared}}
 
     @property

@@ -7,7 +7,7 @@ import logging
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, TypeVar
 
-from acemq._drivers.redis import Argument, CommandRefused, LuaScript, RedisAddress, RedisFacts, ReplyLost
+from acemq._drivers.redis import Argument, CommandRefused, LossGuard, LuaScript, RedisAddress, RedisFacts, ReplyLost
 from acemq.core.clock import SYSTEM
 from acemq.core.envelope import new_id
 from acemq.core.transport import NotConnected, Phase, TransportError
@@ -54,7 +54,7 @@ class RedisReconnector(BaseReconnector):
             failures=FailureLog(log),
         )
         self.options = options
-        self.client = make_client(address, options, self._on_lost)
+        self.client = make_client(address, options, self._on_lost, LossGuard(is_loss_allowed=options.allow_loss))
         self.facts: RedisFacts | None = None
         self.has_shards = address.mode == "cluster"
         """The keys of a script need the same hash tag. A hosted service can have shards behind one address."""
@@ -123,8 +123,6 @@ class RedisReconnector(BaseReconnector):
         else:
             if self.generation:
                 log.info("connected to %s", self.name)
-            elif not facts.has_aof:
-                log.warning("Redis at %s loses messages when it crashes; set appendonly to yes", self.name)
             self.facts = facts
             self.connected_at = self.answered_at = self.time()
             return True

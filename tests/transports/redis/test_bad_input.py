@@ -64,6 +64,7 @@ def test_urls(url, endpoint):
         ("redis://h?lease=0.1", "lease="),
         ("redis://h?replica_wait=0", "replica_wait="),
         ("redis://h?allow_eviction=perhaps", "true or false"),
+        ("redis://h?allow_loss=perhaps", "true or false"),
         ("redis://h?password=hunter2", "unknown"),
         ("redis://h?ssl_cert_reqs=none", "needs rediss://"),
         ("redis://h?sentinel_password=hunter2", r"needs redis\+sentinel"),
@@ -123,7 +124,7 @@ async def test_url_that_does_not_fit_the_server(start_redis, url, settings, text
     ],
 )
 async def test_capabilities_say_what_the_server_keeps(start_redis, settings, durable, note):
-    capabilities = await use(start_redis(**settings).url)
+    capabilities = await use(f"{start_redis(**settings).url}?allow_loss=true")
     assert capabilities.durable is durable
     assert note in capabilities.notes[0]
 

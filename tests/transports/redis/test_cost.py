@@ -103,7 +103,7 @@ async def test_memory_comes_back(client, redis_server, count):
 @pytest.mark.parametrize("delay", [None, 3600 * SECOND], ids=["ready", "delayed"])
 async def test_fetch_costs_the_same_behind_a_backlog(start_redis, open_client, delay):
     server = start_redis(appendonly="no")
-    client = await open_client(server.url)
+    client = await open_client(server.url, allow_loss=True)
     costs = {"small": [], "large": []}
     for queue, size in (("small", 1000), ("large", BACKLOG)):
         await client.declare(queue)
@@ -134,7 +134,7 @@ async def test_many_due_messages_do_not_hold_up_a_ready_one(client, redis_server
 @pytest.mark.timeout(600)
 async def test_fifty_thousand_of_a_million_are_due_in_one_millisecond(start_redis, open_client):
     server = start_redis(appendonly="no", slowlog_log_slower_than="1000", slowlog_max_len="100000")
-    client = await open_client(server.url)
+    client = await open_client(server.url, allow_loss=True)
     await client.declare("q")
     for first in range(0, 1_000_000, 1000):
         await client.send(*numbered(first, first + 1000), delay=3600 * SECOND)

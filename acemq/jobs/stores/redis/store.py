@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import logging
 from collections import Counter
 from collections.abc import Sequence
 from datetime import datetime, timedelta
@@ -48,8 +47,6 @@ from acemq.jobs.values import (
 from acemq.jobs.values.schedules import NODE_TIMEOUT
 from acemq.stores.redis.key_store import RedisKeyOptions
 
-log = logging.getLogger("acemq")
-
 MAX_CHARACTERS_PER_INSERT = 64_000_000
 """Redis serves no other client while it stores a batch, and closes the connection for a value above 512 MB."""
 
@@ -62,7 +59,7 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
 
         store = RedisJobStore("redis://localhost")
 
-    Jobs survive a restart of Redis only with `appendonly yes`. They cannot be enqueued in a database transaction.
+    The server needs `appendonly yes`, unless you pass `allow_loss`. Jobs cannot be enqueued in a database transaction.
 
     The store's script computes the names of its keys, so a server that demands each key in `KEYS` cannot run it.
     Redis serves no other client while it stores a batch. When its memory is full, new jobs raise
@@ -120,8 +117,6 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
     async def open(self) -> None:
         """Connect, check the server, and create the store if it is new. `capabilities.durable` is known from here."""
         await self.create()
-        if not self.capabilities.durable:
-            log.warning("Redis writes no append-only file, so its restart loses jobs; set appendonly to yes")
 
     async def close(self) -> None:
         await self._runner.close()

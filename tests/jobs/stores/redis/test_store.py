@@ -117,9 +117,8 @@ async def test_a_volatile_policy_needs_no_option_as_no_key_expires(start_redis):
 
 
 async def test_without_an_append_only_file_the_store_is_not_durable(start_redis, caplog):
-    await run_one(jobs := Jobs(start_redis(appendonly="no").url))
+    await run_one(jobs := Jobs(start_redis(appendonly="no").url + "?allow_loss=true"))
     assert not jobs.store.capabilities.durable
-    assert "set appendonly to yes" in caplog.text
     assert "when this process ends" not in caplog.text
 
 
