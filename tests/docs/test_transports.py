@@ -8,16 +8,18 @@ from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 import acemq
 from acemq import Topology
 from acemq.testing import MessageHarness
+from acemq.transports.memory import Profile
 
 
-async def test_dead_letters_reach_a_queue_that_the_service_has_declared(snippet):
+@pytest.mark.parametrize("profile", [Profile.FULL, Profile.RABBITMQ])
+async def test_dead_letters_reach_a_queue_that_the_service_has_declared(snippet, profile):
     app = snippet("transports/replicated.py").app
 
     @app.consume("orders", str)
     async def reject(message: acemq.Message[str]) -> acemq.Ack:
         return acemq.Ack.reject("no stock")
 
-    async with MessageHarness(app) as h:
+    async with MessageHarness(app, profile=profile) as h:
         await app.mq.send("orders", "o-1")
         await h.run_until_idle()
         assert [dead.payload for dead in await h.dead_letters("orders", str)] == ["o-1"]

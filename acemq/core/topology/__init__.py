@@ -22,7 +22,7 @@ from acemq.core.topology.objects import (
     QueueOptions,
     QueueType,
 )
-from acemq.core.topology.plan import Finding, Plan, check_drift, problem_text
+from acemq.core.topology.plan import NOT_COMPARED, Finding, Plan, check_drift, problem_text
 from acemq.core.topology.retry_queues import classic_retry_queue
 from acemq.core.topology.routing import matches
 from acemq.core.topology.topology import (
@@ -50,6 +50,7 @@ __all__ = [
     "DEAD_LETTER_EXCHANGE",
     "DUE_QUEUE_TOPOLOGY",
     "MAX_NAME_BYTES",
+    "NOT_COMPARED",
     "QUORUM_SCHEDULER_TOPOLOGY",
     "QUORUM_SCHEDULE_QUEUE",
     "QUORUM_SUFFIX",

@@ -9,6 +9,9 @@ import msgspec
 
 from acemq.errors import DriftError, TopologyError
 
+NOT_COMPARED = "not compared"
+"""Begins the note on an object that exists, and whose arguments the broker has not confirmed."""
+
 
 class Finding(msgspec.Struct, frozen=True, kw_only=True):
     """State of one object on the broker, or of one argument of it."""

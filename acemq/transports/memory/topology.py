@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from acemq.core.topology import Binding, Exchange, Finding, Queue, Topology, check_drift
+from acemq.core.topology import Binding, Exchange, Finding, Queue, Topology, check_drift, may_be_quorum
 from acemq.core.transport import ApplyMode
 from acemq.transports.base.topology import (
     QUEUE_OPTIONS,
@@ -90,7 +90,11 @@ def _find_differences(broker: Broker, link: ClientLink, topology: Topology) -> I
         if present is not None:
             broker.queue(queue.name, link)  # raises if it is exclusive to another client
         found = None if present is None else _queue_options(present.declaration, broker.profile)
-        yield from compare("queue", queue.name, _queue_options(queue, broker.profile), found)
+        wanted = _queue_options(queue, broker.profile)
+        if found is not None and may_be_quorum(queue.name) and found.get("x-queue-type") == "quorum":
+            # As on RabbitMQ, a replicated dead-letter queue is used as it is.
+            wanted = {name: found[name] for name in ("x-queue-type", "x-delivery-limit") if name in found} | wanted
+        yield from compare("queue", queue.name, wanted, found)
     for binding in topology.bindings:
         bound = broker.exchanges.get(binding.exchange)
         known = bound is not None and (binding.queue, binding.key) in bound.bindings

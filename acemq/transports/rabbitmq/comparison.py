@@ -5,11 +5,12 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterator, Sequence
 from functools import partial
-from typing import NamedTuple
+from typing import NamedTuple, cast
 
 from msgspec.structs import replace
 
 from acemq.core.topology import (
+    NOT_COMPARED,
     Declaration,
     Finding,
     Plan,
@@ -40,8 +41,9 @@ _MAY_LOSE_MESSAGES = "messages that come due while RabbitMQ restarts may be lost
 
 BINDING_DECLARED_AGAIN = "AMQP cannot list bindings; it was declared again"
 BINDING_NOT_CHECKED = "AMQP cannot list bindings; not checked"
-_UNAVAILABLE = "not compared: its node is down"
+_UNAVAILABLE = f"{NOT_COMPARED}: its node is down"
 BOUND_LATER = "its queue is unavailable; it is declared when that node is back"
+_DELIVERY_LIMIT = "x-delivery-limit"
 
 _STARTING_PAUSES = (0.1, 0.2, 0.4, 0.8, 1.6)
 """Seconds between the tries to declare a queue that is starting."""
@@ -91,7 +93,7 @@ async def _check_exact(broker: BrokerCalls, declared: Declaration) -> CheckedObj
             case _:
                 raise explain_denial(error, f"{kind} {name!r}") from None
     if not broker.compares_topology:
-        return CheckedObject(declared, Finding(verdict="present", kind=kind, name=name, note="not compared"))
+        return CheckedObject(declared, Finding(verdict="present", kind=kind, name=name, note=NOT_COMPARED))
     return await _compare(broker, declared)
 
 
@@ -106,6 +108,9 @@ async def _compare(broker: BrokerCalls, declared: Declaration) -> CheckedObject:
         match error.code:
             case 406:
                 drift = drift_of(declared, str(error))
+                if _is_unnamed_limit(declared, drift):
+                    limited = {**declared.arguments, _DELIVERY_LIMIT: cast("int", drift.found)}
+                    return await _compare(broker, replace(declared, arguments=limited))
                 if declared.type != "classic" or drift.argument != "x-queue-type":
                     return CheckedObject(declared, drift)
                 if drift.found == "quorum" and may_be_quorum(name):
@@ -118,13 +123,19 @@ async def _compare(broker: BrokerCalls, declared: Declaration) -> CheckedObject:
                 note = f"a {drift.found} queue, by the default of its virtual host"
                 return CheckedObject(replace(declared, type=str(drift.found)), replace(found.finding, note=note))
             case 403:
-                note = "not compared: no right to declare it"
+                note = f"{NOT_COMPARED}: no right to declare it"
                 return CheckedObject(declared, Finding(verdict="present", kind=kind, name=name, note=note))
             case 404:  # it was deleted between the two calls
                 return CheckedObject(declared, Finding(verdict="missing", kind=kind, name=name))
             case _:
                 raise
     return CheckedObject(declared, Finding(verdict="present", kind=kind, name=name))
+
+
+def _is_unnamed_limit(declared: Declaration, drift: Finding) -> bool:
+    """Whether a dead-letter or parked queue differs in a delivery limit that the program leaves open."""
+    is_limit = drift.argument == _DELIVERY_LIMIT and isinstance(drift.found, int)
+    return is_limit and may_be_quorum(declared.name) and _DELIVERY_LIMIT not in declared.arguments
 
 
 async def _declare(broker: BrokerCalls, declared: Declaration) -> None:
