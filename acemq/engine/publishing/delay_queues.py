@@ -84,6 +84,11 @@ def _text(value: object) -> str | None:
     return value if isinstance(value, str) else None
 
 
+def padded_ms(delay: timedelta) -> int:
+    """Return the time from the send to the due time in the header, with which no scheduler delivers before `delay`."""
+    return delay // _MILLISECOND + MAX_EARLY_MS
+
+
 def delay_queue_for(remaining_ms: int) -> DelayQueue | None:
     """Return the longest delay queue that is not too long. `None`: the message is due within a second."""
     for delay_queue in DELAY_QUEUES:

@@ -69,8 +69,6 @@ class Encoder:
         """`correlate` and `interop` are the options of the connection."""
         self._transport, self.codecs, self._origin, self._clock = transport, codecs, origin, clock
         self.correlate, self.interop = correlate, interop
-        self.extra_delay_ms = delay_queues.MAX_EARLY_MS if interop else 0
-        """Added to each wait in the delay queues. The sister libraries never deliver early."""
         self.has_quorum_delay_queues = False
         self.read_back = ReadBack(codecs)
         self.hash_key = transport.hash_key if implements(transport, DividesTopics) else None
@@ -239,7 +237,7 @@ class Encoder:
 
     def _into_delay_queue(self, outgoing: Outgoing, delay: timedelta, content_type: str) -> Outgoing:
         now_ms = self._now_ms()
-        due_ms = now_ms + delay // _MILLISECOND + self.extra_delay_ms
+        due_ms = now_ms + delay_queues.padded_ms(delay)
         target = delay_queues.DelayedTarget(outgoing.exchange, outgoing.routing_key, due_ms, content_type)
         if self.interop:
             copy = delay_queues.next_copy(target, outgoing.body, now_ms=now_ms, origin=self._origin)
@@ -267,13 +265,6 @@ class Encoder:
             raise publish_error(PublishResult(Published.REFUSED, error), out) from error
 
     # The broker's capabilities
-
-    def needs_scheduler(self, checked: CheckedPublish) -> bool:
-        """Whether the messages go to a queue of the scheduler first. A very short delay passes no delay queue."""
-        if checked.delay_method is DelayMethod.DELAY_QUEUES:
-            delay_ms = (delay_of(checked.options) or _ZERO) // _MILLISECOND + self.extra_delay_ms
-            return delay_queues.delay_queue_for(delay_ms) is not None
-        return checked.delay_method is DelayMethod.HOPS
 
     def loses_envelope(self, method: DelayMethod | None) -> bool:
         """Whether a message that is delayed in this way arrives with a new id and type, and without its headers."""

@@ -75,7 +75,7 @@ class Lookups:
             failure = f"the broker could not be asked whether queue {routing_key!r} has priority lanes"
             has_lanes = await ask(self._lanes.has(routing_key), failure)
         checked = self._encoder.check(exchange, routing_key, options, has_lanes)
-        if not self._has_delay_queues and self._encoder.needs_scheduler(checked):
+        if not self._has_delay_queues and checked.delay_method.passes_scheduler:
             await ask(self._declare_delay_queues(), "the queues for delay= could not be declared")
         return checked
 

@@ -127,8 +127,8 @@ def messages_arrive_as_sent(scenario, history):
 def times_are_kept(scenario, history):
     """No message is handled before its delay or after its expiry. Without events, none comes late.
 
-    delays.md: "On RabbitMQ and Kafka, delivery can be about one second early or late."
-    delays.md: "Their messages are never early."
+    delays.md: "On RabbitMQ and Kafka, delivery can be about one second late."
+    delays.md: "No message arrives before its time."
     outbox.md: "it can be one `interval` late"
     outbox.md: "A commit wakes the relay"
     retries.md: "A message that was sent with `expires_in=` is not handled after that time"
@@ -140,12 +140,12 @@ def times_are_kept(scenario, history):
         if not tries:
             continue
         due = tries[0].at + send.delay
-        inexact = 1.5 if send.delay and facts.passes_delay_queues(scenario, label) else 0.001  # of an outbox
+        inexact = 1.5 if send.delay and facts.passes_delay_queues(scenario, label) else 0.001
         published = max(
             [tries[-1].at, *(each.ended for each in history.befell(label, {"slow_confirm"}, 0, tries[-1].ended))]
         )
         for run in history.runs_of(label):
-            if run.began < due - inexact:
+            if run.began < due - 0.001:  # Times in headers and in an outbox are whole milliseconds.
                 yield f"{label} was handled before its delay had passed"
             is_expired = send.expires_in and run.began > published + send.expires_in + SLACK_SECONDS
             if is_expired and not (is_once(flow) or facts.was_sent_back(history, label, 0, run.began)):
