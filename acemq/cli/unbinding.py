@@ -51,10 +51,12 @@ def remove_binding(
     actor = operator(by)
     name = printable(f"the binding of {queue} to {exchange} on {pattern!r}")
     is_declared = described is not None and request.binding in described.bindings
-    declarer = (
-        "Your topology still has this binding, so its next start will" if is_declared else "A running old build may"
+    risk = (
+        "Your topology still has this binding, so its next start will declare it again."
+        if is_declared
+        else "A newer build may need this binding, and a running old build may declare it again."
     )
-    output.line(f"{declarer} declare it again. A publish that no other binding matches will be unroutable.")
+    output.line(f"{risk} A publish that no other binding matches will be unroutable.")
     confirm(f"Remove {name}{', although the queue may miss messages' if force else ''}?", yes=yes)
     began = time.monotonic()
     has_existed = broker.run_audited(lambda mq, jobs: bindings.unbind(mq, request, described, by=actor, jobs=jobs))

@@ -349,6 +349,16 @@ def routing_key_of(delivery: Delivery) -> str:
     return earlier if isinstance(earlier, str) else delivery.routing_key
 
 
+def is_event_of(exchange: str, delivery: Delivery) -> bool:
+    """Whether the exchange has routed the message by its routing key alone, and not also by those in a header."""
+    return exchange_of(delivery) == exchange and h.CC_HEADER not in delivery.headers
+
+
+def route_headers(delivery: Delivery) -> dict[str, str]:
+    """The headers with which a copy keeps the exchange and the routing key of the message."""
+    return {h.EARLIER_EXCHANGE: exchange_of(delivery), h.EARLIER_ROUTING_KEY: routing_key_of(delivery)}
+
+
 def envelope_of(delivery: Delivery, clock: Clock) -> Envelope:
     now = None if clock is SYSTEM else clock.now()
     return Envelope.from_headers(

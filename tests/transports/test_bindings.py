@@ -1,91 +1,31 @@
 """A subscription changes its pattern or its group: the old binding is named, and can be removed without a loss."""
 
 import asyncio
-import secrets
 import shlex
 from collections import Counter
 from contextlib import AsyncExitStack
-from itertools import count
 
 import pytest
 import redis.asyncio
 from sqlalchemy.ext.asyncio import create_async_engine
-from typer.testing import CliRunner
 
 import acemq
 from acemq import (
-    Ack,
     App,
     CapabilityError,
     ConfigurationError,
-    Message,
-    RetryPolicy,
-    Routes,
-    Topology,
     TopologyError,
     TopologyMode,
     UnitOfWork,
 )
-from acemq.cli.commands import app as commands
 from acemq.transports.memory.port import MemoryTransport
+from tests.transports.shipping import ON_SERVERS, acemq_command, bound, build, on_all, on_each_kind
+from tests.transports.shipping import orders as orders
+from tests.transports.shipping import url as url
 from tests.waiting import LIMIT, until, until_async
 
-ON_SERVERS = [pytest.param(each, marks=pytest.mark.full) for each in ("rabbitmq", "redis", "kafka")]
-DATABASES = [pytest.param(each, marks=pytest.mark.full) for each in ("postgresql", "mariadb")]
-on_all = pytest.mark.parametrize("url", ["memory", "sqlite", *ON_SERVERS, *DATABASES], indirect=True)
-on_each_kind = pytest.mark.parametrize("url", ["sqlite", *ON_SERVERS], indirect=True)
 on_those_that_list = pytest.mark.parametrize("url", ["memory", "sqlite", *ON_SERVERS[1:]], indirect=True)
-on_rabbitmq = pytest.mark.parametrize("url", ["rabbitmq"], indirect=True)
 on_kafka = pytest.mark.parametrize("url", ON_SERVERS[2:], indirect=True)
-
-
-@pytest.fixture
-def url(request, tmp_path):
-    token = secrets.token_hex(4)
-    match getattr(request, "param", "sqlite"):
-        case "memory":
-            return f"memory://{token}"
-        case "sqlite":
-            return f"sqlite:///{tmp_path}/broker.db"
-        case "kafka":
-            return f"{request.getfixturevalue('kafka').url}?prefix=t{token}.&partitions=2&session_timeout=4"
-        case "postgresql":
-            return f"{request.getfixturevalue('postgres_url')}?create_schema=true"
-        case "mariadb":
-            return f"{request.getfixturevalue('mariadb_url')}?create_schema=true"
-        case other:
-            return request.getfixturevalue({"rabbitmq": "rabbit_url", "redis": "redis_url"}[other])
-
-
-@pytest.fixture
-def orders():
-    """The name of an exchange that no other test uses."""
-    return f"orders-{secrets.token_hex(4)}"
-
-
-def bound(orders, *keys):
-    topology = Topology().exchange(orders, "topic").queue(f"{orders}.shipping", dead_letter=True)
-    for key in keys:
-        topology = topology.bind(f"{orders}.shipping", orders, key)
-    return topology
-
-
-def build(url, orders, pattern, handled, **options):
-    app = App(url, name="shipping", control="off", **options)
-
-    @app.subscribe(orders, pattern, int, group="shipping")
-    async def ship(message: Message[int]) -> None:
-        handled.append((message.routing_key, message.payload))
-
-    return app
-
-
-def warnings_in(caplog):
-    return [each.acemq.message for each in caplog.records if each.getMessage().startswith("acemq.binding.undeclared")]
-
-
-async def acemq_command(url, *words):
-    return await asyncio.to_thread(CliRunner().invoke, commands, [*words, "--url", url], prog_name="acemq")
 
 
 # Removing
@@ -116,51 +56,6 @@ async def test_earlier_messages_still_arrive_and_later_ones_do_not(url, orders):
         assert (
             await mq.unbind("absent", orders, "order.paid") is await mq.unbind(queue, "absent", "order.paid") is False
         )
-
-
-@on_each_kind
-async def test_a_rolling_deploy_changes_a_pattern_by_the_manual(url, orders, caplog):
-    """Events of both patterns are published all the time, from before the deploy until after the removal."""
-    queue, handled, sent = f"{orders}.shipping", [], []
-    old, new = (build(url, orders, pattern, handled) for pattern in ("order.placed", "order.paid"))
-
-    async def publish(mq):
-        for number in count():
-            for key in ("order.placed", "order.paid"):
-                await mq.publish(orders, key, number, mandatory=False)
-            sent.append(number)
-            await asyncio.sleep(0.02)
-
-    async def after_more_events():
-        """Return a number that is published wholly after the call, once it is."""
-        number = len(sent) + 1
-        await until(lambda: len(sent) > number + 3)
-        return number
-
-    async def run(app, stop):
-        async with app.lifespan():
-            await stop.wait()
-
-    async with acemq.connect(url) as mq, asyncio.TaskGroup() as tasks:
-        await mq.declare(bound(orders, "order.placed"))
-        old_process = tasks.create_task(run(old, stop_old := asyncio.Event()))
-        publishing = tasks.create_task(publish(mq))
-        await until(lambda: handled)
-        async with new.lifespan():
-            first_paid = await after_more_events()
-            stop_old.set()
-            await old_process
-            await until(lambda: warnings_in(caplog))
-            placed_before = len(sent)
-            ended = await acemq_command(url, "topology", "unbind", queue, orders, "order.placed", "--yes")
-            assert ended.exit_code == 0, ended.output
-            first_unwanted = await after_more_events()
-            publishing.cancel()
-            wanted = {("order.placed", each) for each in range(placed_before)}
-            wanted |= {("order.paid", each) for each in sent[first_paid:]}
-            await until(lambda: wanted <= set(handled))
-    assert max(number for key, number in handled if key == "order.placed") < first_unwanted
-    assert any("'order.placed'" in each for each in warnings_in(caplog))
 
 
 @on_each_kind
@@ -276,22 +171,16 @@ def test_the_blocking_connection_removes_a_binding(url, orders):
 
 
 @on_those_that_list
-@pytest.mark.parametrize("mode", TopologyMode)
-async def test_the_start_and_the_plan_name_an_undeclared_binding_and_nothing_else_changes(url, orders, mode, caplog):
-    handled = []
+async def test_the_plan_names_an_undeclared_binding_and_nothing_else_changes(url, orders):
     async with acemq.connect(url) as mq:
-        async with build(url, orders, "order.paid", handled).lifespan():
-            assert warnings_in(caplog) == []
-        await mq.declare(bound(orders, "order.#"))
-        async with (app := build(url, orders, "order.paid", handled, topology=mode)).lifespan():
-            await mq.publish(orders, "order.gifted", 1)
-            await until(lambda: handled)
+        await mq.declare(bound(orders, "order.paid", "order.#"))
+        async with (app := build(url, orders, "order.paid", [], topology=TopologyMode.VERIFY)).lifespan():
             assert (await app.mq.health()).status == "up"
         plan = await mq.plan(bound(orders, "order.paid"))
         assert (await mq.plan(bound(orders, "order.paid", "order.#"))).advice == ()
     assert (plan.drifted, plan.missing) == (False, False)
     (advice,) = plan.advice
-    assert warnings_in(caplog) == [advice]
+    assert "A newer build may need the binding" in advice
     assert f"`acemq topology unbind {orders}.shipping {orders} 'order.#'`" in advice
     assert f"Topology().bind('{orders}.shipping', '{orders}', 'order.#')" in advice
 
@@ -302,77 +191,7 @@ async def test_a_plan_sees_a_binding_that_is_younger_than_its_connection(url, or
         assert len((await mq.plan(bound(orders))).advice) == 1
 
 
-@pytest.mark.parametrize("url", ["memory", "rabbitmq"], indirect=True)
-async def test_a_binding_that_the_program_declares_or_leaves_to_another_gets_no_warning(url, orders, caplog):
-    handled, queue = [], f"{orders}.shipping"
-    app = build(url, orders, "order.paid", handled)
-    app.declare(bound(orders, "order.gifted"))
-    async with app.lifespan():
-        await app.mq.publish(orders, "order.gifted", 1)
-        await until(lambda: handled)
-    async with acemq.connect(url) as mq, mq.consume(queue, int, lambda message: handled.append(2)):
-        await mq.publish(orders, "order.gifted", 2)
-        await until(lambda: 2 in handled)
-    assert warnings_in(caplog) == []
-
-
-async def test_a_bus_names_the_binding_of_a_removed_handler(caplog):
-    routes = (
-        Routes()
-        .event(int, exchange="orders", routing_key="order.placed")
-        .event(str, exchange="orders", routing_key="order.paid")
-    )
-    async with acemq.connect("memory://buses") as first, acemq.connect("memory://buses") as second:
-        async with first.bus(routes, group="shipping").handle(int, print).handle(str, print).start():
-            pass
-        async with second.bus(routes, group="shipping").handle(str, print).start():
-            (warning,) = warnings_in(caplog)
-    assert "on 'order.placed'" in warning
-
-
-@pytest.mark.parametrize("url", ["memory"], indirect=True)
-async def test_an_iterating_reader_names_an_undeclared_binding(url, orders, caplog):
-    async with acemq.connect(url) as old, acemq.connect(url) as mq:
-        await old.declare(bound(orders, "order.placed"))
-        await mq.declare(bound(orders, "order.paid"))
-        async with mq.receive(f"{orders}.shipping", int):
-            assert len(warnings_in(caplog)) == 1
-
-
-@on_rabbitmq
-async def test_only_a_stray_message_warns_on_rabbitmq_and_only_once(url, orders, caplog):
-    queue, handled, failed = f"{orders}.shipping", [], set()
-    app = App(url, name="shipping", control="off")
-
-    @app.subscribe(orders, "*.paid", str, group="shipping", retry=RetryPolicy.fixed(3, 0.1))
-    async def ship(way: str) -> Ack | None:
-        if way in {"retried", "replayed"} - failed:
-            failed.add(way)
-            return Ack.retry("not yet") if way == "retried" else Ack.reject("no address")
-        handled.append(way)
-        return None
-
-    async def has_letter():
-        return (await app.mq.depth(f"{queue}.dlq")).ready
-
-    async with app.lifespan(), acemq.connect(url) as operator:
-        await operator.declare(bound(orders, "order.placed", "order.gifted"))
-        for way in ("retried", "replayed"):
-            await app.mq.publish(orders, "order.paid", way)
-        await app.mq.send(queue, "sent")
-        await until_async(has_letter)
-        await app.mq.replay(f"{queue}.dlq").run()
-        await until(lambda: len(handled) == 3)
-        assert warnings_in(caplog) == []
-        for key in ("order.placed", "order.gifted"):
-            await app.mq.publish(orders, key, key)
-        await until(lambda: len(handled) == 5)
-        assert (await app.mq.health()).status == "up"
-    (warning,) = warnings_in(caplog)
-    assert "with the key 'order.placed'" in warning
-
-
-async def test_a_transport_without_the_optional_methods_works_and_refuses_to_unbind(orders, monkeypatch, caplog):
+async def test_a_transport_without_the_optional_methods_works_and_refuses_to_unbind(orders, monkeypatch):
     monkeypatch.delattr(MemoryTransport, "unbind")
     monkeypatch.delattr(MemoryTransport, "stored_bindings_of")
     handled = []
@@ -380,11 +199,10 @@ async def test_a_transport_without_the_optional_methods_works_and_refuses_to_unb
         async with acemq.connect("memory://older") as mq:
             await mq.declare(bound(orders, "order.placed"))
             assert (await mq.plan(bound(orders, "order.paid"))).advice == ()
-        await app.mq.publish(orders, "order.placed", 1)
+        await app.mq.publish(orders, "order.paid", 1)
         await until(lambda: handled)
         with pytest.raises(CapabilityError, match="Remove the binding at the broker"):
             await app.mq.unbind(f"{orders}.shipping", orders, "order.placed")
-    assert len(warnings_in(caplog)) == 1
 
 
 # The command
@@ -406,7 +224,7 @@ async def test_the_command_of_the_advice_removes_the_binding_and_no_exit_code_ch
         removed = await acemq_command(url, *words, "--yes")
         assert (removed.exit_code, (await mq.plan(bound("orders", "order.paid"))).advice) == (0, ())
     said = " ".join(removed.output.split())
-    assert "A running old build may declare it again" in said
+    assert "A newer build may need this binding, and a running old build may declare it again" in said
     assert "will be unroutable" in said
     assert (await acemq_command(url, *words, "--yes")).exit_code == 1
     declared = await acemq_command(url, *words[:-1], "order.paid", *program)

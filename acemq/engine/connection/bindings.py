@@ -1,29 +1,24 @@
-"""Names the bindings that a queue has although its program does not declare them, as after a changed subscription.
+"""The bindings that a program declares, and those that its queues have besides, as after a changed subscription.
 
-They are only reported. An operator may have added one on purpose, and in a deploy, the old build still needs its own.
+No binding is removed automatically: a newer or older build may need it, and a publisher may fail without it.
 """
 
 from __future__ import annotations
 
 import shlex
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from datetime import timedelta
-from functools import partial
 
 from acemq._util.checks import check_switch
 from acemq._util.inspection import implements
 from acemq.core.clock import Duration, check_duration
-from acemq.core.headers import CC_HEADER
-from acemq.core.topology import Binding, ExchangeKind, Topology, check_key, check_name, matches
-from acemq.core.transport import Delivery, Kind, ListsBindings, Transport, Unbinding
-from acemq.engine.telemetry import BINDING_UNDECLARED, Diagnostic, Reporter
+from acemq.core.topology import NOT_COMPARED, Binding, Finding, Topology, check_key, check_name, matches
+from acemq.core.transport import Kind, ListsBindings, Transport, Unbinding
 
 UNBIND_TIMEOUT = timedelta(seconds=30)
 
 _OWN_EXCHANGES = "acemq."
 """Begins the names of the library's exchanges, such as those for retries. Programs do not declare their bindings."""
-_MAX_SEEN_KEYS = 4_096
-"""Routing keys to remember for one consumer. Keys may hold ids, so all are forgotten at this number."""
 
 
 def unbinding(queue: str, exchange: str, routing_key: str, *, timeout: Duration, force: bool) -> Unbinding:
@@ -38,15 +33,17 @@ def unbinding(queue: str, exchange: str, routing_key: str, *, timeout: Duration,
 class DeclaredBindings:
     """The bindings that the program of one connection wants, whether it creates them, verifies them or does neither."""
 
-    def __init__(self, transport: Transport, report: Reporter) -> None:
-        self._transport, self._report = transport, report
+    def __init__(self, transport: Transport) -> None:
+        self._transport = transport
         self._by_queue: dict[str, set[Binding]] = {}
         """A queue that the program consumes without declaring it is missing here. Its bindings are another's job."""
-        self._kinds: dict[str, ExchangeKind] = {}
-        self._reported: set[Binding] = set()
+        self._kinds: dict[str, object] = {}
+        """Kinds of exchanges, as the broker has confirmed them. A subscription may use one of another kind."""
+
+    def __contains__(self, binding: Binding) -> bool:
+        return binding in self._by_queue.get(binding.queue, ())
 
     def add(self, topology: Topology) -> None:
-        self._kinds |= {each.name: each.kind for each in topology.exchanges}
         for queue in topology.queues:
             self._by_queue.setdefault(queue.name, set())
         for binding in topology.bindings:
@@ -60,79 +57,70 @@ class DeclaredBindings:
         if kind == "queue":
             self._by_queue.pop(name, None)
         else:
+            self._kinds.pop(name, None)
             for bindings in self._by_queue.values():
                 bindings -= {each for each in bindings if each.exchange == name}
 
     def to_exchange(self, queue: str, exchange: str) -> list[Binding]:
         return [each for each in self._by_queue.get(queue, ()) if each.exchange == exchange]
 
-    # Where the transport stores the bindings
+    # The events of a subscription
 
-    def undeclared(self, queue: str) -> Iterator[Binding]:
-        if queue in self._by_queue and implements(self._transport, ListsBindings):
-            for binding in self._transport.stored_bindings_of(queue):
-                if binding not in self._by_queue[queue] and not binding.exchange.startswith(_OWN_EXCHANGES):
-                    yield binding
+    def note_kinds(self, topology: Topology, findings: Iterable[Finding]) -> None:
+        """Note what the broker has said about the kinds of a topology's exchanges."""
+        wanted = {each.name: each.kind for each in topology.exchanges}
+        for finding in findings:
+            if finding.kind != "exchange" or finding.name not in wanted:
+                continue
+            if finding.argument in ("kind", "type"):  # The second is the word of AMQP.
+                self._kinds[finding.name] = finding.found
+            elif finding.verdict in ("created", "present") and not finding.note.startswith(NOT_COMPARED):
+                self._kinds[finding.name] = wanted[finding.name]
 
-    def report_undeclared(self, queue: str) -> None:
-        for binding in self.undeclared(queue):
-            if binding not in self._reported:
-                self._reported.add(binding)
-                self._report(Diagnostic(BINDING_UNDECLARED, "warning", _undeclared_text(binding), queue))
+    def objection(self, subscription: Binding, key: str) -> str | None:
+        """Return why a subscription must not handle the events with this routing key. `None`: it wants them."""
+        if self._may_want(subscription, key):
+            return None
+        return _unwanted_text(subscription.queue, subscription.exchange, key)
+
+    def _may_want(self, subscription: Binding, key: str) -> bool:
+        kind = self._kinds.get(subscription.exchange)
+        if key == subscription.key or kind not in ("topic", "direct"):
+            return True
+        bindings = (subscription, *self.to_exchange(subscription.queue, subscription.exchange))
+        return any(matches(each.key, key) if kind == "topic" else each.key == key for each in bindings)
+
+    # The advice of a plan, where the transport stores the bindings
 
     def advice_on(self, topology: Topology) -> list[str]:
         """Return a sentence for each stored binding that a queue of this topology has, and that the topology lacks."""
-        planned = DeclaredBindings(self._transport, self._report)
+        planned = DeclaredBindings(self._transport)
         planned.add(topology)
-        return [_undeclared_text(each) for queue in planned._by_queue for each in planned.undeclared(queue)]
+        return [_undeclared_text(each) for each in planned._undeclared()]
 
-    # Where only a message shows them
-
-    def stray_check(self, queue: str) -> Callable[[Sequence[Delivery]], None] | None:
-        """Return a function that looks at the deliveries from a queue. `None`: they cannot tell anything new."""
-        if implements(self._transport, ListsBindings) or not self._by_queue.get(queue):
-            return None
-        return partial(self._report_strays, queue, set())
-
-    def _report_strays(self, queue: str, seen: set[tuple[str, str]], deliveries: Sequence[Delivery]) -> None:
-        for delivery in deliveries:
-            route = delivery.exchange, delivery.routing_key
-            if route in seen:
-                continue
-            if len(seen) >= _MAX_SEEN_KEYS:
-                seen.clear()
-            seen.add(route)
-            if self._is_stray(queue, delivery):
-                self._report.once_for_queue(
-                    Diagnostic(BINDING_UNDECLARED, "warning", _stray_text(queue, *route), queue)
-                )
-
-    def _is_stray(self, queue: str, delivery: Delivery) -> bool:
-        """Retries, replays and direct sends come through no exchange of the program, so they never count."""
-        exchange = delivery.exchange
-        keys = [each.key for each in self.to_exchange(queue, exchange)]
-        if not keys or exchange.startswith(_OWN_EXCHANGES) or CC_HEADER in delivery.headers:
-            return False
-        kind = self._kinds.get(exchange)  # A subscription may use an exchange that exists with another kind.
-        if kind == "direct":
-            return delivery.routing_key not in keys
-        return kind == "topic" and not any(matches(key, delivery.routing_key) for key in keys)
+    def _undeclared(self) -> Iterator[Binding]:
+        if implements(self._transport, ListsBindings):
+            for queue in self._by_queue:
+                for binding in self._transport.stored_bindings_of(queue):
+                    if binding not in self and not binding.exchange.startswith(_OWN_EXCHANGES):
+                        yield binding
 
 
 def _undeclared_text(binding: Binding) -> str:
     queue, exchange, key = binding.queue, binding.exchange, binding.key
     return (
-        f"queue {queue!r} has a binding to {exchange!r} on {key!r}, which this program does not declare, so it also "
-        f"gets those messages. Once no running build needs it, remove it with `{_command(queue, exchange, key)}`. To "
+        f"queue {queue!r} has a binding to {exchange!r} on {key!r}, which this program does not declare. A "
+        "subscription parks those events, and other consumers handle them. A newer build may need the binding. If no "
+        f"build does, remove it with `{_command(queue, exchange, key)}`, once its publishers have mandatory=False. To "
         f"keep it, declare it with Topology().bind({queue!r}, {exchange!r}, {key!r})"
     )
 
 
-def _stray_text(queue: str, exchange: str, key: str) -> str:
+def _unwanted_text(queue: str, exchange: str, key: str) -> str:
     return (
-        f"queue {queue!r} has got a message from {exchange!r} with the key {key!r}, which fits no binding that this "
-        "program declares. If an earlier build has left its binding, remove that with "
-        f"`{_command(queue, exchange, 'PATTERN')}`. To keep it, declare it with Topology().bind(…)"
+        f"no declared binding fits the key {key!r}. If a newer build wants this event, replay the parked queue after "
+        f"the deploy. If this build wants it, add app.declare(Topology().bind({queue!r}, {exchange!r}, {key!r})) and "
+        f"replay. Otherwise run `{_command(queue, exchange, 'OLD_PATTERN')}`, once its publishers have mandatory=False"
     )
 
 

@@ -29,7 +29,7 @@ async def publish_smaller_copy(
         result = await producer.publish_copy(replace(copy, headers=without_trace))
         if not is_too_large(result):
             return result
-    needed = _RETRY_HEADERS if keep_all else frozenset[str]()
+    needed = _RETRY_HEADERS if keep_all else _ROUTE_HEADERS
     if h.FAILED_DOUBT in copy.headers:
         needed |= {h.FAILED_AT, h.FAILED_DOUBT}  # Without its mark, a plain replay would run it.
     headers = {
@@ -46,6 +46,8 @@ async def publish_smaller_copy(
 
 
 _RETRY_HEADERS = frozenset({h.ATTEMPT, h.EXPIRES_AT})
+_ROUTE_HEADERS = frozenset({h.EARLIER_EXCHANGE, h.EARLIER_ROUTING_KEY})
+"""Without them, a replay would give a subscription an event that it does not want."""
 _FAILURE_HEADERS = frozenset({h.ERROR, *h.FORENSICS})
 
 

@@ -2,7 +2,6 @@
 
 from acemq.engine.telemetry.diagnostics import (
     AWAITING_BUILD,
-    BINDING_UNDECLARED,
     CONNECTION_LOST,
     CONNECTION_RECOVERED,
     CONSUMER_LOST,
@@ -73,7 +72,6 @@ from acemq.engine.telemetry.spans import end_batch_span, end_span, fail_span, is
 
 __all__ = [
     "AWAITING_BUILD",
-    "BINDING_UNDECLARED",
     "CONNECTION_LOST",
     "CONNECTION_RECOVERED",
     "CONSUMER_LOST",

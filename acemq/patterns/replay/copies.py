@@ -11,6 +11,7 @@ from acemq.core.copies import copy_to
 from acemq.core.doubts import doubt_of
 from acemq.core.envelope import message_id_in, new_id, replayed_at, to_millis
 from acemq.core.headers import Headers, HeaderValue, replay_count
+from acemq.core.message import route_headers
 from acemq.core.transport import (
     Delivery,
     Outgoing,
@@ -50,6 +51,8 @@ def build_replay_copy(
 ) -> Outgoing:
     """Return the copy of a dead-lettered message: attempt 1, no error, and the headers of a replay."""
     headers = replay_headers(delivery.headers, source=delivery.queue, now=now, keep_attempts=keep_attempts)
+    if h.EARLIER_EXCHANGE in delivery.headers:
+        headers |= route_headers(delivery)
     if interop:
         headers[h.REPLAYED_AT] = now.astimezone(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
     id = message_id_in(delivery.headers, delivery.message_id) or new_id()

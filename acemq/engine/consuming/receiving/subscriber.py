@@ -87,8 +87,6 @@ class Subscriber:
         self.queue, self.name = queue, name
         self.in_work = in_work
         """See `KnowsWork`."""
-        self.on_arrival: Callable[[Sequence[Delivery]], None] | None = None
-        """Sees each batch of deliveries, and changes nothing."""
         self.least_fetch = 1
         """See `FetchesInBatches`."""
         self.queues: tuple[str, ...] = (queue,)
@@ -206,8 +204,6 @@ class Subscriber:
 
     def deliver(self, batch: Sequence[Delivery], /) -> None:
         self.fetched_at = self._env.clock.monotonic()
-        if self.on_arrival is not None:
-            self.on_arrival(batch)
         if self._known_types:
             choose_types(batch, self._known_types)
         if self._early_deliveries is not None:
