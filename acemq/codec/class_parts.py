@@ -5,13 +5,15 @@ from __future__ import annotations
 import dataclasses
 import typing
 from collections.abc import Callable, Iterator, Mapping
-from typing import Annotated, Any, Literal, get_args, get_origin
+from typing import Annotated, Any, Literal, NotRequired, Required, get_args, get_origin
 
 from acemq._util.inspection import is_union
 
 MAX_CACHED_CLASSES = 1_000
 """Size of each cache. It has a limit because a program may create classes in a function."""
 COLLECTIONS = (list, tuple, set, frozenset)
+_MARKS: tuple[Any, ...] = (Annotated, Required, NotRequired)
+"""Forms that only add a mark to their first parameter."""
 
 
 def is_pydantic(kind: Any) -> bool:
@@ -92,14 +94,14 @@ def union_members(annotation: Any) -> list[Any]:
     if is_union(annotation):
         inner = get_args(annotation)
     else:
-        inner = inner_parts(annotation) if get_origin(annotation) in (None, Annotated) else ()
+        inner = inner_parts(annotation) if get_origin(annotation) in (None, *_MARKS) else ()
     return [member for each in inner for member in union_members(each)] or [annotation]
 
 
 def inner_parts(annotation: Any) -> tuple[Any, ...]:
     """Return the annotations directly within one: its parameters, or what its name stands for."""
     origin = get_origin(annotation)
-    if origin is Annotated:
+    if origin in _MARKS:
         return get_args(annotation)[:1]
     if origin is not None:
         return () if origin is Literal else (origin, *get_args(annotation))

@@ -265,7 +265,7 @@ def double(fee):
         (model_of(date | str), "soon", date(2027, 1, 2)),
         (dataclass_of(int, __post_init__=double), 0, 1),
         (dataclass_of(list), [], [date(2027, 1, 2)]),
-        (dataclass_of(Any), "", b"bytes"),
+        (dataclass_of(Any), "", date(2027, 1, 2)),
     ],
 )
 async def test_a_later_value_that_changes_is_sent_with_a_warning(mq, make, first, later, caplog):

@@ -15,12 +15,13 @@ from django.utils import timezone
 
 from acemq._util.checks import check_kind
 from acemq._util.inspection import check_plain_function, is_async, signature_of
+from acemq.codec.changes import find_changes
 from acemq.contrib.django.history import History
 from acemq.contrib.django.task_calls import AsyncTaskCall, TaskCall, as_json
 from acemq.contrib.django.task_copies import call_options_of
 from acemq.contrib.django.task_deaths import TaskDeaths
 from acemq.contrib.django.task_results import stored_result
-from acemq.contrib.django.tasks_api import InvalidTask, Task, TaskResult, TaskResultDoesNotExist
+from acemq.contrib.django.tasks_api import InvalidTask, Task, TaskResult, TaskResultDoesNotExist, normalize_json
 from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError, DecodeError, FatalError, JobRefusedError
 from acemq.jobs import ConfiguredTask, JobHandle
@@ -49,6 +50,22 @@ class Declared(msgspec.Struct, frozen=True):
             self.signature.bind(*(None,) * self.task.takes_context, *args, **kwargs)
         except TypeError as error:
             raise TypeError(f"{self.task.module_path}() {error}") from None
+
+    def check_keys(self, args: Sequence[object], kwargs: Mapping[str, object], stored: tuple[Any, Any]) -> None:
+        """Refuse a key that JSON turns into text. Django itself refuses a `Decimal`, and decodes bytes."""
+        given: Any = normalize_json([args, kwargs])
+        if given == [*stored]:
+            return
+        context = (None,) * self.task.takes_context
+        sent, arrived = (self.signature.bind(*context, *each[0], **each[1]).arguments for each in (given, stored))
+        for name, value in sent.items():
+            annotation = self.signature.parameters[name].annotation
+            for change in find_changes(name, value, arrived[name], self.task.module_path, annotation):
+                if change.kind == "text":
+                    raise TypeError(
+                        f"an argument of {self.task.module_path} cannot be stored: {change.text}; "
+                        "convert the keys with str(), or pass a list of pairs"
+                    )
 
 
 class DeclaredTasks:
@@ -177,4 +194,5 @@ class DeclaredTasks:
                 f"an argument of {task.module_path} cannot be stored: {error}; "
                 "pass a value that JSON can hold, such as str(instance.pk) or time.isoformat()"
             ) from None
+        declared.check_keys(args, kwargs, (positional, named))
         return configured, (positional, named)

@@ -14,7 +14,7 @@ import msgspec
 
 from acemq._util.inspection import type_name
 from acemq.codec import MAX_CACHED_CLASSES, Codecs, PayloadType, Reader
-from acemq.codec.changes import Change, ChangeKind, find_changes, warn_of_changes
+from acemq.codec.changes import TEXT_ADVICE, Change, ChangeKind, find_changes, warn_of_changes
 from acemq.codec.class_parts import field_types, is_model, is_protobuf, is_record, parts_of, union_members
 from acemq.codec.codecs import without_io
 from acemq.codec.formats import Codec, JsonCodec, as_bytes
@@ -26,6 +26,7 @@ _ADVICE: Mapping[ChangeKind, str] = {
     "unreadable": "",
     "subclass": "; send the class that is declared, or declare both with one_of()",
     "member": "; give each class of the union a Literal field with its own value",
+    "text": f"; {TEXT_ADVICE}",
 }
 _ANY_BODY = (Any, object, dict, bytes, None)
 """Payload classes that say nothing about the fields."""
@@ -35,7 +36,7 @@ _JSON = JsonCodec()
 class DeclaredClasses:
     """The payload classes of a destination."""
 
-    def __init__(self, payload: Any, *, refuses: tuple[ChangeKind, ...] = ("unreadable", "subclass", "member")) -> None:
+    def __init__(self, payload: Any, *, refuses: tuple[ChangeKind, ...] = (*_ADVICE,)) -> None:
         """`refuses`: the changes that raise `EncodeError`. The others are warned of."""
         self.into: Any = payload
         self.names: Mapping[str, Any] = {}
@@ -167,7 +168,7 @@ class ReadBack:
             reason = str(error) if isinstance(error, DecodeError) else f"decoding raises {type(error).__name__}"
             text = f"it cannot be read as {type_name(into)}: {reason}"
             return [Change("unreadable" if is_certain else "changed", text, kind)]
-        return find_changes(kind.__name__, payload, decoded, (kind, type(codec)))
+        return find_changes(kind.__name__, payload, decoded, (kind, type(codec)), into)
 
 
 def _subclasses_in(payload: object, into: Any, codec: Codec) -> list[Change]:
@@ -179,7 +180,7 @@ def _subclasses_in(payload: object, into: Any, codec: Codec) -> list[Change]:
         members = [*filter(is_record, union_members(into))]
         is_subclass = kind not in members and any(base in members for base in kind.__mro__)
         return [Change("subclass", f"it cannot be read as {type_name(into)}", kind)] if is_subclass else []
-    changes = find_changes(type(payload).__name__, payload, decoded, type(payload))
+    changes = find_changes(type(payload).__name__, payload, decoded, type(payload), into)
     return [change for change in changes if change.kind == "subclass"]
 
 

@@ -15,7 +15,7 @@ import msgspec
 from acemq._util.annotations import Annotations
 from acemq._util.inspection import signature_of
 from acemq.codec import Codecs, Reader
-from acemq.codec.changes import find_changes, warn_of_changes
+from acemq.codec.changes import TEXT_ADVICE, find_changes, warn_of_changes
 from acemq.core.message import callable_name
 from acemq.engine.consuming import wrapper_of
 from acemq.engine.dependencies import Injection, dependencies_among, is_success
@@ -56,6 +56,7 @@ class Arguments:
             _check_parameter(task, parameter, codecs)
         self._signature = inspect.Signature(parameters)
         self.names = tuple(parameter.name for parameter in parameters)
+        self._annotations = {each.name: each.annotation for each in parameters}
         self._optional = tuple(each.name for each in parameters if each.default is not each.empty)
         self._fitting: set[tuple[object, ...]] = set()
         """Calls that fit the signature, as the number of positional arguments and the names of the others."""
@@ -107,9 +108,10 @@ class Arguments:
         except DecodeError as error:
             raise JobRefusedError("arguments", list(arguments), f"do not fit task {self._task!r}: {error}") from error
         for name, value in arguments.items():
-            if changes := find_changes(name, value, getattr(read, name), self._task):
-                if severe := [change.text for change in changes if change.kind != "changed"]:
-                    rule = f"do not fit task {self._task!r}: {severe[0]}; convert the value, or correct the annotation"
+            if changes := find_changes(name, value, getattr(read, name), self._task, self._annotations[name]):
+                if severe := next((change for change in changes if change.kind != "changed"), None):
+                    advice = TEXT_ADVICE if severe.kind == "text" else "convert the value, or correct the annotation"
+                    rule = f"do not fit task {self._task!r}: {severe.text}; {advice}"
                     raise JobRefusedError("arguments", list(arguments), rule)
                 warn_of_changes(f"the {type(value).__name__} for task {self._task!r}", changes)
         return to_stored(body, content_type)

@@ -139,7 +139,7 @@ class ResultCodec:
         if self._kind is Any:
             return None if are_equal(value, decoded) else f"it is a {type(value).__name__}, and no type is given"
         warn_of_lost_zone(what, value, decoded, (type(value), "result"))  # Many steps return the same class.
-        changes = find_changes("result", value, decoded, type(value))
+        changes = find_changes("result", value, decoded, type(value), self._kind)
         for change in changes:
             if change.kind != "changed":
                 return change.text

@@ -121,7 +121,7 @@ def test_an_argument_that_would_be_garbled_is_refused_without_its_value(annotati
 @pytest.mark.parametrize(
     ("annotation", "value"),
     [
-        (Any, (User("a"), date(2027, 1, 1), {1: {2}}, Event("a"), File(data=b"text"))),
+        (Any, (User("a"), date(2027, 1, 1), {"1": {2}}, Event("a"))),
         (str, UUID(int=1)),
         (date, "2027-01-01"),
         (list[bytes], (b"\xff", bytearray(b"a"))),

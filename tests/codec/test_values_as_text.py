@@ -1,0 +1,163 @@
+"""A number, bytes or a key that would arrive as text is refused, by one rule for messages, arguments and results."""
+
+import enum
+from dataclasses import dataclass, make_dataclass
+from datetime import date, datetime
+from decimal import Decimal
+from typing import Annotated, Any, NamedTuple, NotRequired, TypedDict
+from uuid import uuid4
+from zoneinfo import ZoneInfo
+
+import msgspec
+import pytest
+from pydantic import BaseModel
+
+from acemq import App, EncodeError, MemoryJobStore, RetryPolicy, Topology
+from acemq.errors import JobRefusedError
+from acemq.jobs import JobContext, Jobs
+from acemq.testing import JobsHarness
+from tests.waiting import until
+
+PRICE, ID = Decimal("9.90"), uuid4()
+
+
+class Size(enum.StrEnum):
+    LARGE = "large"
+
+
+class Channel(enum.Enum):
+    WEB = "web"
+
+
+@dataclass
+class Order:
+    details: dict
+
+
+@dataclass
+class Line:
+    price: Decimal
+
+
+class Invoice(BaseModel):
+    details: dict[str, Any]
+
+
+class Row(TypedDict):
+    total: NotRequired[str]
+    extra: NotRequired[Any]
+
+
+class Pair(NamedTuple):
+    total: str
+    extra: Any
+
+
+REFUSED = [
+    (Any, PRICE),
+    (Any, [[PRICE]]),
+    (Any, Line(PRICE)),
+    (dict, {17: 3}),
+    (dict, {ID: 3}),
+    (dict, {Channel.WEB: 3}),
+    (dict, {"sold": {date(2026, 5, 1): 2}}),
+    (dict, {"signature": b"\xff\x00"}),
+    (dict[str, Any], {"id": ID, "price": PRICE}),
+    (dict[Any, str], {17: "a"}),
+    (tuple[str, Any], ("a", PRICE)),
+    (Row, {"extra": PRICE}),
+    (Pair, Pair("a", PRICE)),
+    (Order, {"details": {"price": PRICE}}),
+    (Invoice, Invoice(details={"price": PRICE})),
+]
+SENT = [
+    (Any, {"a": [1, 2.5, None], "b": (1, 2)}),
+    (
+        dict[str, Any],
+        {"id": ID, "at": datetime.now(ZoneInfo("Europe/Paris")), "by": Channel.WEB, Size.LARGE: Size.LARGE},
+    ),
+    (dict, msgspec.to_builtins({17: PRICE}, str_keys=True)),
+    (dict[int, Decimal], {17: PRICE}),
+    (bytes, b"\xff"),
+    (Decimal, "9.90"),
+    (list[int], {1, 2}),
+    (str, PRICE),
+    (Annotated[str, "a note"] | None, PRICE),
+    (list[str], [ID, PRICE]),
+    (tuple[str, ...], (PRICE, PRICE)),
+    (tuple[Any, str], ("a", PRICE)),
+    (dict[str, int], {17: 3}),
+    (dict[str, str], Line(PRICE)),
+    (Row, {"total": PRICE}),
+    (Pair, Pair(PRICE, 1)),
+]
+
+
+def task_of(kind):
+    async def function(value): ...
+
+    function.__annotations__ = {"value": kind}
+    return Jobs(MemoryJobStore()).task("take")(function)
+
+
+async def send_as_field(kind, value):
+    holder = make_dataclass("Holder", [("value", kind)])
+    app = App("memory://")
+    queue = app.ordered("orders", holder).partitions(1)
+    async with app.lifespan():
+        await queue.send(holder(value), key="amy")
+
+
+@pytest.mark.parametrize(("kind", "value"), REFUSED)
+async def test_it_is_refused_as_an_argument_and_as_a_field(kind, value):
+    with pytest.raises(JobRefusedError, match=r"`value.*would arrive as text; annotate it.*model_dump"):
+        await task_of(kind).enqueue(value)
+    with pytest.raises(EncodeError, match=r"`Holder\.value.*would arrive as text; annotate it.*to_builtins"):
+        await send_as_field(kind, value)
+
+
+@pytest.mark.parametrize(("kind", "value"), SENT)
+async def test_a_json_form_and_a_place_for_text_pass(kind, value):
+    await task_of(kind).enqueue(value)
+    await send_as_field(kind, value)
+
+
+async def test_the_result_of_a_step_is_unfit():
+    jobs, totals = Jobs(MemoryJobStore(), retry=RetryPolicy.none()), []
+
+    async def quote() -> dict:
+        return {"price": PRICE}
+
+    @jobs.task("bill")
+    async def bill(job: JobContext) -> None:
+        totals.append((await job.step("quote", quote))["price"] * 2)
+
+    async with JobsHarness(jobs) as harness:
+        await bill.enqueue()
+        await harness.advance(2 * 3600)
+        (dead,) = await harness.dead()
+    assert not totals
+    assert "`result[…]` is Decimal, and would arrive as text" in dead.last_error
+
+
+async def test_only_a_sender_that_knows_the_class_of_the_receiver_refuses():
+    @dataclass
+    class Prices:
+        details: dict[int, Decimal]
+
+    app, arrived, order = App("memory://", name="shop"), [], Order({7: PRICE})
+    app.declare(Topology().queue("orders"))
+
+    @app.consume("orders", Order)
+    async def take(order: Order) -> None: ...
+
+    @app.subscribe("prices", "#", Prices, group="catalog")
+    async def note(prices: Prices) -> None:
+        arrived.append(prices.details)
+
+    async with app.lifespan():
+        with pytest.raises(EncodeError, match=r"a key of `Order\.details` is int"):
+            await app.mq.send("orders", order)
+        await app.mq.publish("prices", "changed", order)
+        await until(lambda: arrived)
+    assert arrived == [{7: PRICE}]
