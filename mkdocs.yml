@@ -135,6 +135,7 @@ nav:
               - Streams: reference/behaviour/streams.md
               - Routing slips: reference/behaviour/routing-slips.md
               - Payloads: reference/behaviour/payloads.md
+              - Secrets in errors: reference/behaviour/errors.md
           - Jobs:
               - Jobs: reference/behaviour/jobs.md
               - Schedules: reference/behaviour/schedules.md

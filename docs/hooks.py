@@ -31,8 +31,8 @@ INTERNAL = {
     "find_linked",
     "Draft": "given delay written_headers differs_from complete options options_without_envelope",
     "Jobs": "of add_health_to",
-    "Task": "kept result_codec",
-    "Message": "delivery listeners plain_hashes is_over fill came_from",
+    "Task": "kept result_codec hiding report",
+    "Message": "delivery listeners plain_hashes sentry_scope is_over fill came_from",
     "Opening": "drop",
     "Ordered": "connection name payload count key failure attempts delay share moves_keys policy "
     "sets_attempts codecs is_external",

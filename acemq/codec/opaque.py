@@ -7,10 +7,12 @@ from typing import Any
 
 from acemq.codec.claim_check import INLINE, STORED
 from acemq.codec.encryption import MAGIC, EncryptedCodec
+from acemq.codec.formats import ENCRYPTED, media_type
 from acemq.core.identity import is_same_content
 from acemq.core.marks import without_marks
 from acemq.core.message import Message
 from acemq.core.notes import KeyKind, body_hash, note_of, plain_notes, queue_note
+from acemq.core.transport import Delivery
 from acemq.errors import DecryptError
 
 _BEGINNINGS = (MAGIC, INLINE + MAGIC, STORED)
@@ -19,6 +21,11 @@ _BEGINNINGS = (MAGIC, INLINE + MAGIC, STORED)
 def is_opaque(body: bytes) -> bool:
     """Whether the body is encrypted, or is the key of a claim check."""
     return body.startswith(_BEGINNINGS)
+
+
+def has_encrypted_body(delivery: Delivery) -> bool:
+    """The body of a claim check tells nothing, and another client may have dropped the content type."""
+    return media_type(delivery.content_type) == ENCRYPTED or delivery.body.startswith((MAGIC, INLINE + MAGIC))
 
 
 def is_same_payload(one: bytes, other: bytes) -> bool:

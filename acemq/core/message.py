@@ -132,6 +132,7 @@ class Message(Generic[T_co]):
         "listeners",
         "plain_hashes",
         "reader",
+        "sentry_scope",
     )
 
     def __init__(self, payload: T_co, delivery: Delivery, clock: Clock = SYSTEM) -> None:
@@ -146,6 +147,8 @@ class Message(Generic[T_co]):
         self.listeners: list[Callable[[SettlementResult], None]] | None = None
         self.plain_hashes: PlainHashes | None = None
         """Lets a claim compare a body that is encrypted or in a payload store; for the library itself."""
+        self.sentry_scope: object = None
+        """The scope in which its handler has run; for the library itself."""
         self.reader = ""
         """Name of the reader, if this is an entry of a stream."""
         self.is_over = False

@@ -109,6 +109,24 @@ def calls():
         Note.objects.create(id="cleaned up")
 
 @task
+@task_options(redact=["kwargs"])
+def resets(code):
+    raise KeyError(code) from OSError(f"503 for /today?appid={{code[::-1]}}")
+
+@task
+@task_options(redact=["kwargs"], process=True)
+def resets_in_child(code):
+    resets.call(code)
+
+@task
+@task_options(redact=["kwargs"])
+async def resets_on_loop(code):
+    resets.func(code)
+
+@task
+def counts(quantities, names: dict[str, int]): ...
+
+@task
 def tomorrow():
     Note.objects.create(id="too early")
 
@@ -167,6 +185,29 @@ def test_a_task_finds_the_same_in_a_child_as_in_a_thread(work, tmp_path):
         "in_child is SUCCESSFUL", "in_thread is SUCCESSFUL", "sleeps is FAILED", "start after the imports: True"
     ]  # fmt: skip
     assert "state=SUCCESSFUL" not in log
+
+
+@pytest.mark.full
+def test_neither_django_nor_acemq_logs_the_secrets_of_an_error(work, tmp_path):
+    (tmp_path / "shop" / "settings.py").write_text(f"{SETTINGS}\ndel LOGGING")
+    program = "for each in (resets, resets_in_child, resets_on_loop): each.enqueue(code='c0de' + '-42')"
+    _, log = work(f"sqlite:///{tmp_path}/shop.db", program)
+    assert log.count("state=FAILED") == 3
+    assert log.count("\nKeyError: '•••'") == log.count("\nOSError: 503 for /today?appid=…") == 3
+    assert "c0de-42" not in log
+    assert "24-ed0c" not in log
+
+
+@pytest.mark.full
+def test_a_key_that_would_arrive_as_text_is_refused(work, tmp_path):
+    program = (
+        "counts.enqueue({'17': (1, 2)}, {17: 3})\n"
+        "try: counts.enqueue({17: 3}, {})\n"
+        "except TypeError as error: Note.objects.create(id='refusal', text=str(error))"
+    )
+    notes, _ = work(f"sqlite:///{tmp_path}/shop.db", program)
+    assert "a key of `quantities` is int, and would arrive as text" in notes["refusal"]
+    assert "counts is SUCCESSFUL" in notes
 
 
 @pytest.mark.full

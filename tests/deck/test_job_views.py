@@ -63,3 +63,19 @@ async def test_run_again_keeps_the_lock_and_the_tags(fleet, amy):
     await amy.press(form, "Enqueue", task="pay", arguments='{"order": {"id": 1, "skus": []}, "card": {}}')
     (job,) = (await fleet.jobs.read.page(Place.ACTIVE)).rows
     assert (job.lock, job.tags) == ("l", ("t",))
+
+
+async def test_a_viewer_sees_the_names_of_arguments_and_no_value(fleet, amy):
+    @fleet.jobs.task("reset")
+    async def reset(token: str) -> None: ...
+
+    handle = await reset.enqueue("t0ken")
+    await fleet.jobs.schedules.save("nightly", "0 2 * * *", reset.call("t0ken"), by="amy")
+    viewer = Visitor(Deck(jobs=fleet.jobs, authorize=by_header), "view")
+    for address in ("jobs", f"jobs/{handle.id}", "schedules/nightly"):
+        assert "t0ken" in (await amy.open(address)).text
+        html = (await viewer.client.get(address)).text
+        assert "token" in html
+        assert "t0ken" not in html
+    assert "t0ken" not in (await viewer.client.get(f"explain/{handle.id}")).text
+    assert (await viewer.open("jobs", arg="t0k")).status == 403

@@ -105,6 +105,10 @@ def charge():
         raise Declined("4242", code=51) from missing
 
 
+def decline(card: str):
+    raise Declined(card, code=51)
+
+
 def fail(how: str):
     class Local(LookupError): ...
 

@@ -25,6 +25,7 @@ from acemq.jobs import Task as JobTask
 from acemq.jobs.tasks.context import CURRENT_JOB, run_of
 from acemq.jobs.tasks.snooze import is_snooze, warn_of_snoozed_writes
 from acemq.jobs.values import FencedId
+from acemq.jobs.worker.children.context import ChildRun
 from acemq.jobs.worker.children.soft_timeouts import call_interruptibly
 from acemq.jobs.worker.guards.atomic_blocks import AtomicWatch
 from acemq.jobs.worker.handling.job_run import JobRun
@@ -91,13 +92,22 @@ class _Call:
         if getattr(run_of(job), "is_over", False):  # the worker has given up this thread, and reported the job's end
             return
         if isinstance(run := run_of(job), JobRun):
+            task = run.task
             value = run.fault or value
             outcome = None if run.is_suspended else run.decide(value)
         else:
-            outcome = decide(FencedId(job.id, job.fence), value, self.job_task, job.attempt, job.cancelled)
+            task = self.job_task.hiding(run.call.job) if isinstance(run, ChildRun) else self.job_task
+            outcome = decide(FencedId(job.id, job.fence), value, task, job.attempt, job.cancelled)
         if is_unreadable(outcome):  # The job may be left for another build. If it dies, `TaskDeaths` reports that.
             outcome = None
-        task_finished.send_robust(self.sender, task_result=ended(result, outcome, value))
+        if not isinstance(value, BaseException) or (shown := task.report.shown(value)) is value:
+            task_finished.send_robust(self.sender, task_result=ended(result, outcome, value))
+            return
+        result = ended(result, outcome, shown)
+        try:  # Django logs the exception that is being handled.
+            raise shown from shown.__cause__ or shown.__context__
+        except type(shown):
+            task_finished.send_robust(self.sender, task_result=result)
 
 
 class TaskCall(_Call):

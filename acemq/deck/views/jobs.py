@@ -8,6 +8,7 @@ from functools import partial
 
 from starlette.responses import Response
 
+from acemq.deck.access import check_role
 from acemq.deck.charts import TimeAxis
 from acemq.deck.fields import FILTER_FIELDS, WrongField
 from acemq.deck.job_story import ShownErrors
@@ -15,11 +16,11 @@ from acemq.deck.problems import trouble_of
 from acemq.deck.visit import PAGE_ROWS, Visit
 from acemq.jobs import TimelineEntry
 from acemq.jobs.jobs import opened_store, tasks_of
-from acemq.jobs.values import DeadReason, JobState, Place
+from acemq.jobs.values import DeadReason, JobRecord, JobState, Place
 from acemq.ops.facts import job_facts
 from acemq.ops.jobs import jobs as ops
 from acemq.ops.jobs import workflows
-from acemq.ops.jobs.job_search import EVERY_JOB, JobQuery, arguments_text, search_jobs
+from acemq.ops.jobs.job_search import EVERY_JOB, JobQuery, arguments_text, search_jobs, without_values
 
 SEARCH_FIELDS = ("retrying", "arg")
 _PLACES = {JobState.DEAD: Place.DEAD, JobState.SUCCEEDED: Place.ARCHIVE}
@@ -49,13 +50,18 @@ async def _page(visit: Visit, place: Place, details: ops.JobDetails | None) -> R
     jobs = visit.jobs
     match = visit.fields.job_filter()
     search = JobQuery(bool(visit.fields.text("retrying")), (visit.fields.text("arg") or "").strip())
+    sees_values = visit.operator.may("operate")
+    if search.argument:  # A search would confirm a guess.
+        check_role(visit.operator, "operate")
+    if details is not None and not sees_values:
+        details = details._replace(job=without_values(details.job))
     now = await (await opened_store(jobs)).now()
     return visit.page(
         "jobs.html",
         **_form(visit, place),
         page=await search_jobs(jobs, place, match, search, visit.fields.cursor(), most=PAGE_ROWS),
         count=await jobs.read.count(place, match) if search == EVERY_JOB else None,
-        arguments_text=arguments_text,
+        arguments_text=arguments_text if sees_values else _names_text,
         store_now=now,
         details=details,
         job=details and details.job,
@@ -64,6 +70,10 @@ async def _page(visit: Visit, place: Place, details: ops.JobDetails | None) -> R
         errors=ShownErrors(),
         **_timeline(visit, details.timeline if details else (), now),
     )
+
+
+def _names_text(job: JobRecord) -> str:
+    return arguments_text(without_values(job))
 
 
 def _timeline(visit: Visit, entries: Sequence[TimelineEntry], now: datetime) -> dict[str, object]:

@@ -67,7 +67,8 @@ from acemq.engine.telemetry.diagnostics import (
 from acemq.engine.telemetry.fast_metrics import use_fast_metrics
 from acemq.engine.telemetry.gauges import Gauges, GaugeSnapshot
 from acemq.engine.telemetry.instruments import SagaSpans, Telemetry
-from acemq.engine.telemetry.logs import LogContext, Tracebacks, one_line, own_traceback, text_of, without_text
+from acemq.engine.telemetry.logs import LogContext, Tracebacks, one_line, own_traceback, text_of
+from acemq.engine.telemetry.redaction import redacted_text, without_text
 from acemq.engine.telemetry.spans import end_batch_span, end_span, fail_span, is_sdk, within_span
 
 __all__ = [
@@ -145,6 +146,7 @@ __all__ = [
     "is_sdk",
     "one_line",
     "own_traceback",
+    "redacted_text",
     "text_of",
     "use_fast_metrics",
     "within_span",

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import copy
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from functools import partial
 from typing import Literal, TypeAlias
 
 import msgspec
 
 from acemq._util.aio import report
-from acemq.engine.telemetry.logs import Tracebacks, one_line, own_traceback, text_of, traceback_text, without_text
+from acemq.engine.telemetry.logs import Tracebacks, one_line, own_traceback, text_of, traceback_text
+from acemq.engine.telemetry.redaction import redacted_error, redacted_text, without_text
 
 log = logging.getLogger("acemq")
 
@@ -101,9 +103,15 @@ _LEVELS = {"info": logging.INFO, "warning": logging.WARNING, "error": logging.ER
 class Reporter:
     """Hands diagnostics to the application's sink and to the logger `acemq`. A sink that raises is ignored."""
 
-    def __init__(self, sink: Callable[[Diagnostic], None] | None = None, *, error_text: bool = True) -> None:
-        """`error_text`: whether diagnostics and log have the text of the program's exceptions, or only their class."""
-        self._sink, self.error_text = sink, error_text
+    def __init__(self, sink: Callable[[Diagnostic], None] | None = None, *, error_text: bool | None = None) -> None:
+        """`error_text`: whether diagnostics and log have the text of the program's exceptions, or only their class.
+
+        `None`: they have it, but the broker does not get it for an encrypted message.
+        """
+        self._sink = sink
+        self.error_text = error_text is None or error_text
+        self.tells_broker_all = bool(error_text)
+        self._hidden: Collection[str] = ()
         self._tracebacks = Tracebacks()
         self._reported: set[tuple[str, str | None]] = set()
 
@@ -118,14 +126,24 @@ class Reporter:
             self._reported.add(subject)
             self(diagnostic)
 
+    def hiding(self, texts: Collection[str]) -> Reporter:
+        """Return a reporter that also removes these texts from errors."""
+        changed = copy.copy(self)
+        changed._hidden = texts
+        return changed
+
+    def shown_text(self, text: str) -> str:
+        """The text without its secrets."""
+        return redacted_text(text, self._hidden)
+
     def named(self, error: BaseException) -> str:
         """Class of an exception of the program, with its text if `error_text` is set."""
-        text = text_of(error) if self.error_text else ""
+        text = self.shown_text(text_of(error)) if self.error_text else ""
         return f"{type(error).__name__}: {text}" if text else type(error).__name__
 
     def shown(self, error: BaseException) -> BaseException:
-        """The exception, without its text unless `error_text` is set."""
-        return error if self.error_text else without_text(error)
+        """The exception without its secrets, and without any text unless `error_text` is set."""
+        return redacted_error(error, self._hidden) if self.error_text else without_text(error)
 
     def log(self, diagnostic: Diagnostic, *, quietly: bool = False) -> None:
         """Write to the log only, from any thread. `quietly`: at level DEBUG."""

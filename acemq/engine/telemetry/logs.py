@@ -9,7 +9,7 @@ import traceback
 from collections.abc import Mapping
 from contextvars import ContextVar
 from types import TracebackType
-from typing import Protocol, cast
+from typing import Protocol
 
 from acemq.core.message import current_message
 from acemq.core.reasons import text_of as text_of
@@ -110,18 +110,6 @@ def traceback_text(error: BaseException, trace: TracebackType | None) -> str:
 
 def _cut(part: str) -> str:
     return part if len(part) <= MAX_TRACEBACK_TEXT_CHARS else f"{part[:MAX_TRACEBACK_TEXT_CHARS]}…\n"
-
-
-def without_text(error: BaseException) -> Exception:
-    """Return an exception with the same class name and traceback, but without text. A group keeps its members."""
-    kind = type(error)
-    names = {"__module__": kind.__module__, "__qualname__": kind.__qualname__}
-    if issubclass(kind, BaseExceptionGroup):
-        members = cast("BaseExceptionGroup[BaseException]", error).exceptions
-        group: type[Exception] = type(kind.__name__, (ExceptionGroup,), names)
-        return group("", [without_text(each) for each in members]).with_traceback(error.__traceback__)
-    silent: type[Exception] = type(kind.__name__, (Exception,), names)
-    return silent().with_traceback(error.__traceback__)
 
 
 class LoggedJob(Protocol):

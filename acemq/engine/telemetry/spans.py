@@ -17,7 +17,8 @@ from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapProp
 from acemq.core import headers as h
 from acemq.core.headers import Headers
 from acemq.engine.telemetry.diagnostics import Reporter
-from acemq.engine.telemetry.logs import MAX_LINE_CHARS, text_of, without_text
+from acemq.engine.telemetry.logs import MAX_LINE_CHARS, text_of
+from acemq.engine.telemetry.redaction import without_text
 
 SCOPE = "org.acemq.amqp"
 

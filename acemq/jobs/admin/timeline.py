@@ -10,6 +10,7 @@ from typing import Any, Literal, NamedTuple
 import msgspec
 from msgspec.structs import replace
 
+from acemq.engine.telemetry import redacted_text
 from acemq.jobs.admin.durations import RunStarts, earliest_beginnings
 from acemq.jobs.admin.steps import RecordReader, with_padded_numbers
 from acemq.jobs.formats.notes import Note, Stamp, StepRetry, end_of_wait, name_of_wait, notes_of
@@ -213,8 +214,9 @@ class JobTimeline:
             error = error_line(note.error_type, retry.text)
             retry_at = retry.until if retry.period is None else None
             return _FailedAttempt("retrying", retry.failed_at, error, position, retry.fence, retry_at=retry_at)
-        packed = self._reader.read(note.data)[0] if note.shows_text else None
-        text = msgspec.json.decode(packed)["text"] if packed else None
+        # A replay needs the whole error, so the note may quote a redacted argument.
+        packed = self._reader.read(note.data)[0] if note.shows_text and self._job.payload != REDACTED else None
+        text = redacted_text(msgspec.json.decode(packed)["text"]) if packed else None
         return _FailedAttempt(note.kind, at, error_line(note.error_type, text), position)
 
     def _add_run(self, failures: list[_FailedAttempt], run: AttemptRecord) -> None:

@@ -8,12 +8,11 @@ from typing import Any
 
 import msgspec
 
+from acemq.engine.telemetry.redaction import REDACTED as REDACTED
 from acemq.errors import ConfigurationError, DecodeError, EncodeError, UnknownTaskError
 from acemq.jobs.formats.headers import REDACT_HEADER
 from acemq.jobs.tasks.task import Task
 from acemq.jobs.values import JobRecord, JobState
-
-REDACTED = "•••"
 
 
 def readable(record: JobRecord, tasks: Mapping[str, Task[..., Any]]) -> JobRecord:

@@ -21,7 +21,16 @@ from acemq._util.inspection import check_plain_function, is_async, signature_of
 from acemq.core.clock import Duration
 from acemq.core.retry import RetryPolicy
 from acemq.engine.dependencies import Injection
-from acemq.errors import ConfigurationError, FatalError, HandlerTypeError, JobRefusedError, TaskDefinitionError
+from acemq.engine.telemetry import Reporter
+from acemq.engine.telemetry.redaction import spellings_of
+from acemq.errors import (
+    ConfigurationError,
+    DecodeError,
+    FatalError,
+    HandlerTypeError,
+    JobRefusedError,
+    TaskDefinitionError,
+)
 from acemq.jobs.formats.headers import REDACT_HEADER, SAGA_HEADER, VERSION_HEADER, check_headers, option_headers
 from acemq.jobs.limits import (
     BATCH_LIMIT,
@@ -41,11 +50,11 @@ from acemq.jobs.limits import (
     check_text,
 )
 from acemq.jobs.tasks import advice
-from acemq.jobs.tasks.arguments import Arguments, has_succeeded
+from acemq.jobs.tasks.arguments import Arguments, has_succeeded, read_untyped
 from acemq.jobs.tasks.context import DirectCall, JobContext
 from acemq.jobs.tasks.results import ResultCodec, result_type
 from acemq.jobs.tasks.tracking import TrackingHandler, tracked_job_id, tracking_handler
-from acemq.jobs.values import GROUP_HEADER, GROUP_LIMIT, Breaker, Dedupe, KeptResult, NewJob, RateLimit
+from acemq.jobs.values import GROUP_HEADER, GROUP_LIMIT, Breaker, Dedupe, FetchedJob, KeptResult, NewJob, RateLimit
 
 if TYPE_CHECKING:
     from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
@@ -344,6 +353,7 @@ class Task(ConfiguredTask[P, R_co]):
     def __init__(self, name: str, function: Callable[..., Any], defaults: TaskOptions, enqueuer: Enqueuer) -> None:
         super().__init__(name, function, defaults, enqueuer)
         self.is_async = is_async(function)
+        self._job: FetchedJob | None = None
         self.fatal: tuple[type[BaseException], ...] = (FatalError, *defaults.retry.never_for)
         """Errors after which it is not retried."""
         self.check_arguments: Callable[..., None] | None = None
@@ -372,9 +382,26 @@ class Task(ConfiguredTask[P, R_co]):
         except HandlerTypeError as error:
             raise TaskDefinitionError(f"task {name!r} cannot keep its result: {error}") from error
 
-    def shown_error(self, error: BaseException) -> BaseException:
-        """Return an error as it may leave the program: without its text if `error_text=False`."""
-        return self._enqueuer.runtime.report.shown(error)
+    def hiding(self, job: FetchedJob) -> Task[P, R_co]:
+        """Return the task as it runs this job: its `report` hides the job's redacted arguments."""
+        if not self.defaults.redact and REDACT_HEADER not in job.headers:
+            return self
+        changed = copy.copy(self)
+        changed._job = job
+        return changed
+
+    @property
+    def report(self) -> Reporter:
+        """Shows an error as it may leave the program. It decodes the payload, as a handler may change its arguments."""
+        runtime = self._enqueuer.runtime
+        if (job := self._job) is None:
+            return runtime.report
+        try:
+            stored = read_untyped(runtime.codecs, job.payload, job.content_type)
+        except DecodeError:  # No handler has got these arguments.
+            return runtime.report
+        names = (*self.defaults.redact, *job.headers.get(REDACT_HEADER, "").split())
+        return runtime.report.hiding(spellings_of([stored.get(name) for name in names]))
 
     def tracking(self) -> TrackingHandler:
         """Return a handler that makes one job of each message, with the payload as the task's one argument.

@@ -53,7 +53,10 @@ async def find_held_store(program: Program | None, within: timedelta) -> DbHeldS
 
 
 async def read_held_keys(program: Program | None, processes: Processes, within: timedelta) -> HeldKeys:
-    """The broker looks empty while a key is held, so the table is read for the partitions that have no owner."""
+    """The broker looks empty while a key is held, so the table is read for the partitions that have no owner.
+
+    It is also read for the errors of encrypted messages, which a process does not send through the broker.
+    """
     keys = processes.held_keys
     if program is None:
         return HeldKeys(tuple(keys))
@@ -64,14 +67,20 @@ async def read_held_keys(program: Program | None, processes: Processes, within: 
     try:
         async with asyncio.timeout(within.total_seconds()):
             names = await store.names()
-            for name in sorted(names - whole):
-                keys += [_status(each) for each in await store.keys(name) if (name, each.first.partition) not in served]
+            for name in sorted((names - whole) | {each.name for each in keys if each.key is None}):
+                stored = [_status(each) for each in await store.keys(name)]
+                keys = [*_with_errors(keys, stored), *(each for each in stored if (name, each.partition) not in served)]
     except Exception as error:  # The store raises the errors of its driver.
         if program.ordered_names <= whole:  # The processes have told all about this program.
             return HeldKeys(tuple(keys))
         return HeldKeys(tuple(keys), f"the held keys could not be read: {reason_of(error, within.total_seconds())}")
     known = program.ordered_names | {each.name for each in processes.partitions}
     return HeldKeys(tuple(keys), unknown=frozenset(names - known))
+
+
+def _with_errors(keys: list[HeldKeyStatus], stored: list[HeldKeyStatus]) -> list[HeldKeyStatus]:
+    errors = {(each.name, each.message_id): each.error for each in stored if each.key is None and each.error}
+    return [replace(each, error=errors.get((each.name, each.message_id), each.error)) for each in keys]
 
 
 def _status(stored: StoredKey) -> HeldKeyStatus:

@@ -79,7 +79,7 @@ def _points(metric: Metric | None) -> list[Any]:
 
 
 @asynccontextmanager
-async def _watched() -> AsyncIterator[Watched]:
+async def _watched(*, interop: bool = False) -> AsyncIterator[Watched]:
     reader, exporter, tracers = InMemoryMetricReader(), InMemorySpanExporter(), TracerProvider(shutdown_on_exit=False)
     tracers.add_span_processor(SimpleSpanProcessor(exporter))
     meters = MeterProvider([reader], shutdown_on_exit=False)
@@ -87,7 +87,7 @@ async def _watched() -> AsyncIterator[Watched]:
         patch.object(metrics, "get_meter_provider", lambda: meters),
         patch.object(trace, "get_tracer_provider", lambda: tracers),
     ):
-        async with bench() as at:
+        async with bench(interop=interop) as at:
             yield Watched(at, reader, exporter)
 
 
@@ -293,7 +293,8 @@ async def outcome_of(given: Values) -> Values:
 
 @TELEMETRY.op("span_attribute")
 async def span_attribute(given: Values) -> Values:
-    async with _watched() as seen:
+    """Only `interop` writes the attribute of OpenTelemetry's conventions 1.24."""
+    async with _watched(interop=given["name"] == "messaging.operation") as seen:
         await _requests(seen)
         kinds = ("publish", "process", "request")
         on = [

@@ -15,6 +15,7 @@ from weakref import WeakSet
 
 from opentelemetry.trace import Span
 
+from acemq._drivers.sentry import in_own_scope, within_scope
 from acemq.core import headers as h
 from acemq.core.ack import Ack
 from acemq.core.message import Message
@@ -99,7 +100,7 @@ class AtomicBatches:
         if self._telemetry.metering:
             self._telemetry.started(len(batch))
         try:
-            return await self._runner.start_task(self._decode_and_call(batch, spans, worker))
+            return await self._runner.start_task(in_own_scope(self._decode_and_call, batch, spans, worker))
         except (Exception, asyncio.CancelledError) as error:  # The path of a single message deals with each cause.
             if worker.cancelling():
                 raise
@@ -140,7 +141,8 @@ class AtomicBatches:
 
     def _log_failure(self, batch: Batch[Any], error: BaseException) -> None:
         text = "a batch of %d messages of %r has failed, so they are tried one at a time: %s"
-        log.warning(text, len(batch), self._subscriber.queue, self._messages.env.report.named(error))
+        with within_scope(batch[0].sentry_scope):
+            log.warning(text, len(batch), self._subscriber.queue, self._messages.env.report.named(error))
 
     async def _acknowledge(self, outcomes: _Outcomes, spans: _Spans, began: float) -> None:
         plain: list[Delivery] = []

@@ -28,6 +28,7 @@ class ClaimFailures:
         self._telemetry = env.telemetry
         self._report = env.report
         self._clock = env.clock
+        self._is_private = env.is_private
         self._waits: OrderedDict[str, tuple[float, float]] = OrderedDict()
         """When each key was first and last found in another transaction, in the order of the latter."""
         self.in_a_row = 0
@@ -50,13 +51,14 @@ class ClaimFailures:
         if verb == "claim" and self._telemetry.metering:
             self._telemetry.claimed(message.queue, "failed")
         self.in_a_row += 1
-        self.cause = self._report.named(error)
+        cause = self._report.named(error)
+        self.cause = type(error).__name__ if self._is_private(message.delivery) else cause
         if self.in_a_row == 1:
             self._report(
                 Diagnostic(
                     IDEMPOTENCY_FAILED,
                     "error",
-                    f"the idempotency store could not {verb}: {self.cause}",
+                    f"the idempotency store could not {verb}: {cause}",
                     message.queue,
                     message_id=message.id,
                     attempt=message.attempt,

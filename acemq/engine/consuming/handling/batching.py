@@ -10,6 +10,7 @@ from typing import Any, Generic, ParamSpec, Protocol, TypeAlias, TypeVar, overlo
 
 from opentelemetry.trace import Span
 
+from acemq._drivers.sentry import in_own_scope
 from acemq._util.checks import check_range
 from acemq.core.ack import Ack, Verdict
 from acemq.core.clock import Timer
@@ -208,7 +209,7 @@ class BatchProcessor(Processor):
         if telemetry.metering:
             telemetry.started(started)
         try:
-            outcomes = await self._runner.start_task(self._outcomes_of(batch, spans, began, worker))
+            outcomes = await self._runner.start_task(in_own_scope(self._outcomes_of, batch, spans, began, worker))
         except asyncio.CancelledError as cancelled:
             if worker.cancelling():
                 raise

@@ -14,6 +14,7 @@ from typing import Any, TypeAlias, TypeVar
 
 from opentelemetry.trace import Span
 
+from acemq._drivers.sentry import enter_scope
 from acemq._util.aio import start_eagerly, waiting_for
 from acemq._util.aio.run_scope import run_scope
 from acemq._util.aio.waits import CURRENT_WAITS, WaitReasons
@@ -137,6 +138,9 @@ class HandlerRunner:
     ) -> object:
         """Run the handler in the current task. Return its result or error; raise only a cancellation of the worker."""
         current.set(given)
+        if (scope := enter_scope()) is not None:
+            for message in (given,) if current is CURRENT else given:
+                message.sentry_scope = scope
         try:
             with run_scope.on_loop:
                 if chain is None and span is None:
@@ -153,9 +157,11 @@ class HandlerRunner:
             if self._is_draining() and contains_error(error, ClosedError):
                 return Ack.release()  # the stop has closed what the handler used; the message is not at fault
             return await self._put_off_in_outage(error, given)
-        if result is None or self._outages is None:
-            return result
-        return await self._put_off_in_outage(result, given)
+        else:
+            return result if result is None or self._outages is None else await self._put_off_in_outage(result, given)
+        finally:
+            if scope is not None:
+                scope.leave()
 
     async def _put_off_in_outage(self, result: object, given: Any) -> object:
         """Return the result, unless it is a failure that an outage of the program's database has caused."""

@@ -10,7 +10,8 @@ from textwrap import dedent
 
 from acemq._util.urls import without_secrets
 from acemq.core.reasons import error_chain, flatten_errors, reason_text
-from acemq.engine.telemetry.logs import one_line, own_traceback, place_of, traceback_text, without_text
+from acemq.engine.telemetry.logs import one_line, own_traceback, place_of, traceback_text
+from acemq.engine.telemetry.redaction import without_text
 
 MAX_TRACEBACK_BYTES = 4_000
 _MAX_LINE_CHARACTERS = 200

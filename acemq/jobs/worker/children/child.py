@@ -14,12 +14,13 @@ from typing import TypeAlias
 
 import msgspec
 
+from acemq._drivers import sentry
 from acemq._util.aio import SingleThreadExecutor, wait_until_done
 from acemq.errors import ChildDiedError
 from acemq.jobs.tasks.context import RunControl
 from acemq.jobs.values import Progress
 from acemq.jobs.worker.children import logs
-from acemq.jobs.worker.children.messages import Channel, LogLine, Message, Question, Reply, Setup
+from acemq.jobs.worker.children.messages import Channel, LogLine, Message, Question, Reply, SentryFacts, Setup
 from acemq.jobs.worker.children.pickling import MainModule, dumps
 from acemq.jobs.worker.children.soft_timeouts import interrupt
 from acemq.jobs.worker.children.spawning import kill, spawned
@@ -152,6 +153,8 @@ class TaskProcess:
                 run.report_progress(message)
             case Question() if run is not None:
                 self._send(_answer(message, run))
+            case SentryFacts() if request is not None:
+                request.context.run(sentry.adopt, message.user_and_tags)
             case LogLine():
                 try:
                     (request.context if request and message.is_of_job else Context()).run(logs.write, message)

@@ -80,7 +80,13 @@ class LogLine(msgspec.Struct, frozen=True):
     is_of_job: bool
 
 
-Message: TypeAlias = Setup | Load | CallHook | RunTask | Reply | Question | LogLine | Progress
+class SentryFacts(msgspec.Struct, frozen=True):
+    """The user and the tags of a run that has failed. The worker reports the failure with them."""
+
+    user_and_tags: dict[str, Any]
+
+
+Message: TypeAlias = Setup | Load | CallHook | RunTask | Reply | Question | LogLine | SentryFacts | Progress
 
 
 class Channel:

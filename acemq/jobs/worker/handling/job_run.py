@@ -16,6 +16,7 @@ from functools import partial
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, TypeAlias
 
+from acemq._drivers.sentry import SentryScope, enter_scope
 from acemq._guards import STARTED_WORK, StartedWork
 from acemq._util.aio import shield_from_anyio, start_eagerly
 from acemq._util.aio.run_scope import run_scope
@@ -93,6 +94,7 @@ class JobRun:
     has_begun = False
     limit: RunLimit
     span: Span | None = None
+    sentry_scope: SentryScope | None = None
     workflow: Workflow | None = None
     """It is made by the first step or wait."""
     dependencies: Sequence[object] = ()
@@ -166,6 +168,7 @@ class JobRun:
 
     async def _run(self, left_jobs: LeftJobs) -> None:
         context, call = self._enter()
+        self.sentry_scope = scope = enter_scope()
         try:
             if self.cancelled is not None:
                 context.raise_if_cancelled()
@@ -182,6 +185,9 @@ class JobRun:
         else:
             has_other_work = self.workflow is not None or self.cancelled is not None
             self._end(await self._finish_other_work(result) if has_other_work else result)
+        finally:
+            if scope is not None:
+                scope.leave()
 
     def _enter(self) -> tuple[JobContext, JobHandlerCall]:
         """Make this the current job of its task, and choose where the handler runs."""
@@ -425,7 +431,7 @@ class JobRun:
 
     def report_step_retry(self, step: str, delay: timedelta, error: Exception) -> None:
         text = f"step {step!r} runs again in {delay.total_seconds():.1f} s after {type(error).__qualname__}"
-        self._warn(JOB_RETRYING, text, self._worker.runtime.report.shown(error))
+        self._warn(JOB_RETRYING, text, self.task.report.shown(error))
 
     def report_unread(self, signals: Sequence[str]) -> None:
         if signals:

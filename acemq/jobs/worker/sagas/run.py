@@ -78,7 +78,7 @@ class SagaPlan(msgspec.Struct, frozen=True, kw_only=True):
 
 class SagaJobRun:
     def __init__(self, plan: SagaPlan, run: JobRun, runtime: JobRuntime, subject: object) -> None:
-        self._plan = plan
+        self._plan = msgspec.structs.replace(plan, rules=plan.rules.hiding(run.job))
         self._run = run
         self._subject = subject
         self._workflow = run.steps
@@ -86,7 +86,7 @@ class SagaJobRun:
         self._store = runtime.store
         self._own_store = runtime.own_store
         self._clock = runtime.clock
-        self._report = runtime.report
+        self._report = run.task.report
         self._spans = SagaSpans.of(None)
         self._job = run.job.job
         self._log: list[LogEntry] = []

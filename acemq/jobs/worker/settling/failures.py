@@ -220,7 +220,7 @@ def classify(error: BaseException | str | None, task: Task[..., object]) -> Fail
         try:
             own = task.defaults.classify(error)
         except Exception as raised:
-            shown = task.shown_error(raised)
+            shown = task.report.shown(raised)
             log.exception("classify= of task %r raised; the usual rule applies", task.name, exc_info=shown)
         else:
             if isinstance(own, Failure):
@@ -261,9 +261,9 @@ def _retry_after(error: BaseException) -> timedelta | None:
 def describe(task: Task[..., object], reason: str, error: BaseException | str | None) -> FailureText:
     """Return a failure as text, which every store can keep."""
     if not isinstance(error, BaseException):
-        text = reason_text(error)
+        text = reason_text(error and task.report.shown_text(text_of(error)))
         return FailureText(error_type="", text=cut(text, ERROR_LIMIT), fault=fault_id(task.name, reason, text=text))
-    error = task.shown_error(error)
+    error = task.report.shown(error)
     kind = type(error).__qualname__
     trace = own_traceback(error)
     causes = sorted({_cause(each, task) for each in flatten_errors(error)})

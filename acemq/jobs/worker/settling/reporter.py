@@ -10,6 +10,7 @@ from types import FrameType
 
 import msgspec
 
+from acemq._drivers.sentry import within_scope
 from acemq.core.builds import AWAITS_BUILD
 from acemq.core.clock import utc_timestamp
 from acemq.engine import telemetry as names
@@ -68,7 +69,8 @@ class JobReporter:
                 job = run.job
                 why = _named(outcome.failure) if outcome.failure else ""
                 death = Death(job.job, job.task, job.queue, run.attempt, reason, why)
-                self._deaths.report(death, self._error(run), ends_run=True)
+                with within_scope(run.sentry_scope):
+                    self._deaths.report(death, self._error(run), ends_run=True)
                 run.forget_error()
             case Retry():
                 text = f"the job runs again in {outcome.delay.total_seconds():.1f} s: {_named(outcome.failure)}"
@@ -209,7 +211,7 @@ class JobReporter:
         self._report.tell(diagnostic)
 
     def _error(self, run: JobRun) -> BaseException | None:
-        return None if run.error is None else self._report.shown(run.error)
+        return None if run.error is None else run.task.report.shown(run.error)
 
     def _end_span(self, run: JobRun, outcome: str, *, has_failed: bool = True) -> None:
         if run.span is not None:
@@ -221,7 +223,8 @@ class JobReporter:
     def _event(self, name: str, level: Level, text: str, run: JobRun) -> None:
         job = run.job
         message = f"{text} [task={job.task} fence={job.job.fence}]"
-        self._report(Diagnostic(name, level, message, job.queue, None, job.job.id, run.attempt, self._error(run)))
+        with within_scope(run.sentry_scope):
+            self._report(Diagnostic(name, level, message, job.queue, None, job.job.id, run.attempt, self._error(run)))
         run.forget_error()
 
 
