@@ -107,7 +107,7 @@ class InlineWorker(SteppedWorker):
         retention: Retention,
         patience: timedelta,
     ) -> None:
-        retention = replace(retention, dead=None)  # The test reads the dead jobs from the store.
+        retention = replace(retention, dead=None, cancelled=None)  # The test reads the dead jobs from the store.
         super().__init__(runtime, middlewares, schedules, retention, patience, concurrency=1, threads=_ThreadOfCaller())
         self._context.outages.failed = _raise  # type: ignore[method-assign]
         self._context.life.add_done_callback(lambda _: self._runs.changed.set())

@@ -308,7 +308,10 @@ class JobStore(Protocol):
         ...
 
     async def purge_expired(self, retention: Retention, most: int) -> Purged:
-        """Delete at most `most` expired rows of each kind. Safe without the lease, which only avoids repeated work."""
+        """Delete at most `most` expired rows of each kind. Safe without the lease, which only avoids repeated work.
+
+        `acemq.jobs.stores.cancelled` has the rules for `retention.cancelled`.
+        """
         ...
 
 

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
 import msgspec
+from msgspec.structs import force_setattr
 
 from acemq.core.clock import Duration, convert_durations
 from acemq.errors import ConfigurationError
@@ -15,6 +16,8 @@ MAX_STARTS_PER_PERIOD = 1_000_000
 SHORTEST_PERIOD = timedelta(milliseconds=1)
 LONGEST_PERIOD = timedelta(days=366)
 LONGEST_RETENTION = timedelta(days=36_530)
+CANCELLED_RETENTION = timedelta(days=30)
+_NOT_GIVEN: Any = msgspec.UNSET
 
 
 class Rate(msgspec.Struct, frozen=True):
@@ -123,15 +126,21 @@ class BreakerState(msgspec.Struct, frozen=True, kw_only=True):
 class Retention(msgspec.Struct, frozen=True, kw_only=True):
     """How long ended jobs and records about them are kept. `None` keeps them for ever.
 
-    `dead` must be at least as long as `done`. Unfinished jobs and half done sagas are never deleted.
+    Without `dead=`, failed jobs stay until they are requeued or purged. Cancelled and compensated ones are deleted
+    after 30 days, or after `done` if that is longer, with the jobs that are dead because of them.
+
+    `dead` applies to all dead jobs, and must be at least as long as `done`. Unfinished jobs and half done sagas are
+    never deleted.
     """
 
     done: timedelta | None = timedelta(days=7)
-    dead: timedelta | None = timedelta(days=30)
+    dead: timedelta | None = _NOT_GIVEN
     audit: timedelta | None = timedelta(days=90)
     series: timedelta | None = timedelta(days=8)
     occurrences: timedelta | None = timedelta(days=90)
     every: timedelta = timedelta(minutes=10)
+    cancelled: timedelta | None = None
+    """For stores: the time of cancelled and compensated jobs, if `dead=` was not given. `dead` is then `None`."""
 
     if TYPE_CHECKING:  # the constructor also takes seconds
 
@@ -147,12 +156,19 @@ class Retention(msgspec.Struct, frozen=True, kw_only=True):
         ) -> None: ...
 
     def __post_init__(self) -> None:
-        for name in ("done", "dead", "audit", "series", "occurrences"):
+        is_dead_given = self.dead is not _NOT_GIVEN
+        if not is_dead_given:
+            force_setattr(self, "dead", None)
+        for name in ("done", "dead", "cancelled", "audit", "series", "occurrences"):
             convert_durations(self, name, optional=True)
             kept = getattr(self, name)
             if kept is not None and kept > LONGEST_RETENTION:
                 raise ConfigurationError(f"{name}={kept} must be at most 100 years; None keeps rows for ever")
         convert_durations(self, "every")
+        if not is_dead_given:
+            if self.cancelled is not None:
+                raise ConfigurationError("cancelled= is not an option; give dead=, which applies to all dead jobs")
+            force_setattr(self, "cancelled", self.done and max(self.done, CANCELLED_RETENTION))
         if self.dead is not None and (self.done is None or self.dead < self.done):
             raise ConfigurationError(f"dead={self.dead} must not be shorter than done={self.done}; set both")
 

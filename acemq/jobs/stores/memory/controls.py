@@ -10,7 +10,9 @@ from itertools import islice
 from typing import TypeVar, Unpack
 
 from acemq.errors import StaleRevisionError, UnknownQueueError
+from acemq.jobs.stores.cancelled import purge_cancelled
 from acemq.jobs.stores.half_done import HALF_DONE_FAULT
+from acemq.jobs.stores.memory.cancelled import MemoryCancelledJobs
 from acemq.jobs.stores.memory.data import JobData
 from acemq.jobs.stores.memory.results import purge_results
 from acemq.jobs.stores.memory.rows import JobQueueRow, JobRow
@@ -296,7 +298,7 @@ class Controls:
         while retention.audit and data.audit and old_records < most and data.audit[0].at + retention.audit <= now:
             data.audit.popleft()
             old_records += 1
-        return Purged(
+        purged = Purged(
             done=delete_jobs(data.archive, data.keep_done, retention.done),
             dead=delete_jobs(data.dead, data.keep_dead, retention.dead),
             keys=delete(data.dedupe_keys, none, lambda _, key: key.expires_at)
@@ -308,6 +310,9 @@ class Controls:
             + delete(data.checked_until, NODE_KEPT, lambda key, at: None if key[1] == Scope.CLUSTER else at)
             + delete(data.workers, WORKER_KEPT, lambda _, worker: worker.record.heartbeat_at),
         )
+        if retention.cancelled is None:
+            return purged
+        return await purge_cancelled(MemoryCancelledJobs(data, now - retention.cancelled), purged, most)
 
 
 def _is_expired(row: JobRow, kept: timedelta | None, now: datetime) -> bool:

@@ -7,6 +7,8 @@ from collections.abc import Sequence
 from datetime import timedelta
 
 from acemq.errors import StaleRevisionError
+from acemq.jobs.stores.cancelled import purge_cancelled
+from acemq.jobs.stores.redis.cancelled import RedisCancelledJobs
 from acemq.jobs.stores.redis.encoding import from_lua
 from acemq.jobs.stores.redis.reading import RedisJobReading
 from acemq.jobs.stores.redis.rows import StoredCall, job_record, large_size
@@ -137,4 +139,7 @@ class RedisJobControls(RedisJobReading):
 
     async def purge_expired(self, retention: Retention, most: int) -> Purged:
         kept = {"retention": retention, "scopes": NODE_KEPT, "workers": WORKER_KEPT}
-        return Purged(**await self._runner.step("purge_expired", most=most, **kept))
+        purged = Purged(**await self._runner.step("purge_expired", most=most, **kept))
+        if retention.cancelled is None:
+            return purged
+        return await purge_cancelled(RedisCancelledJobs(self._runner, retention.cancelled), purged, most)

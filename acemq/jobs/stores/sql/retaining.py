@@ -83,7 +83,7 @@ def _purge_ended(tx: JobTransaction, at: Any, own_time: Any, kept: timedelta | N
         ids += [row["id"] for row in tx.lock(old, skip=True)]  # another worker may delete at the same time
         if len(ids) >= most:
             break
-    chosen = _within_detail_limit(tx, sorted(ids))
+    chosen = within_detail_limit(tx, sorted(ids))
     delete_ended(tx, table, chosen)
     return len(chosen), len(chosen) < len(ids)
 
@@ -105,7 +105,7 @@ def _expired(tx: JobTransaction, at: Any, own_time: Any, kept: int | None) -> It
             yield (queue == name) & at.between(oldest, tx.now - time)
 
 
-def _within_detail_limit(tx: JobTransaction, ids: list[str]) -> list[str]:
+def within_detail_limit(tx: JobTransaction, ids: list[str]) -> list[str]:
     """Return the first of these sorted jobs, until the one whose details pass the limit."""
     for t in (tx.tables.steps, tx.tables.attempts, tx.tables.waits):
         details = sa.select(t.c.job_id).where(tx.by_id(t, ids, "job_id")).order_by(t.c.job_id)

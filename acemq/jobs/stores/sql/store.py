@@ -26,6 +26,7 @@ from acemq._util.deferred import DeferrableStore
 from acemq.core.clock import SYSTEM, Clock
 from acemq.core.security import CredentialsSource, Tls
 from acemq.errors import ConfigurationError
+from acemq.jobs.stores.cancelled import purge_cancelled
 from acemq.jobs.stores.changes import ANY_QUEUE
 from acemq.jobs.stores.deaths import Deaths
 from acemq.jobs.stores.rules import check_new_jobs
@@ -45,6 +46,7 @@ from acemq.jobs.stores.sql import (
     start_permits,
     subqueues,
 )
+from acemq.jobs.stores.sql.cancelled import SqlCancelledJobs
 from acemq.jobs.stores.sql.ddl import job_tables_sql
 from acemq.jobs.stores.sql.operator_calls import SqlOperatorCalls
 from acemq.jobs.stores.sql.rates import UsedUpLimits
@@ -394,7 +396,9 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
             await self._runner.run(partial(subqueues.repair, used=used))
             if missed := await self._runner.read(followups.find_missed):
                 await self._runner.run(lambda tx: tx.followups.update(deepcopy(missed)))  # a try uses its sets up
-        return purged
+        if retention.cancelled is None:
+            return purged
+        return await purge_cancelled(SqlCancelledJobs(self._runner, retention.cancelled, now), purged, most)
 
 
 def _finish(tx: JobTransaction, done: Succeed) -> bool:

@@ -92,3 +92,50 @@ function steps.purge_expired(request)
   end
   return purged
 end
+
+-- The operations of `acemq.jobs.stores.cancelled`.
+
+local function is_expired(job, kept)
+  return job ~= nil and job.state == 'dead' and job.finished_at <= now - kept and not Queues:get(job.queue).keep_dead
+end
+
+-- Returns a page, and the entry after which the next one begins. A compensated saga is stored as cancelled.
+function steps.cancelled(request)
+  local entries = index['dead:reason:cancelled']:after(request.after, request.most, stamp[now - request.kept + 1])
+  local ids = {}
+  for _, job in ipairs(Jobs:get_all(map(entries, after_time))) do
+    if job.fault ~= HALF_DONE_FAULT and is_expired(job, request.kept) then
+      append(ids, job.id)
+    end
+  end
+  return { ids, entries[request.most] or false }
+end
+
+-- Returns followers, for how many of the jobs it has found all, and the last dependant that it has read of the next.
+function steps.followers(request)
+  local found, after, left = {}, request.after, request.most
+  for position, id in ipairs(request.ids) do
+    local ids = index['dependants:' .. id]:after(after, left)
+    for _, job in ipairs(Jobs:get_all(ids)) do
+      if job.state == 'dead' and job.reason == 'dependency' then
+        append(found, { job.id, id, is_expired(job, request.kept) })
+      end
+    end
+    if #ids == left then
+      return { found, position - 1, ids[left] }
+    end
+    after, left = '', left - #ids
+  end
+  return { found, #request.ids, '' }
+end
+
+function steps.delete_expired(request)
+  Jobs:load(request.ids)
+  for position, id in ipairs(request.ids) do
+    if not is_expired(Jobs:get(id), request.kept) then
+      return position - 1
+    end
+    Job.delete(Jobs:get(id), 'dead')
+  end
+  return #request.ids
+end
