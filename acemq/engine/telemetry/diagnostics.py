@@ -93,7 +93,6 @@ JOB_GIVEN_BACK = "acemq.job.given.back"
 JOB_SCHEDULE_MISSED = "acemq.job.schedule.missed"
 JOB_SCHEDULE_SKIPPED = "acemq.job.schedule.skipped"
 JOB_SCHEDULE_STALLED = "acemq.job.schedule.stalled"
-JOB_SCHEDULE_UNDECLARED = "acemq.job.schedule.undeclared"
 JOB_WORKER_STARTED = "acemq.job.worker.started"
 JOB_WORKER_STOPPED = "acemq.job.worker.stopped"
 

@@ -59,8 +59,6 @@ class DeclaredSchedules:
         """The pauses of its tickers, which a change ends."""
         self.stalled: dict[str, tuple[int, str]] = {}
         """Revision and reason of each schedule that a ticker has reported as stalled, until its next tick."""
-        self.left_over: set[str] = set()
-        """Schedules that a ticker has reported as not declared."""
         self._outdated: set[str] = set()
 
     def call_of(self, call: Call) -> ScheduledCall:
@@ -130,7 +128,7 @@ class DeclaredSchedules:
             return False
 
     def is_watched(self, record: ScheduleRecord) -> bool:
-        """Whether this program has to run a stored schedule, or to say why it cannot. It need not be declared here."""
+        """Whether this program has to say so if a stored schedule stands still. It need not be declared here."""
         own = self.records.get(record.name)
         is_wanted = own is not None and own.enabled and self._has_scope(own)
         return record.enabled and (is_wanted or (record.call.task in self._runtime.tasks and self._has_scope(record)))
@@ -139,11 +137,13 @@ class DeclaredSchedules:
         return record.scope is Scope.CLUSTER or bool(self.node)
 
     def obstacle(self, record: ScheduleRecord) -> str | None:
-        """Return why this program cannot run a stored schedule, and what to do. `None`: it can."""
+        """Return why this program cannot run a stored schedule, and what to do. `None`: it can, or it need not."""
         try:
             cron_of(record)
         except ScheduleError as error:  # For example, only the host of the editor may have the zone.
             return str(error)
+        if self.is_undeclared(record):
+            return None
         call = record.call
         task = self._runtime.tasks.get(record.call.task)
         if task is None:
@@ -160,17 +160,9 @@ class DeclaredSchedules:
         advice = f"after a rollback, declare it with version={record.version + 1}"
         return f"its stored version {cause}; {advice if record.declared else 'save it anew'}"
 
-    def is_left_over(self, record: ScheduleRecord) -> bool:
-        """Whether a stored schedule comes from a declaration that this program does not have."""
+    def is_undeclared(self, record: ScheduleRecord) -> bool:
+        """Whether a stored schedule comes from a declaration that this program lacks. Its workers do not tick it."""
         return bool(record.declared) and record.name not in self.records
-
-    def twin_of(self, record: ScheduleRecord) -> str | None:
-        """Return the name of a declared schedule whose call a left-over one repeats, as it does after a rename."""
-        if not self.is_left_over(record):
-            return None
-        task = self._runtime.tasks.get(record.call.task)
-        same = (own for own in self.records.values() if own.enabled and self._runtime.tasks[own.call.task] is task)
-        return next((own.name for own in same if self._have_same_arguments(record.call, own.call)), None)
 
     def with_task_options(self, record: ScheduleRecord) -> ScheduleRecord:
         """Return the record with the options that its task has now.

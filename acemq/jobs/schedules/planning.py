@@ -19,6 +19,7 @@ MAX_JOBS_PER_TICK = 100
 MAX_TICK_INTERVAL = timedelta(days=1)
 """A tick without an occurrence shows the retention that a node still exists."""
 OVERDUE_AFTER = timedelta(seconds=60)
+NO_WORKER_DECLARES = "no running worker declares it; import its module in a worker's program, or remove it"
 _MICROSECOND = timedelta.resolution
 _parsed = lru_cache(maxsize=1_024)(Cron)
 

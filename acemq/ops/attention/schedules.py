@@ -10,7 +10,7 @@ from typing import TypeAlias
 
 from acemq.jobs import Jobs
 from acemq.jobs.cron import Cron
-from acemq.jobs.schedules.planning import cron_of
+from acemq.jobs.schedules.planning import NO_WORKER_DECLARES, cron_of
 from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.values import Cursor, WorkerRecord
 from acemq.jobs.values.schedules import Occurrence, ScheduleRecord, Scope
@@ -83,6 +83,8 @@ def _unserved(found: ScheduleReport, workers: Sequence[WorkerRecord], now: datet
         cause = f"no live worker has {call.task} and queue {call.queue}"
         if not any(call.queue in worker.queues for worker in workers):
             step = NextStep("jobs work", (call.queue,))
+    elif overdue is not None and record.declared:
+        cause = f"{NO_WORKER_DECLARES}. If one does, its log has the cause"
     elif overdue is not None:
         cause = "no worker has recorded its occurrence; their logs have the cause"
     else:

@@ -136,5 +136,6 @@ class ScheduleAdmin(StoreAdmin):
     def next_run(self, row: StoredModel) -> object:
         report: ScheduleReport = row.record
         if report.overdue_since is not None:
-            return f"overdue since {shown(report.overdue_since)}; start a worker that has its task"
+            worker = "declares it, or remove it" if report.record.declared else "has its task"
+            return f"overdue since {shown(report.overdue_since)}; start a worker that {worker}"
         return report.record.unreadable or (shown(report.next_due) if report.record.enabled else "paused")

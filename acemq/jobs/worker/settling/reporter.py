@@ -172,12 +172,9 @@ class JobReporter:
         text = f"this worker could not tick schedule {schedule.name!r}, and keeps trying: {error}"
         self._report(Diagnostic(names.JOB_SCHEDULE_STALLED, "error", text, schedule.call.queue))
 
-    def schedule_undeclared(self, schedule: ScheduleRecord) -> None:
-        text = (
-            f"this worker continues schedule {schedule.name!r}, which its program does not declare; "
-            f"if it was renamed or deleted, run: acemq schedules remove {schedule.name}"
-        )
-        self._report(Diagnostic(names.JOB_SCHEDULE_UNDECLARED, "warning", text, schedule.call.queue))
+    def schedule_stands_still(self, schedule: ScheduleRecord, cause: str) -> None:
+        text = f"schedule {schedule.name!r} stands still: {cause}"
+        self._report(Diagnostic(names.JOB_SCHEDULE_STALLED, "error", text, schedule.call.queue))
 
     def breaker_opened(self, breaker: BreakerState) -> None:
         self._count("breaker", task=breaker.task, event="opened")

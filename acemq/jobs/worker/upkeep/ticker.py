@@ -1,4 +1,7 @@
-"""Enqueues the jobs of due schedules. Every worker does so, and the store lets one of them win."""
+"""Enqueues the jobs of due schedules. Every worker does so, and the store lets one of them win.
+
+A declared schedule belongs to the programs that declare it. Other workers only report it if it is overdue.
+"""
 
 from __future__ import annotations
 
@@ -12,10 +15,9 @@ from msgspec.structs import replace
 
 from acemq._util.aio import Pauses
 from acemq.core.clock import InterruptibleSleep
-from acemq.engine.telemetry import JOB_SCHEDULE_STALLED, Diagnostic
 from acemq.errors import ConfigurationError, StoreError
 from acemq.jobs.schedules.declaring import DeclaredSchedules
-from acemq.jobs.schedules.planning import next_tick, plan_tick, unserved_text
+from acemq.jobs.schedules.planning import NO_WORKER_DECLARES, next_tick, overdue_since, plan_tick, unserved_text
 from acemq.jobs.values.schedules import ScheduleRecord
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.settling.reporter import JobReporter
@@ -44,7 +46,6 @@ class Ticker:
         self._clock = worker.clock
         self._declared = declared
         self._reporter = JobReporter(worker.runtime)
-        self._report = worker.runtime.report
         self._unserved: dict[str, str] = {}
         """The last job of each schedule that was reported as having no worker."""
         self._due: dict[str, tuple[datetime, ScheduleRecord]] = {}
@@ -86,9 +87,19 @@ class Ticker:
             else:
                 self._remember(record)
         declared.stalled = {name: stall for name, stall in declared.stalled.items() if name in records}
-        declared.left_over.intersection_update(records)
+        if undeclared := [each for each in records.values() if declared.is_undeclared(each)]:
+            self._report_overdue(undeclared, await self._store.now())
         self._changes_seen = changes
         self._read_at = self._clock.monotonic()
+
+    def _report_overdue(self, undeclared: list[ScheduleRecord], now: datetime) -> None:
+        for record in undeclared:
+            if self._declared.obstacle(record):
+                continue
+            if overdue_since(record, now) is None:
+                self._declared.stalled.pop(record.name, None)
+            elif self._note_stall(record, NO_WORKER_DECLARES):
+                self._reporter.schedule_stands_still(record, NO_WORKER_DECLARES)
 
     async def _apply_new(self) -> None:
         """Check all declarations before any is stored: a build that cannot start must not change the running one."""
@@ -142,7 +153,7 @@ class Ticker:
             for occurrence in recorded:
                 self._reporter.occurred(occurrence, current.call)
             if recorded and recorded[-1].outcome == "skipped" and (job_id := recorded[-1].job_id):
-                await self._report_if_unserved(record.name, job_id)
+                await self._report_if_unserved(record, job_id)
             return
         # Another worker has won, or the schedule was changed.
         stored = await self._store.schedule(record.name, self._declared.node)
@@ -150,11 +161,11 @@ class Ticker:
         if stored is not None and self._declared.is_watched(stored):
             self._remember(stored)
 
-    async def _report_if_unserved(self, name: str, job_id: str) -> None:
+    async def _report_if_unserved(self, record: ScheduleRecord, job_id: str) -> None:
         """The schedule skips all occurrences until this job has ended."""
-        if self._unserved.get(name) != job_id and (cause := unserved_text(await self._store.get(job_id))):
-            self._unserved[name] = job_id
-            self._report(Diagnostic(JOB_SCHEDULE_STALLED, "error", f"schedule {name!r} stands still: {cause}"))
+        if self._unserved.get(record.name) != job_id and (cause := unserved_text(await self._store.get(job_id))):
+            self._unserved[record.name] = job_id
+            self._reporter.schedule_stands_still(record, cause)
 
     async def _postpone(self, record: ScheduleRecord, error: Exception) -> None:
         """Let the other schedules go on. The cause may be this one alone, such as its size or a lock on its row."""
@@ -168,12 +179,9 @@ class Ticker:
         if obstacle := self._declared.obstacle(record):
             if self._note_stall(record, obstacle):
                 self._reporter.schedule_left_out(record, obstacle)
-            return
-        due = _AT_ONCE if record.checked_until is None else next_tick(record, record.checked_until)
-        self._due[record.name] = due, record
-        if self._declared.is_left_over(record) and record.name not in self._declared.left_over:
-            self._declared.left_over.add(record.name)
-            self._reporter.schedule_undeclared(record)
+        elif not self._declared.is_undeclared(record):
+            due = _AT_ONCE if record.checked_until is None else next_tick(record, record.checked_until)
+            self._due[record.name] = due, record
 
     def _note_stall(self, record: ScheduleRecord, cause: str) -> bool:
         """Return whether no worker of this program has reported it yet."""
