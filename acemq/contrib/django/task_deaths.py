@@ -66,8 +66,10 @@ def _has_sent_failure(history: History, *, in_child: bool) -> bool:
     """Whether the function itself has ended the last run, and the job with it."""
     job = history.job
     run = next(reversed(history.attempts), None)
-    if run is None or run.outcome != "dead" or run.ended_at != job.finished_at or job.abandoned:
+    if run is None or run.outcome != "dead" or run.ended_at != job.finished_at:
         return False
+    if job.abandoned:  # A stop kills a child, but lets any other function end.
+        return job.reason is DeadReason.INTERRUPTED and not in_child
     # With these reasons, the job has died in place of its next run.
     if job.reason in (DeadReason.EXPIRED, DeadReason.EXHAUSTED, DeadReason.INTERRUPTED, DeadReason.UNREADABLE):
         return False

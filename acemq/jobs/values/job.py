@@ -183,7 +183,10 @@ _EXPLAINED = {
     "timeout": ("the last attempt took too long", "raise the limit or split the work; if abandoned, check its effects"),
     "expired": ("its next run would come after its expiry or maximum age", "requeue if the work is still wanted"),
     "exhausted": ("the last attempt lost its worker, or the limit was lowered", "find what kills the worker"),
-    "interrupted": ("more than 20 stops interrupted it", "give workers a longer drain, or make the work resumable"),
+    "interrupted": (
+        "a stop cut its only attempt, or more than 20 stops interrupted it",
+        "check its effects, then requeue with inspected=True; give workers a longer drain, or make the work resumable",
+    ),
     "zombie": ("its worker was lost; the work may be half done", "check its effects, then requeue with inspected=True"),
     "cancelled": ("a person or program cancelled it", "none, or requeue"),
     "node_missing": ("no worker of its node fetched it", "start a worker there and requeue, or purge"),

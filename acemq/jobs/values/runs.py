@@ -277,7 +277,7 @@ class Bury(msgspec.Struct, frozen=True, kw_only=True):
     reason: DeadReason
     failure: FailureText | None = None
     abandoned: bool = False
-    """The work may be half done: the handler ignored its cancellation, or the writes of a step were lost."""
+    """The work may be half done: the handler ignored its cancellation, a stop cut it, or a step lost its writes."""
 
 
 JobOutcome: TypeAlias = Succeed | Retry | GiveBack | Snooze | Bury

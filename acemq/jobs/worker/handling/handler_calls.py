@@ -152,6 +152,7 @@ class ThreadCall(JobHandlerCall):
         run, context = self._run, self._context
         assert isinstance(context, PlainContext)
         result, has_failed = None, False
+        run.note_handler_called()
         try:
             result = run.task.function(*first, **run.arguments, **dependencies)
             if context.coroutines and inspect.isawaitable(result):
@@ -186,6 +187,7 @@ class ChildCall(JobHandlerCall):
         try:
             with run.limit.postponed():  # The child may have to start, and to import the function.
                 child = await children.take(run.task, self._worker.runtime.on_child_start)
+            run.note_handler_called()
             return await children.run(child, run.job, run, run.limit.seconds_left)
         except NotStartedError as error:
             log.warning("job %s is put off, as no child process can be started: %s", run.job.job.id, error)

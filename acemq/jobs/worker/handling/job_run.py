@@ -25,6 +25,7 @@ from acemq.core.clock import Timer, sleep
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT
 from acemq.engine.telemetry import JOB_RETRYING, JOB_SIGNAL_UNREAD, Diagnostic
 from acemq.errors import FatalError, LeaseLostError, StoreError
+from acemq.jobs.stores.signals import is_progress
 from acemq.jobs.tasks.context import CURRENT_JOB, CancelReason, JobContext
 from acemq.jobs.tasks.signals import describe_unread
 from acemq.jobs.tasks.store_calls import try_again
@@ -92,6 +93,8 @@ class JobRun:
 
     # The running handler
     has_begun = False
+    _is_handler_called = False
+    """Middlewares, dependencies and the start of a child process come before that."""
     limit: RunLimit
     span: Span | None = None
     sentry_scope: SentryScope | None = None
@@ -123,6 +126,7 @@ class JobRun:
     completed: CompletedKey | None = None
     """The idempotency key that its success completes."""
     error: BaseException | None = None
+    _was_resumable: bool | None = None
     is_repeatable = False
     """acemq has ended the run, and not its handler. If the job is unreadable, it is left for another build."""
 
@@ -280,6 +284,7 @@ class JobRun:
         if self._grace is not None:
             self._grace.cancel()
         if self.workflow is not None:
+            self._was_resumable = self._is_resumable
             self.workflow.turns.close()
             self.workflow.steps.abandon()
             self.workflow = None
@@ -293,8 +298,18 @@ class JobRun:
 
     def decide(self, result: object) -> JobOutcome | None:
         """Return what becomes of the job if its handler ends with this result."""
-        outcome = decide(self.job.job, result, self.task, self.attempt, self.cancelled)
+        outcome = decide(self.job.job, result, self.task, self.attempt, self.cancelled, is_resumable=self._is_resumable)
         return self.findings.amend(outcome, result)
+
+    @property
+    def _is_resumable(self) -> bool:
+        """Whether another run would repeat no work: the handler has not begun, or its workflow is between steps."""
+        if self._was_resumable is not None:
+            return self._was_resumable
+        if (workflow := self.workflow) is not None:
+            return not workflow.steps.has_unrecorded_effects
+        # The records of an earlier run show a workflow that has not reached its first step again.
+        return not self._is_handler_called or any(map(is_progress, self.first_entries or ()))
 
     # Ending a run early
 
@@ -349,6 +364,9 @@ class JobRun:
 
     # For the calls of the handler, and for its workflow
 
+    def note_handler_called(self) -> None:
+        self._is_handler_called = True
+
     def begin_dependencies(self, context: JobContext) -> list[object]:
         """Return the list that gets the values of the handler's dependencies. The guards of steps read it."""
         values: list[object] = [context]
@@ -359,6 +377,7 @@ class JobRun:
         self, function: Callable[..., Awaitable[object]], /, *args: object, **kwargs: object
     ) -> object:
         """Call a handler or the step of a saga. Returns its result, or `None` if a wait has ended it."""
+        self._is_handler_called = True
         self.branches = branches = Branches(self._worker.loop)
         HANDLER_CALL.set(call := object())
         try:

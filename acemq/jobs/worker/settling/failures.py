@@ -105,12 +105,18 @@ class GivenUp(msgspec.Struct, frozen=True):
 
 
 def decide(
-    job: FencedId, result: object, task: Task[..., object], attempt: int, cancelled: CancelReason | None
+    job: FencedId,
+    result: object,
+    task: Task[..., object],
+    attempt: int,
+    cancelled: CancelReason | None,
+    *,
+    is_resumable: bool = False,
 ) -> JobOutcome | None:
     """Return what becomes of run number `attempt`. `None`: nothing is written, as the worker has lost the job.
 
     `result` is what the handler returned or raised, or `Abandoned`. `cancelled` is the first reason for which the
-    library cancelled it.
+    library cancelled it. `is_resumable`: another run would repeat no work of this one.
     """
     if cancelled is CancelReason.LEASE_LOST:
         return None
@@ -139,7 +145,10 @@ def decide(
     if failure.kind == "fatal":
         return Bury(job=job, reason=DeadReason.FATAL, failure=describe(task, "fatal", error))
     if cancelled is CancelReason.SHUTDOWN:
-        return GiveBack(job=job)
+        if is_resumable or task.defaults.retry_after_crash or task.defaults.retry.max_attempts != 1:
+            return GiveBack(job=job)
+        failure_text = describe(task, DeadReason.INTERRUPTED, error)
+        return Bury(job=job, reason=DeadReason.INTERRUPTED, failure=failure_text, abandoned=True)
     if cancelled is CancelReason.HEARTBEAT_LOST and not task.defaults.retry_after_crash:
         return Bury(job=job, reason=DeadReason.ZOMBIE, failure=describe(task, "zombie", error))
     if cancelled is CancelReason.TIMEOUT:
