@@ -114,6 +114,8 @@ class JobRun:
     cancelled_at = 0.0
     is_cancel_requested = False
     """A saga was cancelled, or another job has done its work. Its run goes on, as it must undo the steps."""
+    kept_lock: str | None = None
+    """The handler has outlasted its time to end, and the worker waits for it because the job has this lock."""
     _has_seen_stop = False
     _grace: Timer | None = None
     _left: asyncio.Future[object] | None = None
@@ -136,11 +138,14 @@ class JobRun:
         job: FetchedJob,
         task: Task[..., Any],
         on_end: OnEnd,
+        on_overrun: Callable[[JobRun], None],
         *,
         leased_at: float,
         expires_at: datetime | None,
     ) -> None:
-        self._worker, self.job, self.task, self._on_end = worker, job, task, on_end
+        """`on_overrun` is called if the handler outlasts `stop_grace`. It must call `abandon` or `keep_lock`."""
+        self._worker, self.job, self.task = worker, job, task
+        self._on_end, self._on_overrun = on_end, on_overrun
         self.renewed_at = leased_at
         """The moment before the last call that began or renewed its lease, by the worker's clock."""
         self.expires_at = expires_at
@@ -283,18 +288,23 @@ class JobRun:
             self.limit.stop()
         if self._grace is not None:
             self._grace.cancel()
+        self._count_hung_threads()
         if self.workflow is not None:
             self._was_resumable = self._is_resumable
             self.workflow.turns.close()
             self.workflow.steps.abandon()
             self.workflow = None
-        if self._call is not None and self._call.thread is not None:
-            self._worker.threads.abandon(self._call.thread, self.job.task)
         if self._left is not None:
             self._left.cancel()
         # Like the workflow, these refer to the run, and would keep its arguments in memory.
         self._task = self._call = self._grace = None
         self.dependencies = ()
+
+    def _count_hung_threads(self) -> None:
+        own = self._call.thread if self._call else None
+        for thread in (own, *(self.workflow.steps.threads if self.workflow else ())):
+            if thread is not None:
+                self._worker.threads.abandon(thread, self.job.task)
 
     def decide(self, result: object) -> JobOutcome | None:
         """Return what becomes of the job if its handler ends with this result."""
@@ -314,7 +324,7 @@ class JobRun:
     # Ending a run early
 
     def cancel(self, reason: CancelReason) -> None:
-        """Ask the handler to stop, and abandon it if it has not after its time to end."""
+        """Ask the handler to stop, and give it `stop_grace` to end."""
         if reason is CancelReason.CANCELLED and self.task.defaults.is_saga:
             self.is_cancel_requested = True
             return
@@ -327,6 +337,17 @@ class JobRun:
             self.limit.stop()
         if is_first and self._call is not None:
             self._interrupt(self._call)
+        elif self.kept_lock is not None:  # The lease is lost, and the lock with it.
+            self.abandon()
+
+    def abandon(self) -> None:
+        """End the run although its handler has not ended."""
+        self._end(Abandoned())
+
+    def keep_lock(self, lock: str) -> None:
+        """Leave the outcome to the handler, however long it takes. The next job with the lock would run beside it."""
+        self.kept_lock = lock
+        self._count_hung_threads()
 
     def _interrupt(self, call: JobHandlerCall) -> None:
         worker = self._worker
@@ -335,7 +356,7 @@ class JobRun:
             self.workflow.journal.hurry()
         if self.cancelled is not CancelReason.SHUTDOWN:  # The drain has a time limit of its own.
             grace = worker.settings.stop_grace.total_seconds()
-            self._grace = worker.clock.call_later(grace, partial(self._end, Abandoned()))
+            self._grace = worker.clock.call_later(grace, partial(self._on_overrun, self))
         # A thread cannot be cancelled, and what it returns in time still counts.
         if self._task is not None and call.thread is None and not worker.loop_ends:
             self._task.cancel()

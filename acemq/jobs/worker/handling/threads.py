@@ -70,8 +70,8 @@ class HandlerThreads:
                 result.set_exception(error)
 
     def abandon(self, result: asyncio.Future[object], task: str) -> None:
-        """Count a call whose run is over, until it returns."""
-        if not result.done():
+        """Count a call that has outlasted its time to end, until it returns."""
+        if not result.done() and result not in self._abandoned:
             self._abandoned[result] = task
             if len(self._abandoned) == MAX_ABANDONED_THREADS:
                 self.on_limit(self.problem)

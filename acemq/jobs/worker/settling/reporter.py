@@ -124,7 +124,10 @@ class JobReporter:
 
     def abandoned(self, run: JobRun) -> None:
         self._count("abandoned", task=run.job.task)
-        self._event(names.JOB_ABANDONED, "error", "the handler ignores its cancellation, and still runs", run)
+        text = "the handler ignores its cancellation, and still runs"
+        if run.kept_lock is not None:
+            text += f"; its job keeps the lock {run.kept_lock!r} until the handler or this process ends"
+        self._event(names.JOB_ABANDONED, "error", text, run)
 
     def loop_blocked(
         self, loop: asyncio.AbstractEventLoop, at: FrameType, seconds: float, tasks: Sequence[str]

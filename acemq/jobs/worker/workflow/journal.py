@@ -291,6 +291,8 @@ class Journal:
 
     def hurry(self) -> None:
         """Give calls of the store half of the time that the cancelled run has left. Its handler needs the rest."""
+        if self._run.kept_lock is not None:  # It has no limit any more, and a step that ends now needs its record.
+            return
         clock = self._worker.clock
         grace = self._worker.settings.stop_grace.total_seconds()
         seconds = max(self._run.cancelled_at + grace - clock.monotonic(), 0) / 2
