@@ -222,7 +222,10 @@ class JobContext:
 
     @property
     def results(self) -> Mapping[str, Any]:
-        """Kept results of the jobs in `after`, by id. Those of dead and of deleted jobs are missing."""
+        """Kept results of the jobs in `after`, by id. Those of dead and of deleted jobs are missing.
+
+        Iterating raises `FatalError` if one is missing, unless the job has `after_end`.
+        """
         return self._run.results
 
     @property

@@ -170,6 +170,12 @@ class TaskProcess:
 
 def _answer(question: Question, run: RunControl) -> Reply:
     try:
-        return Reply(dumps(run.has_lease if question.result_of is None else run.results[question.result_of]), False)
+        match question.about:
+            case "lease":
+                return Reply(dumps(run.has_lease), False)
+            case "result":
+                return Reply(dumps(run.results[question.job_id]), False)
+            case "result_ids":
+                return Reply(dumps(list(run.results)), False)
     except Exception as error:
         return Reply(dumps(error), True)

@@ -64,7 +64,7 @@ class ChildRun:
 
     @property
     def has_lease(self) -> bool:
-        return not self._is_over and bool(self.ask(Question(None)))
+        return not self._is_over and bool(self.ask(Question("lease")))
 
     @property
     def results(self) -> Mapping[str, Any]:
@@ -117,13 +117,13 @@ class _Results(Mapping[str, Any]):
         self._ids = run.call.results
 
     def __getitem__(self, job_id: str) -> Any:
-        return self._run.ask(Question(job_id))
+        return self._run.ask(Question("result", job_id))
 
     def __contains__(self, job_id: object) -> bool:
         return job_id in self._ids
 
     def __iter__(self) -> Iterator[str]:
-        return iter(self._ids)
+        return iter(self._run.ask(Question("result_ids")))  # The worker refuses that if a result is missing.
 
     def __len__(self) -> int:
         return len(self._ids)

@@ -6,7 +6,7 @@ import pickle
 import threading
 from contextlib import suppress
 from datetime import datetime
-from typing import Any, TypeAlias
+from typing import Any, Literal, TypeAlias
 
 import msgspec
 
@@ -69,9 +69,10 @@ class Reply(msgspec.Struct, frozen=True):
 
 
 class Question(msgspec.Struct, frozen=True):
-    """Asks for the result of a job, or with `None` whether the worker has the lease."""
+    """Asks whether the worker has the lease, for the result of one job, or for the ids of all results."""
 
-    result_of: str | None
+    about: Literal["lease", "result", "result_ids"]
+    job_id: str = ""
 
 
 class LogLine(msgspec.Struct, frozen=True):

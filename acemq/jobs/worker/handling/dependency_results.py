@@ -6,13 +6,15 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
+from acemq.errors import FatalError
 from acemq.jobs.stores import JobStore
 from acemq.jobs.tasks.results import ResultCodec
 from acemq.jobs.tasks.runtime import JobRuntime
-from acemq.jobs.values import JobRecord, JobState, TaskResult
+from acemq.jobs.values import FetchedJob, JobRecord, JobState, TaskResult
 
 
-async def read_dependency_results(after: Sequence[str], store: JobStore, runtime: JobRuntime) -> DependencyResults:
+async def read_dependency_results(fetched: FetchedJob, store: JobStore, runtime: JobRuntime) -> DependencyResults:
+    after = fetched.after
     kept = dict(await store.results(after))
     if runtime.omits_none:
         now = await store.now()
@@ -20,7 +22,10 @@ async def read_dependency_results(after: Sequence[str], store: JobStore, runtime
             job = None if job_id in kept else await store.get(job_id)
             if job is not None and (result := _omitted_result(job, runtime, now)):
                 kept[job_id] = result
-    return DependencyResults(after, kept, runtime)
+    missing = [job_id for job_id in after if job_id not in kept]
+    if missing and (own := await store.get(fetched.job.id)) is not None and own.after_end:
+        missing = []  # Such a job expects that some dependencies have no result.
+    return DependencyResults(after, kept, missing, runtime)
 
 
 def _omitted_result(job: JobRecord, runtime: JobRuntime, now: datetime) -> TaskResult | None:
@@ -34,9 +39,11 @@ def _omitted_result(job: JobRecord, runtime: JobRuntime, now: datetime) -> TaskR
 class DependencyResults(Mapping[str, Any]):
     """Decodes a result when it is read, so that one that does not decode fails only a handler that needs it."""
 
-    def __init__(self, after: Sequence[str], kept: Mapping[str, TaskResult], runtime: JobRuntime) -> None:
+    def __init__(
+        self, after: Sequence[str], kept: Mapping[str, TaskResult], missing: Sequence[str], runtime: JobRuntime
+    ) -> None:
         self._kept = {job_id: kept[job_id] for job_id in after if job_id in kept}
-        self._runtime = runtime
+        self._missing, self._runtime = missing, runtime
 
     def __getitem__(self, job_id: str) -> Any:
         if job_id not in self._kept:
@@ -58,6 +65,13 @@ class DependencyResults(Mapping[str, Any]):
         return job_id in self._kept
 
     def __iter__(self) -> Iterator[str]:
+        if self._missing:
+            others = f" and {len(self._missing) - 1} more" if len(self._missing) > 1 else ""
+            raise FatalError(
+                f"job.results lacks job {self._missing[0]}{others}, so a total would be wrong. Give each dependency "
+                "keep_result=, and a Retention.done that lasts until this job runs; "
+                "if results may be missing, call job.results.get(id) for the ids in job.after"
+            )
         return iter(self._kept)
 
     def __len__(self) -> int:

@@ -215,7 +215,7 @@ class JobRun:
 
     async def _read_results(self, left_jobs: LeftJobs) -> Snooze | None:
         """Return the outcome if the handler is not to run yet."""
-        read = partial(read_dependency_results, self.job.after, self._worker.store, self._worker.runtime)
+        read = partial(read_dependency_results, self.job, self._worker.store, self._worker.runtime)
         try:
             self.results = results = await try_again(read, self._worker.clock)
         except StoreError:  # A failure of the store is not a failure of the job.
