@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncGenerator, Sequence
 from datetime import timedelta
+from typing import Literal
 
 from acemq.jobs.stores.cancelled import CANCELLED_PER_PAGE, Follower
 from acemq.jobs.stores.redis.runner import RedisJobRunner
@@ -14,7 +15,7 @@ class RedisCancelledJobs:
         self._runner, self._kept = runner, kept
 
     async def expired(self) -> AsyncGenerator[Sequence[str]]:
-        after = ""
+        after: str | Literal[False] = ""
         while after is not False:
             ids, after = await self._runner.step("cancelled", kept=self._kept, after=after, most=CANCELLED_PER_PAGE)
             yield ids
@@ -26,7 +27,7 @@ class RedisCancelledJobs:
             found, searched, after = await self._runner.step(
                 "followers", ids=ids, kept=self._kept, after=after, most=CANCELLED_PER_PAGE
             )
-            followers += map(Follower._make, found)
+            followers += (Follower(*each) for each in found)
             ids = ids[searched:]
         return followers
 
