@@ -200,6 +200,16 @@ class DeadJobScenarios(JobStoreHooks):
         bench.purged += (await bench.store.purge(Place.DEAD, jobs, OPERATOR)).affected
         assert bench.purged == 2
 
+    @job_scenario("J-197", "a job that a stop has cut in its only attempt keeps its error, and needs an inspection")
+    async def test_j197_interrupted(self, bench: Bench) -> None:
+        (job,) = await bench.add()
+        outcome = Bury(job=await bench.run_one(), reason=DeadReason.INTERRUPTED, failure=FAILURE, abandoned=True)
+        assert await bench.settle(outcome) == [True]
+        record = await bench.get(job)
+        assert (record.reason, record.last_error) == (DeadReason.INTERRUPTED, FAILURE.text)
+        assert (await bench.store.requeue([job], Requeue(), OPERATOR)).skipped == {"needs_inspection": 1}
+        assert (await bench.store.requeue([job], Requeue(inspected=True), OPERATOR)).affected == 1
+
 
 def _newest_first(row: JobRecord) -> tuple[datetime, str]:
     return row.finished_at or row.created_at, row.id

@@ -122,7 +122,7 @@ class DependencyScenarios(JobStoreHooks):
         await bench.succeed(await bench.run_one())
         await bench.bury(await bench.run_one())
         await bench.forward(40 * DAY)
-        purged = await bench.store.purge_expired(Retention(), 100)
+        purged = await bench.store.purge_expired(Retention(dead=30 * DAY), 100)
         bench.purged += purged.done + purged.dead
         assert bench.purged == 3
         assert await work_off(bench) == [[slow], ids]
@@ -204,3 +204,12 @@ class DependencyScenarios(JobStoreHooks):
         assert "a requeue runs this job" in str((await bench.get(job.id)).last_error)
         await bench.store.requeue([job.id], Requeue(), OPERATOR)
         assert await work_off(bench) == [[job.id]]
+
+    @job_scenario("J-221", "the record of a running job has its lock and after_end, which its worker reads")
+    async def test_j221_record_of_running_job(self, bench: Bench) -> None:
+        (parent,) = await bench.add()
+        await bench.add(after=(parent,), after_end=True, lock="a")
+        await bench.add(after=(parent,))
+        await bench.succeed(await bench.run_one())
+        records = [await bench.get(job) for job in sorted(await bench.run(9))]
+        assert [(record.lock, record.after_end) for record in records] == [("a", True), (None, False)]

@@ -160,7 +160,7 @@ class ReadingScenarios(JobStoreHooks):
         await bench.succeed(await bench.run_one())
         (dead,) = await bench.add_dead()
         steps: list[Purged] = []
-        while (purged := await bench.store.purge_expired(Retention(), 2)).total:
+        while (purged := await bench.store.purge_expired(Retention(dead=30 * DAY), 2)).total:
             bench.purged += purged.done + purged.dead
             steps.append(purged)
         assert [step.done for step in steps if step.done] == [2, 1]
