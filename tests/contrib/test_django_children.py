@@ -45,7 +45,8 @@ def start():
     Note.objects.get_or_create(id=f"start after the imports: {'shop.hooks' in sys.modules}")
 """
 TASKS = f"""
-import json, logging, sys, time
+import asyncio, json, logging, os, signal, sys, time
+from asgiref.sync import sync_to_async
 from django.db import connection
 from django.utils import timezone
 from {API} import task
@@ -108,6 +109,28 @@ def calls():
     except SoftTimeoutError:
         Note.objects.create(id="cleaned up")
 
+def stop_worker(pid):
+    Note.objects.create(id=f"{{current_job().task}} has begun")
+    os.kill(pid, signal.SIGTERM)
+
+@task
+def stopped_thread():
+    stop_worker(os.getpid())
+    while True:
+        current_job().raise_if_cancelled()
+        time.sleep(0.01)
+
+@task
+async def stopped_coroutine():
+    await sync_to_async(stop_worker)(os.getpid())
+    await asyncio.sleep(600)
+
+@task
+@task_options(process=True)
+def stopped_child():
+    stop_worker(os.getppid())
+    time.sleep(600)
+
 @task
 @task_options(redact=["kwargs"])
 def resets(code):
@@ -150,24 +173,26 @@ def enqueues():
 
 @pytest.fixture
 def work(tmp_path):
-    """Returns a function that runs a program and then a worker, and returns the notes and the log."""
+    """Returns a function that runs a program and then workers, and returns the notes and the log."""
     (tmp_path / "shop").mkdir()
     files = {"__init__": "", "settings": SETTINGS, "models": MODELS, "hooks": HOOKS, "start": START, "tasks": TASKS}
     for name, text in {**files, "views": "urlpatterns = []"}.items():
         (tmp_path / "shop" / f"{name}.py").write_text(text)
 
-    def work(url, program, *options):
+    def work(url, program, *options, workers=1):
         environment = {**os.environ, "PYTHONPATH": str(ROOT), "DEPOT_URL": url}
         program = f"from django.core.management import *; call_command('migrate', run_syncdb=True)\n{program}"
-        commands = ["shell", "-c", f"from shop.tasks import *\n{program}"], ["acemq_worker", "--until-idle", *options]
-        for words in commands:
+        worker = ["acemq_worker", "--until-idle", *options]
+        output = ""
+        for words in (["shell", "-c", f"from shop.tasks import *\n{program}"], *[worker] * workers):
             done = subprocess.run(
                 [sys.executable, "-m", "django", *words, "--settings=shop.settings"], cwd=tmp_path, env=environment,
                 text=True, timeout=120, check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
             )  # fmt: skip
             assert done.returncode == 0, done.stdout
+            output += done.stdout
         ids, texts = (execute(url, f"SELECT {column} FROM shop_note ORDER BY id") for column in ("id", "text"))
-        return dict(zip(ids, texts, strict=True)), done.stdout
+        return dict(zip(ids, texts, strict=True)), output
 
     return work
 
@@ -221,6 +246,15 @@ def test_a_task_can_use_the_database_after_its_soft_timeout_has_interrupted_a_qu
 def test_a_soft_timeout_interrupts_the_direct_call_of_another_task(work, tmp_path):
     notes, _ = work(f"sqlite:///{tmp_path}/shop.db", "calls.enqueue()")
     assert {"cleaned up", "calls is SUCCESSFUL"} <= notes.keys()
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("name", ["stopped_thread", "stopped_coroutine", "stopped_child"])
+def test_a_task_that_a_stop_interrupts_fails_once_and_is_not_repeated(work, tmp_path, name):
+    notes, log = work(url := f"sqlite:///{tmp_path}/shop.db", f"{name}.enqueue()", "--drain", "5.1s", workers=2)
+    assert notes.keys() - {"start after the imports: True"} == {f"shop.tasks.{name} has begun", f"{name} is FAILED"}
+    assert "IntegrityError" not in log  # A second run or signal would write its note again.
+    assert execute(url, "SELECT reason FROM acemq_jobs_dead") == ["interrupted"]
 
 
 @pytest.mark.full

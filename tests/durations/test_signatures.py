@@ -27,6 +27,8 @@ RESULTS = {
     "WorkerRecord",
 }
 """Values and errors that acemq or a port makes."""
+DERIVED = {"Retention.cancelled"}
+"""Fields that the constructor computes from its options."""
 INTERNAL = {
     *("Ack", "Consumer", "ConsumerGroup", "MessageStream", "Ordered", "OutboxRelay", "Replay"),
     *("AnyConsumer.within", "Profile.with_terms", "RetryPolicy.decide", "RetryPolicy.jittered", "Task.with_timeout"),
@@ -82,7 +84,8 @@ def constructor_of(struct):
     for node in ast.walk(ast.parse(inspect.getsource(struct))):
         if isinstance(node, ast.FunctionDef) and node.name == "__init__":
             declared = {each.arg: ast.unparse(each.annotation) for each in node.args.args[1:] + node.args.kwonlyargs}
-            widened = [(name, fields[name].replace("timedelta", "Duration")) for name in struct.__struct_fields__]
+            options = [name for name in struct.__struct_fields__ if f"{struct.__name__}.{name}" not in DERIVED]
+            widened = [(name, fields[name].replace("timedelta", "Duration")) for name in options]
             assert list(declared.items()) == widened, f"__init__ of {struct.__name__} differs from its fields"
             return declared
     return fields

@@ -52,6 +52,10 @@ def wait_for_child(url: str, queue: str) -> str:
         ).state
 
 
+def total(job: JobContext) -> int:
+    return sum(job.results.values())
+
+
 def span_id() -> str:
     return f"{trace.get_current_span().get_span_context().span_id:x}"
 

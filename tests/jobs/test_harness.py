@@ -205,6 +205,7 @@ async def test_the_retention_deletes_old_jobs_for_the_program_but_not_for_the_te
         return Ack.accept() if passes else Ack.reject("no")
 
     good, bad = await check.enqueue(True), await check.enqueue(False)
+    await bad.cancel()
     await h.advance(7 * DAY - HOUR)
     assert await good.get()
     await h.advance(3 * HOUR)

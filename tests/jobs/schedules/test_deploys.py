@@ -6,6 +6,10 @@ from msgspec.structs import replace
 from acemq import RetryPolicy, ScheduleConflictError
 from acemq.jobs import Scope
 from acemq.jobs.schedules.declaring import change_of
+from acemq.ops.attention.schedules import check_schedule
+from acemq.testing import JobsHarness
+
+NOT_DECLARED = "no running worker declares it; import its module in a worker's program, or remove it"
 
 
 async def plain() -> None: ...
@@ -99,19 +103,55 @@ async def test_a_stored_expression_that_is_refused_now_stops_nothing_else(sim):
     assert (await health(jobs), await made(jobs, "aws")) == (("up", ""), 1)
 
 
-@pytest.mark.parametrize(("names", "status"), [(["new"], "degraded"), ([], "up")], ids=["renamed", "deleted"])
-async def test_a_schedule_without_its_declaration_is_reported_once(sim, names, status):
+@pytest.mark.parametrize("names", [["new"], []], ids=["renamed", "deleted"])
+async def test_a_schedule_without_its_declaration_stops_and_is_reported_once(sim, names):
     await deploy_and_stop(build(sim, "old"))
     jobs = build(sim, *names)
     await jobs.schedules.save("saved", "* * * * *", jobs.task("other")(plain).call(), by="amy")
     await jobs.work("default")
-    await sim.advance(120)
-    (text,) = sim.said("schedule.undeclared")
-    assert text.endswith("acemq schedules remove old")
-    found, detail = await health(jobs)
-    assert (found, detail.startswith("old: not declared in this program")) == (status, True)
+    await sim.advance(110)
+    assert (await health(jobs), sim.said("schedule.stalled")) == (("up", ""), [])
+
+    await sim.advance(130)
+    assert [await made(jobs, name) for name in ("old", "saved", *names)] == [0, 4, *(4 for _ in names)]
+    assert sim.said("schedule.stalled") == [f"schedule 'old' stands still: {NOT_DECLARED}"]
+    assert await health(jobs) == ("degraded", f"old: {NOT_DECLARED}")
+    (entry,), _ = await check_schedule(
+        jobs, await jobs.schedules.get("old"), await sim.store.workers(), *[sim.clock.now()] * 2
+    )
+    assert NOT_DECLARED in entry.detail
     await jobs.schedules.remove("old", revision=1, by="amy")
     assert await health(jobs) == ("up", "")
+
+
+async def test_one_declaring_worker_on_any_queue_suffices_and_each_absence_is_reported(sim):
+    serving = build(sim)
+    await serving.work("default")
+    for absence in (1, 2):
+        async with build(sim, "s").work("mail"):
+            await sim.advance(30)
+            before = await made(serving, "s")
+            await sim.advance(120)
+            assert (await made(serving, "s"), await health(serving)) == (before + 2, ("up", ""))
+        assert len(sim.said("schedule.stalled")) == absence - 1
+        await sim.advance(150)
+        assert len(sim.said("schedule.stalled")) == absence
+
+
+async def test_an_undeclared_schedule_need_not_fit_the_task_of_another_program(sim):
+    await build(sim, "s", function=with_token, arguments=["t"]).work("default")
+    other = build(sim)
+    await other.work("mail")
+    await sim.advance(120)
+    assert (await health(other), sim.said("schedule.stalled"), await made(other, "s")) == (("up", ""), [], 2)
+
+
+async def test_a_harness_leaves_out_the_stored_schedule_of_another_build(sim):
+    await deploy_and_stop(build(sim, "old"))
+    jobs = build(sim, "new")
+    async with JobsHarness(jobs, clock=sim.clock, store=sim.store) as harness:
+        await harness.advance(120)
+        assert (await made(jobs, "old"), await made(jobs, "new")) == (0, 2)
 
 
 @pytest.mark.parametrize("enabled", [True, False])

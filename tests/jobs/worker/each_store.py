@@ -1,14 +1,25 @@
-"""The steps of the conformance suite, on each job store."""
+"""The steps of the conformance suite, and jobs, on each job store."""
 
 import pytest
 
 from acemq import MemoryJobStore
+from acemq.jobs import Jobs
 from acemq.testing.conformance import JobStoreConformance
 from acemq.testing.conformance.jobs.bench import Bench
 from tests.jobs.databases import job_store, new_database
 
+STORES = ["memory", "sqlite", "postgresql", "mariadb", "redis"]
 
-@pytest.fixture(params=["memory", "sqlite", "postgresql", "mariadb", "redis"])
+
+@pytest.fixture(params=STORES)
+async def stored_jobs(request, told):
+    kind = request.param
+    store = MemoryJobStore() if kind == "memory" else job_store(new_database(request, kind), create_schema=True)
+    async with Jobs(store, on_diagnostic=told.append) as jobs:
+        yield jobs
+
+
+@pytest.fixture(params=STORES)
 async def bench(request):
     bench = Bench(JobStoreConformance())
     if request.param == "memory":

@@ -160,7 +160,7 @@ async def test_the_time_limit_kills_child_and_grandchild_and_does_not_count_the_
 
 @pytest.mark.full
 async def test_a_cancel_kills_one_child_and_the_end_of_the_drain_the_other(jobs, tmp_path):
-    spin = in_child(jobs, child_tasks.spin)
+    spin = in_child(jobs, child_tasks.spin, retry_after_crash=True)
     cancelled, interrupted = [await spin.enqueue(str(tmp_path / name)) for name in "ab"]
     worker = await jobs.work("default", drain=timedelta(seconds=5), stop_grace=timedelta(seconds=4.9))
     (first,), (second,) = await pids_in(tmp_path / "a"), await pids_in(tmp_path / "b")

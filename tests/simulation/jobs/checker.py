@@ -33,6 +33,8 @@ def each_job_ends_as_its_handler_says(scenario, history):
     jobs.md: "A job whose handler returns has succeeded, even after a request to stop."
     jobs.md: "is retried, and is dead after the last attempt"
     jobs.md: "is dead as `zombie`, since its work may be half done; with `retry_after_crash=True` it runs again"
+    jobs.md: "Any other job that a stop interrupts is dead as `interrupted`"
+    locks.md: "the handler's own end decides the outcome"
     steps.md: "the return value is stored together with the success of the job"
     """
     for label in dict.fromkeys([*(each.job for each in history.enqueued), *history.labels()]):
@@ -92,8 +94,12 @@ def _outcomes_of_run(scenario, history, start, end):
         case "suspended", None:
             is_late = _may_be_too_late(scenario, history, end, times.WAIT_SECONDS * ("sleep" in task.waits))
             return {"pending"} | cancelled | ({"expired"} if is_late else set())
-        case ("snooze", _) | (_, "shutdown"):
+        case "snooze", _:
             return again
+        case _, "shutdown":
+            if task.attempts > 1 or task.retry_after_crash:
+                return again
+            return {"interrupted"} | (again if task.steps or task.waits else set())
         case _, "cancelled":
             return cancelled
         case _, "timeout":
@@ -157,7 +163,11 @@ def _may_be_too_late(scenario, history, change, delay):
 
 def _is_abandoned(scenario, run):
     """Whether the handler has ignored a cancellation."""
-    return run.cancelled and run.result == "ok" and is_deaf(scenario, run)
+    return run.cancelled and run.result == "ok" and is_deaf(scenario, run) and not _keeps_lock(scenario, run)
+
+
+def _keeps_lock(scenario, run):
+    return scenario.source_of(run.label).lock and run.cancelled in ("timeout", "cancelled")
 
 
 def _elapsed(history, since, until):
@@ -169,7 +179,7 @@ def attempts_are_counted_and_on_time(scenario, history):
     """Only a failure or a lost worker costs an attempt. No run begins before its time, or without a start in the store.
 
     jobs.md: "No crash loses it, its count of attempts or its due time."
-    jobs.md: "They run again from their beginning, which costs no attempt."
+    jobs.md: "They run again from their beginning, which costs no attempt, if their task has more than one"
     jobs.md: "The outage costs no attempt."
     jobs.md: "A delayed job becomes due by the store's clock."
     jobs.md: "runs again after that time, if it has an attempt left"
@@ -252,7 +262,7 @@ def _may_linger(scenario, history, run):
         return False
     if end.call == "recover":
         return bool(history.happened(SILENCES, run.began - times.LEASE_SECONDS, end.at, run.process))
-    return is_deaf(scenario, run)
+    return is_deaf(scenario, run) and not _keeps_lock(scenario, run)
 
 
 def locks_keep_jobs_in_order(scenario, history):
@@ -263,7 +273,7 @@ def locks_keep_jobs_in_order(scenario, history):
     locks.md: "A job keeps its lock until it succeeds or is dead, also while it is delayed, paused, or waits"
     locks.md: "A requeued job runs before the newer jobs that still wait, but after the job that has the lock"
     locks.md: "A worker that is frozen or cut off from the store can still write after the next job has begun."
-    locks.md: "So can a handler that ignores its cancellation."
+    locks.md: "If a handler ignores its timeout or a cancel, its job keeps the lock"
     locks.md: "get the lock first if its transaction commits first, or if the store's clock has jumped back."
     """
     for lock in sorted({scenario.source_of(label).lock for label in history.labels()} - {None}):

@@ -128,7 +128,7 @@ class Program:
                 return job_ids[0] if job_ids and await self.jobs.get(job_ids[0]) else None
 
     async def _handle(self, job: JobContext, key: str) -> str | None:
-        results = {self._world.labels[job_id]: result for job_id, result in job.results.items()}
+        results = {self._world.labels[job_id]: job.results[job_id] for job_id in job.after if job_id in job.results}
         call = job.headers.get("call")
         run = Run(label_of(job), self._process, self._clock.stamp(), job.attempt, job.fence, results, call)
         run.key, run.scheduled_for = key, seconds_of(job.scheduled_for)

@@ -19,7 +19,18 @@ from acemq import (
     Tls,
 )
 from acemq.jobs import JobFilter, Jobs, Place, Retention
-from acemq.jobs.values import CompletedKey, Dedupe, EncodedResult, KeptResult, Rate, Signal, Snooze, Succeed, Until
+from acemq.jobs.values import (
+    CompletedKey,
+    DeadReason,
+    Dedupe,
+    EncodedResult,
+    KeptResult,
+    Rate,
+    Signal,
+    Snooze,
+    Succeed,
+    Until,
+)
 from acemq.testing.conformance.jobs.bench import DAY, HOUR, OPERATOR, SECOND
 from tests.cli.job_commands import run
 from tests.jobs.cluster import end_of
@@ -182,7 +193,10 @@ async def test_a_pending_job_whose_key_was_deleted_blocks_no_other(cluster, redi
 # Bounds
 
 
-async def test_the_retention_leaves_only_the_records_of_names(bench, redis_server):
+@pytest.mark.parametrize(
+    ("reason", "retention"), [(DeadReason.FATAL, Retention(dead=30 * DAY)), (DeadReason.CANCELLED, Retention())]
+)
+async def test_the_retention_leaves_only_the_records_of_names(bench, redis_server, reason, retention):
     value = EncodedResult("1", "application/json")
     first, second = await bench.add(2, lock="a", tags=("red",), node="n")
     await bench.add(after=(first, second), dedupe=Dedupe("k", HOUR))
@@ -194,11 +208,12 @@ async def test_the_retention_leaves_only_the_records_of_names(bench, redis_serve
     await bench.store.record_step(job, "one", value)
     await bench.store.cancel(job.id, OPERATOR)
     await bench.settle(Succeed(job=job, completed=CompletedKey("k", HOUR), result=KeptResult(value, 999 * DAY)))
-    await bench.bury(await bench.run_one(node="n"))
+    await bench.bury(await bench.run_one(node="n"), reason=reason)
 
     await bench.forward(100 * DAY)
     await bench.store.recover(100)
-    await bench.store.purge_expired(Retention(), 100)
+    for _ in ("the jobs", "the indexes that are empty then"):
+        await bench.store.purge_expired(retention, 100)
 
     left = {key.removeprefix(PREFIX) for key in contents(redis_server)}
     assert left == {"store:layout", "store:counts", "queues", "queue:q", "task:t", "rates", "rate:queue:q"}

@@ -64,11 +64,14 @@ async def make_every_step(bench):
     await schedule_steps.save(bench)
     await schedule_steps.next_minute(bench)
     await bench.add(node="web-1")
+    (cancelled,) = await bench.add()
+    await bench.add(after=(cancelled,))
+    await store.cancel(cancelled, OPERATOR)
     await bench.forward(HOUR)
     await store.recover(100)
     await store.requeue([dead.id], Requeue(), OPERATOR)
     await store.purge(Place.ARCHIVE, [done.id], OPERATOR)
-    await store.purge_expired(Retention(), 1_000)
+    assert (await store.purge_expired(Retention(dead=None, cancelled=HOUR), 1_000)).dead == 2
     await store.get(dead.id)
     await store.queues()
     for match in (JobFilter(), JobFilter(tag="red")):

@@ -4,7 +4,7 @@ import pytest
 import sqlalchemy as sa
 
 from acemq.jobs import Jobs, Place, Retention
-from acemq.jobs.values import EncodedResult, Purged
+from acemq.jobs.values import DeadReason, EncodedResult, Purged
 from acemq.testing.conformance.jobs.bench import DAY, OPERATOR, SECOND
 from tests.jobs.cluster import on
 from tests.jobs.databases import execute
@@ -49,3 +49,18 @@ async def test_the_jobs_of_a_queue_with_a_long_retention_are_not_read(opened, cl
             sa.event.remove(sa.Engine, "before_cursor_execute", note)
         counts.append(len(instructions))
     assert 0 < counts[1] < counts[0] + 900
+
+
+@on("sqlite")
+async def test_a_transaction_deletes_the_steps_of_few_compensated_sagas(opened, cluster_url, monkeypatch):
+    monkeypatch.setattr("acemq.jobs.stores.sql.retaining.MAX_DETAILS_PER_TRANSACTION", 3)
+    bench = await opened(cluster_url)
+    await bench.add(4)
+    for job in await bench.run(4):
+        for step in "abc":
+            await bench.store.record_step(job, step, EncodedResult("1", "application/json"))
+        await bench.bury(job, reason=DeadReason.COMPENSATED)
+    await bench.forward(30 * DAY)
+    calls = [await bench.store.purge_expired(Retention(), 100) for _ in range(2)]
+    assert [(each.dead, each.is_cut_short) for each in calls] == [(2, True), (2, False)]
+    assert execute(cluster_url, "SELECT name FROM acemq_job_steps") == []
