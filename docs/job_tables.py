@@ -24,7 +24,8 @@ def job_numbers() -> str:
         ("tags of a job", most.tags, "`JobLimits(tags=…)`"),
         ("retention of idempotency keys, at most", most.idempotency_retention, "`JobLimits(idempotency_retention=…)`"),
         ("retention of succeeded jobs", kept.done, "`Retention(done=…)`"),
-        ("retention of dead jobs", kept.dead, "`Retention(dead=…)`"),
+        ("retention of failed jobs", kept.dead, "`Retention(dead=…)`"),
+        ("retention of cancelled and compensated jobs", kept.cancelled, "`Retention(dead=…)`"),
         ("retention of the audit", kept.audit, "`Retention(audit=…)`"),
         ("retention of series", kept.series, "`Retention(series=…)`"),
         ("retention of occurrences", kept.occurrences, "`Retention(occurrences=…)`"),
@@ -42,4 +43,4 @@ def job_numbers() -> str:
 def _shown(value: object) -> str:
     if isinstance(value, timedelta):
         return f"{value.days:,} d" if value.days else f"{value.seconds // 60} min"
-    return f"{value:,}"
+    return "for ever" if value is None else f"{value:,}"
