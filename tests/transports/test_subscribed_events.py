@@ -1,10 +1,12 @@
 """A subscription's pattern decides what its handler gets, whichever bindings its queue has besides."""
 
+import re
+
 import pytest
 from sqlalchemy.ext.asyncio import create_async_engine
 
 import acemq
-from acemq import Ack, App, RetryPolicy, Routes, Topology, TopologyMode, UnitOfWork
+from acemq import Ack, App, Message, RetryPolicy, Routes, Topology, TopologyMode, UnitOfWork
 from acemq.engine.connection import runtime_of
 from tests.transports.shipping import (
     bound,
@@ -44,10 +46,29 @@ async def test_the_reason_names_the_key_and_three_ways_out(url, orders):
     for part in (
         "fits the key 'order.placed'",
         "replay the parked queue after the deploy",
-        f"app.declare(Topology().bind('{queue}', '{orders}', 'order.placed'))",
         f"`acemq topology unbind {queue} {orders} OLD_PATTERN`, once its publishers have mandatory=False",
     ):
         assert part in parked.envelope.error
+    app = build(url, orders, "order.paid", handled := [])
+    exec(re.search(r"add (app\.declare.*) and replay", parked.envelope.error)[1], {"app": app, "Topology": Topology})
+    async with app.lifespan():
+        await app.mq.publish(orders, "order.placed", 2)
+        await until(lambda: handled == [("order.placed", 2)])
+
+
+async def test_a_reader_of_parked_events_leaves_them_their_key(url, orders):
+    keys = []
+
+    async def alert(message: Message[int]):
+        keys.append(message.routing_key)
+        return Ack.retry(OSError("no pager")) if len(keys) == 1 else None
+
+    async with acemq.connect(url) as mq, build(url, orders, "order.paid", []).lifespan():
+        await mq.declare(bound(orders, "order.placed"))
+        await mq.publish(orders, "order.placed", 1)
+        await mq.consume(f"{orders}.shipping.parked", int, alert, retry=RetryPolicy.fixed(2, 0))
+        await until(lambda: len(keys) == 2)
+    assert keys == ["order.placed"] * 2
 
 
 async def test_once_neither_remembers_nor_announces_an_unwanted_event(url, orders, tmp_path):

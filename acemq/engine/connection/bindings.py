@@ -81,7 +81,7 @@ class DeclaredBindings:
         """Return why a subscription must not handle the events with this routing key. `None`: it wants them."""
         if self._may_want(subscription, key):
             return None
-        return _unwanted_text(subscription.queue, subscription.exchange, key)
+        return _unwanted_text(subscription.queue, subscription.exchange, self._kinds[subscription.exchange], key)
 
     def _may_want(self, subscription: Binding, key: str) -> bool:
         kind = self._kinds.get(subscription.exchange)
@@ -112,15 +112,19 @@ def _undeclared_text(binding: Binding) -> str:
         f"queue {queue!r} has a binding to {exchange!r} on {key!r}, which this program does not declare. A "
         "subscription parks those events, and other consumers handle them. A newer build may need the binding. If no "
         f"build does, remove it with `{_command(queue, exchange, key)}`, once its publishers have mandatory=False. To "
-        f"keep it, declare it with Topology().bind({queue!r}, {exchange!r}, {key!r})"
+        f"keep it, add .bind({queue!r}, {exchange!r}, {key!r}) to a topology that describes both"
     )
 
 
-def _unwanted_text(queue: str, exchange: str, key: str) -> str:
+def _unwanted_text(queue: str, exchange: str, kind: object, key: str) -> str:
+    wanted = (
+        f"Topology().exchange({exchange!r}, {kind!r}).queue({queue!r}, dead_letter=True)"
+        f".bind({queue!r}, {exchange!r}, {key!r})"
+    )
     return (
         f"no declared binding fits the key {key!r}. If a newer build wants this event, replay the parked queue after "
-        f"the deploy. If this build wants it, add app.declare(Topology().bind({queue!r}, {exchange!r}, {key!r})) and "
-        f"replay. Otherwise run `{_command(queue, exchange, 'OLD_PATTERN')}`, once its publishers have mandatory=False"
+        f"the deploy. If this build wants it, add app.declare({wanted}) and replay. Otherwise run "
+        f"`{_command(queue, exchange, 'OLD_PATTERN')}`, once its publishers have mandatory=False"
     )
 
 

@@ -72,6 +72,14 @@ class RedisKeyStore:
     async def __aexit__(self, *_: object) -> None:
         await self.close()
 
+    async def check_server(self) -> None:
+        """Raise `ConfigurationError` for an unsuitable server. This leaves no connection open."""
+        client = self._make_client()
+        try:
+            await client.open()
+        finally:
+            await client.close()
+
     async def close(self) -> None:
         """Close the connections of the running event loop. A later call connects again."""
         client = self._clients.pop(asyncio.get_running_loop(), None)

@@ -240,7 +240,8 @@ class QueueReader:
             text = f"offsets {missing} to {earliest - 1} of {where} were deleted before {feed.queue!r} had read them"
             self._parts.report_lost(feed.queue, earliest - missing, f"{text}; raise the retention")
             if feed.origin.ordered_queue is not None:
-                feed.add_gap(missing, earliest, text)
+                doubt = "; a single offset may be only the marker of a transaction" if earliest - missing == 1 else ""
+                feed.add_gap(missing, earliest, text + doubt)
         self.fetched(feed, [], earliest)
 
     # Partitions that come

@@ -40,6 +40,21 @@ async def test_a_store_that_connects_at_its_first_call_refuses_each_call(stock):
     await store.close()
 
 
+async def test_an_app_does_not_start_with_its_claims_there_but_does_while_the_server_is_down(stock):
+    app = acemq.App("memory://")
+    app.declare(Topology().queue("orders"))
+
+    @app.consume("orders", int, idempotency=RedisIdempotencyStore(stock.url))
+    async def book(order: int) -> None: ...
+
+    with pytest.raises(ConfigurationError, match="appendonly no"):
+        async with app.lifespan():
+            pass
+    stock.kill()
+    async with app.lifespan():
+        assert await app.mq.exists("orders")
+
+
 async def test_the_command_of_the_error_is_enough(stock):
     with pytest.raises(ConfigurationError) as refusal:
         await acemq.connect(stock.url)

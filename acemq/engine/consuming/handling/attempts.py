@@ -20,14 +20,14 @@ from acemq.core.transport import Delivery
 
 def attempt_in_queue(message: Message[Any]) -> int:
     attempt = message.envelope.attempt
-    if not _is_dead_letter(message.delivery):
+    if not is_dead_letter(message.delivery):
         return attempt
     return max(attempt - _failed_attempt(message.wire_headers), 0) + 1
 
 
 def age_in_queue(message: Message[Any], clock: Clock) -> timedelta | None:
     """Return the age for `give_up_after`. Unlike `Message.age`, it begins anew with a replay."""
-    failure = message.failure if _is_dead_letter(message.delivery) else None
+    failure = message.failure if is_dead_letter(message.delivery) else None
     if failure is not None and failure.at is not None:
         return max(clock.now() - failure.at, timedelta())
     age = message.age
@@ -38,13 +38,13 @@ def age_in_queue(message: Message[Any], clock: Clock) -> timedelta | None:
 
 def failure_to_keep(delivery: Delivery) -> Headers:
     """Return the headers with which a dead letter remains one through its retries. Other messages have none."""
-    if not _is_dead_letter(delivery):
+    if not is_dead_letter(delivery):
         return h.NONE
     kept = {name: delivery.headers[name] for name in (h.ERROR, *h.FORENSICS) if name in delivery.headers}
     return {**kept, h.FAILED_ATTEMPT: _failed_attempt(delivery.headers)}
 
 
-def _is_dead_letter(delivery: Delivery) -> bool:
+def is_dead_letter(delivery: Delivery) -> bool:
     return delivery.queue.endswith(DEAD_LETTER_SUFFIXES)
 
 
