@@ -59,8 +59,8 @@ async def test_the_next_job_of_the_lock_waits_for_the_thread_and_others_run(stor
     assert ["keeps the lock 'account:7'" in text for text in reports(told)] == [True]
 
 
-async def test_a_thread_of_a_pool_keeps_the_lock_too(jobs, account, told):
-    @jobs.task("post", timeout=0.1, retry=ONCE)
+async def test_a_thread_of_a_pool_keeps_the_lock_too_and_is_not_repeated(jobs, account, told):
+    @jobs.task("post", timeout=0.1, retry=RetryPolicy.fixed(5, 0))
     async def post(cents: int) -> None:
         await asyncio.to_thread(account.book, cents)
 
@@ -71,7 +71,30 @@ async def test_a_thread_of_a_pool_keeps_the_lock_too(jobs, account, told):
         account.answers.set()
         await following.wait(LIMIT)
     job = await slow.get()
-    assert (account.cents, job.reason, job.abandoned) == (120, "timeout", False)
+    assert (account.cents, job.reason, job.abandoned) == (120, "timeout", True)
+
+
+async def test_a_stop_buries_a_job_only_when_the_thread_of_its_pool_has_ended(jobs, account):
+    @jobs.task("post", retry=ONCE)
+    async def post(cents: int) -> None:
+        try:
+            await asyncio.to_thread(account.book, cents)
+        finally:
+            ends.append(cents)
+
+    ends = []
+    slow, following = [await post.options(lock="a").enqueue(cents) for cents in (100, 20)]
+    worker = await jobs.work("default", drain=LIMIT.total_seconds() + 0.001, stop_grace=LIMIT)
+    await until(lambda: account.calls)
+    closing = asyncio.ensure_future(worker.close())
+    await until(lambda: ends)
+    async with jobs.work("default"):
+        await (await jobs.task("other")(lambda: None).enqueue()).wait(LIMIT)
+        assert (await following.get()).view == "locked"
+        account.answers.set()
+        await following.wait(LIMIT)
+    await closing
+    assert (account.cents, (await slow.get()).reason) == (120, "interrupted")
 
 
 async def test_a_step_that_ends_late_is_recorded_and_not_repeated(stored_jobs, account, told):

@@ -150,3 +150,22 @@ async def test_the_end_of_a_harness_is_such_a_stop(sim):
         handle = await pay.enqueue()
         await harness.advance(0)
     assert ((await handle.get()).reason, calls) == ("interrupted", ["hang"])
+
+
+@pytest.mark.parametrize(("goes_on", "state"), [(False, "dead"), (True, "pending")])
+async def test_a_failed_step_counts_as_cut_until_its_failure_is_stored(jobs, goes_on, state):
+    calls = []
+
+    async def pay():
+        raise TimeoutError("the provider did not answer")
+
+    @jobs.task("pay", retry=ONCE)
+    async def task(job: JobContext) -> None:
+        try:
+            await job.step("pay", pay)
+        finally:
+            if goes_on:
+                await job.step("alert", lambda: None)
+            await hang(calls)
+
+    assert (await stopped(jobs, task, lambda: calls)).state == state

@@ -269,10 +269,13 @@ class JobRun:
                 self.is_repeatable = result is not of_handler or self.task.defaults.is_saga
             else:
                 self.is_repeatable = not self.findings.is_in_new_saga_step
-        # After a stop, the end of the process ends the threads.
-        if self.cancelled not in (None, CancelReason.SHUTDOWN):
+        if self.cancelled is None or all(call.end.done() for call in self.started.calls.copy()):
+            return result
+        # After a stop, the end of the process ends the threads. But a job that dies frees its lock at once.
+        if self.cancelled is not CancelReason.SHUTDOWN or isinstance(self.decide(result), Bury):
             await self.wait_for_threads()
-        return result
+        # The cancellation has ended only the wait for the thread, whose work a retry would repeat.
+        return Abandoned() if self.kept_lock is not None and isinstance(result, BaseException) else result
 
     def _end(self, result: object) -> None:
         if not self.is_over:

@@ -60,6 +60,8 @@ class Journal:
         self._last_number = 0
         self.saga_step: str | None = None
         self._new_notes: list[Note] = []
+        self.unrecorded_steps: set[str] = set()
+        """The steps without `once` that this run has called, until their failure is stored. A result is an entry."""
         self._packed_notes: dict[str, EncodedResult] = {}
         """A write that was cancelled may have arrived, so the next flush must repeat the same entries."""
         self._later: dict[str, EncodedResult] = {}
@@ -239,10 +241,12 @@ class Journal:
                 await self.write_held()
             later = self._later.copy()
             self._packed_notes |= {f"{NOTES}{each[0].number}": as_entry(each) for each in _in_parts(self._new_notes)}
+            failed = {note.name for note in self._new_notes if note.kind == "failed"}
             self._new_notes = []
             for name, entry in self._packed_notes.copy().items():
                 await self.write(name, entry)
                 del self._packed_notes[name]
+            self.unrecorded_steps -= failed
             await self.write_all(later)
             for name in later:
                 del self._later[name]
