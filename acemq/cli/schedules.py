@@ -54,7 +54,8 @@ def _end_if_overdue(output: Output, reports: Sequence[ops.ScheduleReport]) -> No
     for record, since in overdue:
         output.line(f"{record.name} is overdue: no worker has recorded an occurrence since {format_value(since)}.")
     if overdue:
-        output.hint("Start a worker that has the task. To run a missed time: acemq schedules trigger NAME --for TIME")
+        output.hint("Start a worker that has the task, and imports the schedule if code declares it; or remove it.")
+        output.hint("To run a missed time: acemq schedules trigger NAME --for TIME")
         raise typer.Exit(ExitCode.ATTENTION)
 
 

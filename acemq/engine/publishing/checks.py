@@ -99,7 +99,7 @@ def _without_reuse(what: str, payloads: Iterator[T]) -> Iterator[T]:
         if payload is last and not isinstance(payload, Hashable):
             raise ConfigurationError(
                 f"{what} yields the same {type(payload).__name__} twice, so each message would get its last value; "
-                "yield a new object each time, or pass a list"
+                "yield a new object each time, with new lists and dicts in it. To repeat one value, pass [payload] * n"
             )
         last = payload
         yield payload

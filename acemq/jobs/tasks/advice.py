@@ -43,10 +43,16 @@ FOR_SCHEDULE = _by_word({
     "every interval seconds minutes hours": "write an interval in place of the CRON expression: '@every 90s'",
 })  # fmt: skip
 
+_IN_HARNESS = (
+    "write `from acemq.testing import JobsHarness`, and within `async with JobsHarness(jobs) as h`, "
+    "run a job with `await h.run(handle)`"
+)
+_READ_RESULT = "write `await task.handle(id).result()`, or without `async`, BlockingJobs(jobs).result(task.handle(id))"
+
 FOR_JOBS = _by_word({
     "concurrency drain queues": "that is an option of a worker: jobs.work('default', concurrency=1)",
     "broker backend": "one store keeps the jobs and their results: Jobs('redis://localhost'), or a database's URL",
-    "task_always_eager eager immediate": "in a test, run the jobs with `async with acemq.testing.JobsHarness(jobs)`",
+    "task_always_eager eager immediate": f"in a test, {_IN_HARNESS}",
 })  # fmt: skip
 
 FOR_JOBS_OF_APP = _by_word({
@@ -58,11 +64,11 @@ FOR_GET = {"timeout": "get() reads the job's record; to wait for its return valu
 JOBS_METHODS: dict[tuple[str, ...], str] = {
     ("conf",): (
         "give options to Jobs(…) and @jobs.task(…), declare a schedule with jobs.schedule(name, cron, task.call(…)), "
-        "and run jobs in a test with `async with acemq.testing.JobsHarness(jobs)`"
+        f"and in a test, {_IN_HARNESS}"
     ),
     ("periodic_task", "add_periodic_task"): "write jobs.schedule('name', '@every 30s', task.call(…)), or give a CRON",
     ("control", "revoke"): "to cancel a job, write `await handle.cancel()`, or `await jobs.cancel(id, by='name')`",
-    ("AsyncResult", "result"): "write `await task.handle(id).result()`",
+    ("AsyncResult", "result"): _READ_RESULT,
     ("enqueue", "send_task"): "write `await task.enqueue(…)`, or without `async`, task.enqueue_sync(…)",
     ("actor",): "write @jobs.task('name')",
 }
@@ -77,7 +83,7 @@ TASK_METHODS: dict[tuple[str, ...], str] = {
         "for a chain or chord, use task.options(after=…)"
     ),
     ("apply", "run", "call_local"): "to run it here, call it as a function: task(…)",
-    ("AsyncResult",): "write `await task.handle(id).result()`",
+    ("AsyncResult",): _READ_RESULT,
     ("retry",): "raise the error, or `return acemq.Ack.retry(error, delay=60)`",
 }
 

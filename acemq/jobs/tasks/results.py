@@ -86,10 +86,7 @@ class ResultCodec:
 
     def check(self, encoded: EncodedResult, what: str) -> None:
         """Raise as `decode` does, but leave a value that the annotation changes to the reader. The work is done."""
-        if self._kind is Any:
-            self.decode(encoded, what)
-        else:
-            self._read(encoded, what)
+        self._read(encoded, what)
 
     def _read(self, encoded: EncodedResult, what: str) -> Any:
         try:

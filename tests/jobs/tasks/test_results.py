@@ -157,7 +157,6 @@ async def test_the_largest_result_is_kept(jobs):
         (returning("x" * 65_524, str), "fatal", "task 't' has 65,537 bytes, and may have 65,536"),
         (returning(object(), ...), "fatal", "task 't' cannot be encoded"),
         (returning("one", int), "unreadable", "task 't' does not fit the return annotation"),
-        (returning(BALANCE, ...), "unreadable", "give the function a return annotation"),
         (returning(Ack.reject("closed"), Ack | int), "rejected", "closed"),
     ],
 )
@@ -167,6 +166,15 @@ async def test_a_result_that_cannot_be_kept_ends_the_job_without_a_retry(jobs, f
     error = pickle.loads(pickle.dumps(raised.value))
     assert error.reason is DeadReason(reason)
     assert (await jobs.get(error.job_id)).attempt == 1
+
+
+@pytest.mark.parametrize("value", [BALANCE, {"total": Decimal("1.10")}])
+async def test_a_result_that_would_change_fails_its_reader_and_not_the_finished_job(jobs, value):
+    handle = await jobs.task("t", keep_result=HOUR)(returning(value, ...)).enqueue()
+    await jobs.work("default")
+    with pytest.raises(UnreadableResultError, match="give the function a return annotation"):
+        await handle.result(LONG)
+    assert (await handle.get()).state == "succeeded"
 
 
 async def test_a_requeued_job_has_a_result_after_its_retries(jobs):
