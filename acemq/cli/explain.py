@@ -41,7 +41,7 @@ def explain_id(
     with search_progress(output):
         found = access.run(lambda sources: explain(sources, id, within=access.timeout))
     check_any_source(any(each.state != "absent" for each in found.sources))
-    steps = [access.command_line(step) for trace in found.traces for step in trace.next_steps]
+    steps = [access.command_line(step) for result in found.results for step in result.next_steps]
     shown_steps = [access.command_line(step) for step in _steps_to_show(found)]
     gaps = [*found.unsearched, *found.gaps]
     for source in found.sources:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from acemq.ops.base.sources import Sources, reason_of
-from acemq.ops.explain.history import Trace
+from acemq.ops.explain.history import SourceResult
 
 if TYPE_CHECKING:
     from acemq.app.program import Program
@@ -22,7 +22,7 @@ class FoundClaims(msgspec.Struct, frozen=True):
     by_key: Mapping[str, StoredClaim]
     read: tuple[object, ...]
     """The stores that have answered. Only in these does a missing claim mean anything."""
-    trace: Trace
+    result: SourceResult
 
 
 def inboxes_of(program: Program | None) -> list[DbIdempotencyStore]:
@@ -58,4 +58,4 @@ async def read_claims(sources: Sources, keys: Collection[str], within: timedelta
             if inbox in used:
                 unsearched.append(f"The claims in {inbox.name} were not read: {reason_of(error, seconds)}")
     looked = tuple(dict.fromkeys(f"claims in {each.name}" for each in read))
-    return FoundClaims(found, tuple(read), Trace(source="outbox", looked=looked, unsearched=tuple(unsearched)))
+    return FoundClaims(found, tuple(read), SourceResult(source="outbox", looked=looked, unsearched=tuple(unsearched)))

@@ -11,11 +11,11 @@ from msgspec.structs import replace
 from acemq.core.topology.names import DEAD_LETTER_SUFFIXES
 from acemq.ops.attention.entries import NextStep
 from acemq.ops.base.sources import SourceName, SourceStatus
-from acemq.ops.explain.copies import Copy
+from acemq.ops.explain.message_rows import MessageRow
 from acemq.ops.explain.parts import TreePart
 
 if TYPE_CHECKING:
-    from acemq.ops.explain.tree import CausedWork
+    from acemq.ops.explain.tree import TreeBranch
 
 MAX_MATCHES = 20
 """Most messages of a key, dead letters or jobs that are shown from one place."""
@@ -66,7 +66,7 @@ class Leads(msgspec.Struct, frozen=True):
     """When the first of them was sent, if the text is the id of a message or job."""
 
 
-class Trace(msgspec.Struct, frozen=True, kw_only=True):
+class SourceResult(msgspec.Struct, frozen=True, kw_only=True):
     """The part of an id's history that one source knows."""
 
     source: SourceName
@@ -76,9 +76,9 @@ class Trace(msgspec.Struct, frozen=True, kw_only=True):
     gaps: tuple[str, ...] = ()
     """Notes on the parts of the history that cannot be known."""
     next_steps: tuple[NextStep, ...] = ()
-    copies: tuple[Copy, ...] = ()
-    branches: tuple[CausedWork, ...] = ()
-    """The jobs. A message becomes a branch only when all sources have given their copies."""
+    rows: tuple[MessageRow, ...] = ()
+    branches: tuple[TreeBranch, ...] = ()
+    """The jobs. A message becomes a branch only when all sources have given their rows."""
     unsearched: tuple[str, ...] = ()
     """Notes on the places that could have a match, and were not searched."""
 
@@ -96,7 +96,7 @@ class Explanation(msgspec.Struct, frozen=True):
     """Events of all sources, oldest first; those without a time come last. An id that was not found has none."""
     unsearched: tuple[str, ...]
     gaps: tuple[str, ...]
-    traces: tuple[Trace, ...]
+    results: tuple[SourceResult, ...]
     sources: tuple[SourceStatus, ...]
 
     @property
@@ -106,7 +106,7 @@ class Explanation(msgspec.Struct, frozen=True):
 
     def places(self, *, in_full: bool = False) -> list[str]:
         """Return where it has looked. Many queues are only counted, as an ordered queue has two in each partition."""
-        looked = [place for trace in self.traces for place in trace.looked]
+        looked = [place for result in self.results for place in result.looked]
         queues = [each for each in looked if each.endswith(DEAD_LETTER_SUFFIXES)]
         if in_full or len(queues) <= MAX_NAMED_QUEUES:
             return looked

@@ -13,46 +13,46 @@ from acemq.core import headers as h
 from acemq.ops.attention.entries import NextStep
 from acemq.ops.base.sources import NamedOutbox
 from acemq.ops.base.wording import counted, without_code
-from acemq.ops.explain.copies import Copy
-from acemq.ops.explain.history import DELETED_RECORDS_TEXT, Event, Trace
+from acemq.ops.explain.history import DELETED_RECORDS_TEXT, Event, SourceResult
+from acemq.ops.explain.message_rows import MessageRow
 from acemq.ops.explain.parts import PartOutcome
 from acemq.stores import OutboxFinding, OutboxRecord
 from acemq.stores.outbox import DISCARDED, describe_target, is_unconfirmed
 
 
-async def trace_of_record(outbox: NamedOutbox, id: str) -> Trace:
+async def result_of_record(outbox: NamedOutbox, id: str) -> SourceResult:
     """Return the history of the record with this id."""
     store = outbox.store
     await store.check()
     if not implements(store, OutboxFinding):
-        return Trace(source="outbox", looked=(), unsearched=(f"Outbox {outbox.name} cannot look for an id.",))
+        return SourceResult(source="outbox", looked=(), unsearched=(f"Outbox {outbox.name} cannot look for an id.",))
     looked = (f"outbox {outbox.name}",)
     if (found := await store.find(id)) is None:
-        return Trace(source="outbox", looked=looked, gaps=(DELETED_RECORDS_TEXT,))
-    return replace(trace_of_records(outbox, [found]), looked=looked)
+        return SourceResult(source="outbox", looked=looked, gaps=(DELETED_RECORDS_TEXT,))
+    return replace(result_of_records(outbox, [found]), looked=looked)
 
 
-def trace_of_records(outbox: NamedOutbox, found: Sequence[tuple[OutboxRecord, datetime | None]]) -> Trace:
+def result_of_records(outbox: NamedOutbox, found: Sequence[tuple[OutboxRecord, datetime | None]]) -> SourceResult:
     """`found`: records, each with the time at which it was published or discarded."""
     where = f"outbox {outbox.name}"
     events = list[Event]()
-    copies = list[Copy]()
+    rows = list[MessageRow]()
     for record, ended_at in found:
         is_retired = ended_at is None and record.attempts >= outbox.store.max_attempts
         for event in _events_of_record(record, ended_at, where, is_retired=is_retired):
             events.append(replace(event, message=record.id))
-        copies.append(_copy_of(record, _outcome_of(record, ended_at, outbox, is_retired=is_retired)))
-    steps = tuple(each.outcome.next_step for each in copies if each.outcome.next_step is not None)
-    return Trace(source="outbox", looked=(), events=tuple(events), next_steps=steps, copies=tuple(copies))
+        rows.append(_row_of(record, _outcome_of(record, ended_at, outbox, is_retired=is_retired)))
+    steps = tuple(each.outcome.next_step for each in rows if each.outcome.next_step is not None)
+    return SourceResult(source="outbox", looked=(), events=tuple(events), next_steps=steps, rows=tuple(rows))
 
 
 def message_id_of(record: OutboxRecord) -> str:
     return h.text(record.headers.get(h.ID)) or record.id
 
 
-def _copy_of(record: OutboxRecord, outcome: PartOutcome) -> Copy:
+def _row_of(record: OutboxRecord, outcome: PartOutcome) -> MessageRow:
     id = message_id_of(record)
-    return Copy(
+    return MessageRow(
         source="outbox",
         id=id,
         exchange=record.exchange,

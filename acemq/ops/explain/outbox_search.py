@@ -17,8 +17,8 @@ from acemq._util.inspection import implements
 from acemq.core import headers as h
 from acemq.core.envelope import correlation_id_in, to_millis
 from acemq.ops.base.sources import NamedOutbox, reason_of
-from acemq.ops.explain.history import MAX_MATCHES, OPTIONAL_SHARE, Trace
-from acemq.ops.explain.outbox import message_id_of, trace_of_records
+from acemq.ops.explain.history import MAX_MATCHES, OPTIONAL_SHARE, SourceResult
+from acemq.ops.explain.outbox import message_id_of, result_of_records
 from acemq.stores.outbox import LINKING_HEADERS, OutboxFinding, OutboxSearching, OutboxTracing, PlacedRecord
 
 WINDOW_RECORDS = 50_000
@@ -37,12 +37,12 @@ class OutboxSearch:
         self._gaps: list[str] = []
 
     @property
-    def trace(self) -> Trace:
-        """The record whose id is the text is left out, because `trace_of_record` has it."""
+    def result(self) -> SourceResult:
+        """The record whose id is the text is left out, because `result_of_record` has it."""
         found = sorted(self._found.values(), key=lambda each: each.position)
         others = [(each.record, each.ended_at) for each in found if each.record.id != self._text]
-        trace = trace_of_records(self._outbox, others)
-        return replace(trace, unsearched=tuple(self._unsearched), gaps=tuple(self._gaps))
+        result = result_of_records(self._outbox, others)
+        return replace(result, unsearched=tuple(self._unsearched), gaps=tuple(self._gaps))
 
     async def run(self) -> None:
         """The search for the text has the time limit, and that for the effects of its records has it once more."""

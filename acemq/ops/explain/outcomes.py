@@ -1,6 +1,6 @@
 """Decides how a message has ended in each queue. An outcome says only what a row proves. No I/O.
 
-A copy that needs an operator counts first. Then the claim counts, if it is that of this very message. A missing claim
+A row that needs an operator counts first. Then the claim counts, if it is that of this very message. A missing claim
 means "not yet" only where the handler would have left one that is still kept.
 """
 
@@ -19,10 +19,10 @@ from acemq.core.identity import Claimant
 from acemq.core.notes import note_of
 from acemq.ops.attention.broker import step_for
 from acemq.ops.explain.claims import FoundClaims
-from acemq.ops.explain.copies import Copy
+from acemq.ops.explain.message_rows import MessageRow
 from acemq.ops.explain.parts import PartOutcome
 from acemq.ops.explain.receivers import Receivers
-from acemq.ops.explain.ways import Stop, Way
+from acemq.ops.explain.sent_messages import QueueVisit, SentMessage
 from acemq.ops.processes.control import Processes
 from acemq.patterns.base.partition_keys import queue_of
 
@@ -33,7 +33,7 @@ _NOT_REACHED = PartOutcome("not reached", "not reached", "Not reached")
 
 
 class Evidence(msgspec.Struct, frozen=True):
-    """What is known beside the copies of the messages."""
+    """What is known beside the rows of the messages."""
 
     receivers: Receivers
     claims: FoundClaims
@@ -42,83 +42,83 @@ class Evidence(msgspec.Struct, frozen=True):
     is_complete: bool
     """Whether every outbox was searched to its end, so that a missing record means something."""
 
-    def outcomes_of(self, way: Way) -> list[PartOutcome]:
-        """Return the outcome of each stop."""
-        proven = [self._proven(stop) for stop in way.stops]
-        if way.kind == "run":
-            return self._of_steps(way, proven)
-        return [found or self._unproven(stop) for stop, found in zip(way.stops, proven, strict=True)]
+    def outcomes_of(self, message: SentMessage) -> list[PartOutcome]:
+        """Return the outcome of each visit."""
+        proven = [self._proven(visit) for visit in message.visits]
+        if message.kind == "run":
+            return self._of_steps(message, proven)
+        return [found or self._unproven(visit) for visit, found in zip(message.visits, proven, strict=True)]
 
     def has_claim(self, queue: str, id: str) -> bool:
         """Whether a claim alone shows that the queue has got a message with this id."""
-        claim = self._claim_of(Stop(name=queue, queue=queue, id=id))
+        claim = self._claim_of(QueueVisit(name=queue, queue=queue, id=id))
         return claim is not None and claim.state != "expired"
 
-    def _of_steps(self, way: Way, proven: Sequence[PartOutcome | None]) -> list[PartOutcome]:
-        last = max(at for at, stop in enumerate(way.stops) if stop.copies or proven[at])
+    def _of_steps(self, message: SentMessage, proven: Sequence[PartOutcome | None]) -> list[PartOutcome]:
+        last = max(at for at, visit in enumerate(message.visits) if visit.rows or proven[at])
         outcomes = list[PartOutcome]()
-        for position, (stop, found) in enumerate(zip(way.stops, proven, strict=True)):
+        for position, (visit, found) in enumerate(zip(message.visits, proven, strict=True)):
             if found is not None:
                 outcomes.append(found)
             elif position < last:
-                outcomes.append(PartOutcome("passed", "done", f"Passed {stop.queue}"))
+                outcomes.append(PartOutcome("passed", "done", f"Passed {visit.queue}"))
             elif position == last:
-                outcomes.append(self._unproven(stop))
+                outcomes.append(self._unproven(visit))
             else:
-                outcomes.append(self._after(way, way.stops[position - 1], outcomes[-1], stop))
+                outcomes.append(self._after(message, message.visits[position - 1], outcomes[-1], visit))
         return outcomes
 
-    def _after(self, way: Way, previous: Stop, before: PartOutcome, stop: Stop) -> PartOutcome:
+    def _after(self, message: SentMessage, previous: QueueVisit, before: PartOutcome, visit: QueueVisit) -> PartOutcome:
         """Return the outcome of a step that no row shows the run to have reached."""
         if before.level not in ("done", "unknown"):
             return _NOT_REACHED
-        unknown = PartOutcome("no record", "unknown", f"No record of {stop.queue}")
+        unknown = PartOutcome("no record", "unknown", f"No record of {visit.queue}")
         # Under `once`, a result commits with the claim. The outbox keeps it for longer than any earlier record.
-        has_records = self.is_complete and any(each.source == "outbox" for each in way.copies)
+        has_records = self.is_complete and any(each.source == "outbox" for each in message.rows)
         has_once = self.receivers.claiming_of(previous.queue, previous.type) is not None
-        if before.level == "done" and way.is_pipeline and has_once and has_records:
+        if before.level == "done" and message.is_pipeline and has_once and has_records:
             return replace(_NOT_REACHED, note=f"{previous.name} has ended the run")
-        reason = self._why_unknown(stop, way.copies[0].first_seen)
+        reason = self._why_unknown(visit, message.rows[0].first_seen)
         return replace(unknown, note=reason or f"it has not run: {previous.name} may have ended the run, or it waits")
 
-    def _proven(self, stop: Stop) -> PartOutcome | None:
-        """Return the outcome that a row of this stop shows. `None`: it has none, or is only published."""
-        claim = self._claim_of(stop)
-        if kept := [each for each in stop.copies if each.source != "outbox"]:
+    def _proven(self, visit: QueueVisit) -> PartOutcome | None:
+        """Return the outcome that a row of this visit shows. `None`: it has none, or is only published."""
+        claim = self._claim_of(visit)
+        if kept := [each for each in visit.rows if each.source != "outbox"]:
             # A held key is what stops the work now, even if the same id has a dead letter from an earlier skip.
             outcome = max(kept, key=lambda each: each.source == "ordered queue").outcome
             is_other_work = any((doubt := doubt_of(each.headers)) and doubt.kind == OTHER_BODY for each in kept)
             if claim is not None and claim.state == "handled" and outcome.level == "stopped" and not is_other_work:
                 return replace(outcome, note="a run with this id has committed, so a repeat is skipped")
             return outcome
-        record = _latest_record(stop)
-        claimed = None if claim is None else self._by_claim(stop, claim, record)
+        record = _latest_record(visit)
+        claimed = None if claim is None else self._by_claim(visit, claim, record)
         if record is None or record.is_published:
             return claimed
         # A relay marks a record only after its publish, so a handler can be faster.
         is_sent = claim is not None and claimed is not None and claimed.level == "done" and _is_later(claim, record)
         return claimed if is_sent else record.outcome
 
-    def _claim_of(self, stop: Stop) -> StoredClaim | None:
-        claiming = self.receivers.claiming_of(stop.queue, stop.type)
+    def _claim_of(self, visit: QueueVisit) -> StoredClaim | None:
+        claiming = self.receivers.claiming_of(visit.queue, visit.type)
         if claiming is not None and not claiming.has_default_key:
             return None  # The program's own key for another message may look like the default key of this one.
-        return self.claims.by_key.get(stop.claim_key)
+        return self.claims.by_key.get(visit.claim_key)
 
-    def _by_claim(self, stop: Stop, claim: StoredClaim, record: Copy | None) -> PartOutcome | None:
+    def _by_claim(self, visit: QueueVisit, claim: StoredClaim, record: MessageRow | None) -> PartOutcome | None:
         match claim.state:
             case "expired":
                 return None
             case "running":
-                return PartOutcome("running", "under way", f"Running in {stop.queue}", claim.at)
+                return PartOutcome("running", "under way", f"Running in {visit.queue}", claim.at)
             case "refused":
-                return _refused(stop, claim, record)
+                return _refused(visit, claim, record)
             case "handled":
-                return self._handled(stop, claim, record)
+                return self._handled(visit, claim, record)
 
-    def _handled(self, stop: Stop, claim: StoredClaim, record: Copy | None) -> PartOutcome:
+    def _handled(self, visit: QueueVisit, claim: StoredClaim, record: MessageRow | None) -> PartOutcome:
         """The claim of an id may be that of another message with this id."""
-        handled = PartOutcome("handled", "done", f"Handled in {stop.queue}", claim.at)
+        handled = PartOutcome("handled", "done", f"Handled in {visit.queue}", claim.at)
         if record is None or record.body is None:
             return handled
         is_later = _is_later(claim, record)
@@ -129,17 +129,17 @@ class Evidence(msgspec.Struct, frozen=True):
                 note = "its claim is for this id with another body: a correction, or a message that came first"
             else:
                 note = "an earlier message with another body has taken this id, so this one is parked when it arrives"
-            return PartOutcome("other body", "unknown", f"Claimed with another body in {stop.queue}", claim.at, note)
+            return PartOutcome("other body", "unknown", f"Claimed with another body in {visit.queue}", claim.at, note)
         if is_later:
             return handled
         note = "its id was claimed before it was written, and the two bodies cannot be compared"
         return replace(record.outcome, note=note)
 
-    def _unproven(self, stop: Stop) -> PartOutcome:
+    def _unproven(self, visit: QueueVisit) -> PartOutcome:
         """Return the outcome of a published message that has left no other row."""
-        record = _latest_record(stop)
+        record = _latest_record(visit)
         assert record is not None
-        reason = self._why_unknown(stop, record.written_at)
+        reason = self._why_unknown(visit, record.written_at)
         for halt in self.processes.halts:
             if queue_of(halt.name, halt.partition) == record.queue:
                 state, waits = ("may wait", "may wait") if reason else ("held up", "waits")
@@ -149,18 +149,18 @@ class Evidence(msgspec.Struct, frozen=True):
         if reason is not None:
             return replace(record.outcome, note=reason)
         note = "it is in its queue, runs now, or waits for a retry"
-        return PartOutcome("waiting", "under way", f"Not yet handled in {stop.queue}", record.outcome.at, note)
+        return PartOutcome("waiting", "under way", f"Not yet handled in {visit.queue}", record.outcome.at, note)
 
-    def _why_unknown(self, stop: Stop, sent_at: datetime | None) -> str | None:
+    def _why_unknown(self, visit: QueueVisit, sent_at: datetime | None) -> str | None:
         """Return why a missing claim proves nothing. `None`: it proves that the handler has not committed."""
         receivers = self.receivers
         if not receivers.has_app:
             return "without the App, its handler is not known"
-        if (handler := receivers.handler_of(stop.queue, stop.type)) is None:
+        if (handler := receivers.handler_of(visit.queue, visit.type)) is None:
             return "this App has no handler for it; ask the service that has, with the same id"
         if handler.is_stream:
             return "the readers of a stream are not followed"
-        if (claiming := receivers.claiming_of(stop.queue, stop.type)) is None:
+        if (claiming := receivers.claiming_of(visit.queue, visit.type)) is None:
             return "its handler has no `once`, so its end is not recorded"
         if not claiming.has_default_key:
             return "its handler claims a key of its own, which the id does not tell"
@@ -168,31 +168,31 @@ class Evidence(msgspec.Struct, frozen=True):
             return "its handler may claim it in the database or schema of a tenant"
         if claiming.inbox not in self.claims.read:
             return "the claims of its handler were not read"
-        if stop.claim_key in self.claims.by_key and self.claims.by_key[stop.claim_key].state == "expired":
+        if visit.claim_key in self.claims.by_key and self.claims.by_key[visit.claim_key].state == "expired":
             return "its claim has expired, and proves nothing any more"
         if sent_at is None or self.now - sent_at >= claiming.retention:
             return "it is older than the retention of its claim"
         return None
 
 
-def _latest_record(stop: Stop) -> Copy | None:
-    return next((each for each in reversed(stop.copies) if each.source == "outbox"), None)
+def _latest_record(visit: QueueVisit) -> MessageRow | None:
+    return next((each for each in reversed(visit.rows) if each.source == "outbox"), None)
 
 
-def _is_later(claim: StoredClaim, record: Copy) -> bool:
+def _is_later(claim: StoredClaim, record: MessageRow) -> bool:
     """Two clocks have given these times. If they differ, the answer errs towards "not known to be this message"."""
     return record.written_at is None or claim.at >= record.written_at
 
 
-def _refused(stop: Stop, claim: StoredClaim, record: Copy | None) -> PartOutcome | None:
+def _refused(visit: QueueVisit, claim: StoredClaim, record: MessageRow | None) -> PartOutcome | None:
     """`None`: the refusal is that of another message with this id, and does not hold for this one."""
     assert claim.refusal is not None
     if record is not None and record.body is not None:
-        claimant = Claimant(stop.queue, stop.id, record.body, record.headers, None)
+        claimant = Claimant(visit.queue, visit.id, record.body, record.headers, None)
         if not claim.refusal.holds_for(claimant):
             return None
     note = (
         f"it has failed ({claim.refusal.how}), and no dead letter was found; "
         "it was purged, unless a replay is just under way"
     )
-    return PartOutcome("refused", "stopped", f"Failed in {stop.queue}, and not handled since", claim.at, note)
+    return PartOutcome("refused", "stopped", f"Failed in {visit.queue}, and not handled since", claim.at, note)

@@ -1,4 +1,4 @@
-"""Joins the ways of messages and the jobs to a tree, by their causation and correlation ids. No I/O."""
+"""Joins the messages and the jobs to a tree, by their causation and correlation ids. No I/O."""
 
 from __future__ import annotations
 
@@ -12,17 +12,17 @@ from msgspec.structs import replace
 
 from acemq.core import headers as h
 from acemq.core.notices import noticed_failure
-from acemq.ops.explain.copies import Copy
+from acemq.ops.explain.message_rows import MessageRow
 from acemq.ops.explain.outcomes import Evidence
 from acemq.ops.explain.parts import PartOutcome, TreePart, all_parts
-from acemq.ops.explain.ways import Stop, Way
+from acemq.ops.explain.sent_messages import QueueVisit, SentMessage
 from acemq.ops.messages.excerpts import excerpt, whole_body
 
 MAX_DEPTH = 20
 """Work below this depth begins a tree of its own. A message that sends itself again makes a chain without an end."""
 
 
-class CausedWork(msgspec.Struct, frozen=True, eq=False):
+class TreeBranch(msgspec.Struct, frozen=True, eq=False):
     """A part, and the ids by which it finds its cause."""
 
     part: TreePart
@@ -39,39 +39,41 @@ class CausedWork(msgspec.Struct, frozen=True, eq=False):
     """The queue and the key of a message that an outbox has kept in order."""
 
 
-def branch_of(way: Way, evidence: Evidence) -> CausedWork:
-    outcomes = evidence.outcomes_of(way)
-    first = _with_headers(way.copies)
+def branch_of(message: SentMessage, evidence: Evidence) -> TreeBranch:
+    outcomes = evidence.outcomes_of(message)
+    first = _with_headers(message.rows)
     failed_in = None if first is None else h.text(noticed_failure(first.headers).get(h.FAILED_QUEUE))
-    if way.kind == "message":
-        part = _part("message" if failed_in is None else "notice", way.stops[0], outcomes[0])
+    if message.kind == "message":
+        part = _part("message" if failed_in is None else "notice", message.visits[0], outcomes[0])
     else:
-        part = _group(way, outcomes)
-    return CausedWork(
+        part = _group(message, outcomes)
+    return TreeBranch(
         part,
         causes=() if first is None else (first.causation_id, first.correlation_id),
-        correlation_id=way.id if first is None else first.correlation_id,
-        ids=frozenset({way.id, *(stop.id for stop in way.stops)}),
+        correlation_id=message.id if first is None else first.correlation_id,
+        ids=frozenset({message.id, *(visit.id for visit in message.visits)}),
         failed_in=failed_in and evidence.receivers.declared_name(failed_in),
-        queues=() if way.kind == "message" else tuple(stop.queue for stop in way.stops),
-        outbox_key=(way.name, first.key) if first and first.source == "outbox" and first.key is not None else None,
+        queues=() if message.kind == "message" else tuple(visit.queue for visit in message.visits),
+        outbox_key=(message.name, first.key) if first and first.source == "outbox" and first.key is not None else None,
     )
 
 
-def _with_headers(copies: Iterable[Copy]) -> Copy | None:
-    return next((each for each in copies if each.headers), None)
+def _with_headers(rows: Iterable[MessageRow]) -> MessageRow | None:
+    return next((each for each in rows if each.headers), None)
 
 
-def _part(kind: Literal["message", "notice", "subscriber", "step"], stop: Stop, outcome: PartOutcome) -> TreePart:
-    """Show the body of the copy that has failed, which may differ from that in the outbox."""
-    with_body = [each for each in stop.copies if each.body is not None]
+def _part(
+    kind: Literal["message", "notice", "subscriber", "step"], visit: QueueVisit, outcome: PartOutcome
+) -> TreePart:
+    """Show the body of the row that has failed, which may differ from that in the outbox."""
+    with_body = [each for each in visit.rows if each.body is not None]
     shown = max(reversed(with_body), key=lambda each: each.source != "outbox", default=None)
-    times = (each.written_at for each in stop.copies) if kind == "step" else map(_sent_at, stop.copies)
+    times = (each.written_at for each in visit.rows) if kind == "step" else map(_sent_at, visit.rows)
     part = TreePart(
         kind=kind,
-        name=stop.name,
-        id=stop.id,
-        key=next((each.key for each in stop.copies if each.key is not None), None),
+        name=visit.name,
+        id=visit.id,
+        key=next((each.key for each in visit.rows if each.key is not None), None),
         began_at=min(filter(None, times), default=None),
         outcome=outcome,
     )
@@ -81,22 +83,22 @@ def _part(kind: Literal["message", "notice", "subscriber", "step"], stop: Stop, 
     return replace(part, payload=excerpt(shown.body, shown.content_type), body=body)
 
 
-def _sent_at(copy: Copy) -> datetime | None:
-    return copy.written_at or copy.first_seen
+def _sent_at(row: MessageRow) -> datetime | None:
+    return row.written_at or row.first_seen
 
 
-def _group(way: Way, outcomes: Sequence[PartOutcome]) -> TreePart:
-    kind: Literal["step", "subscriber"] = "step" if way.kind == "run" else "subscriber"
-    members = [_part(kind, stop, outcome) for stop, outcome in zip(way.stops, outcomes, strict=True)]
-    if way.kind == "run":
-        began_at = members[0].began_at or way.copies[0].first_seen
+def _group(message: SentMessage, outcomes: Sequence[PartOutcome]) -> TreePart:
+    kind: Literal["step", "subscriber"] = "step" if message.kind == "run" else "subscriber"
+    members = [_part(kind, visit, outcome) for visit, outcome in zip(message.visits, outcomes, strict=True)]
+    if message.kind == "run":
+        began_at = members[0].began_at or message.rows[0].first_seen
         members[0] = replace(members[0], began_at=began_at)
-        whole = TreePart(kind="run", name=way.name, id=way.id, payload=members[0].payload, began_at=began_at)
+        whole = TreePart(kind="run", name=message.name, id=message.id, payload=members[0].payload, began_at=began_at)
     else:
-        sent = next(each for each in way.copies if each.exchange)
+        sent = next(each for each in message.rows if each.exchange)
         payload = None if sent.body is None else excerpt(sent.body, sent.content_type)
         whole = TreePart(
-            kind="event", name=way.name, id=way.id, key=sent.key, payload=payload, began_at=sent.written_at
+            kind="event", name=message.name, id=message.id, key=sent.key, payload=payload, began_at=sent.written_at
         )
         if not members:
             note = "no subscriber is known here; ask their services, with the same id"
@@ -105,21 +107,21 @@ def _group(way: Way, outcomes: Sequence[PartOutcome]) -> TreePart:
     return replace(whole, parts=tuple(replace(each, key=None) if each.key == whole.key else each for each in shown))
 
 
-def joined(branches: Sequence[CausedWork], text: str) -> tuple[TreePart, ...]:
+def joined(branches: Sequence[TreeBranch], text: str) -> tuple[TreePart, ...]:
     """Return the roots of what a search for `text` has found. `branches` has an outbox's messages in their order."""
     branches = _in_order(branches)
-    by_id = defaultdict[str, list[CausedWork]](list)
+    by_id = defaultdict[str, list[TreeBranch]](list)
     for branch in branches:
         for id in branch.ids:
             by_id[id].append(branch)
     causes = {each: _cause_of(each, by_id) or _first_message(each, branches, text) for each in branches}
     parents = {each: parent for each, parent in causes.items() if parent is not None}
-    children = defaultdict[CausedWork, list[CausedWork]](list)
+    children = defaultdict[TreeBranch, list[TreeBranch]](list)
     for branch, parent in parents.items():
         children[parent].append(branch)
-    placed = set[CausedWork]()
+    placed = set[TreeBranch]()
 
-    def grown(branch: CausedWork, depth: int) -> TreePart:
+    def grown(branch: TreeBranch, depth: int) -> TreePart:
         placed.add(branch)
         members = list(branch.part.parts)
         caused = list[TreePart]()
@@ -141,23 +143,23 @@ def joined(branches: Sequence[CausedWork], text: str) -> tuple[TreePart, ...]:
     return (*(part for branch, part in roots if branch not in beside), *filter(None, jobs))
 
 
-def _in_order(branches: Sequence[CausedWork]) -> list[CausedWork]:
+def _in_order(branches: Sequence[TreeBranch]) -> list[TreeBranch]:
     """Sort by time. But a sender takes its time before it locks the key, so the outbox decides within a key."""
-    of_key = defaultdict[object, deque[CausedWork]](deque)
+    of_key = defaultdict[object, deque[TreeBranch]](deque)
     for branch in branches:
         of_key[branch.outbox_key].append(branch)
     by_time = sorted(branches, key=lambda each: each.part.began_at or datetime.min.replace(tzinfo=UTC))
     return [each if each.outbox_key is None else of_key[each.outbox_key].popleft() for each in by_time]
 
 
-def _messages_beside(job: CausedWork, branches: Sequence[CausedWork]) -> list[CausedWork]:
+def _messages_beside(job: TreeBranch, branches: Sequence[TreeBranch]) -> list[TreeBranch]:
     """Return the messages that have the correlation id of a job, which names no nearer cause."""
     if job.part.kind != "job":
         return []
     return [each for each in branches if each.correlation_id == job.correlation_id and each.part.kind != "job"]
 
 
-def _only_related(job: TreePart, correlation_id: str, messages: Sequence[CausedWork]) -> TreePart | None:
+def _only_related(job: TreePart, correlation_id: str, messages: Sequence[TreeBranch]) -> TreePart | None:
     """Return a job that any message of its correlation may have enqueued. `None`: it is done, and none of these has."""
     assert job.outcome is not None
     assert job.began_at is not None
@@ -174,7 +176,7 @@ def _earliest_run(part: TreePart) -> datetime | None:
     return (part.at if part.outcome.level == "done" else None) or part.began_at
 
 
-def _cause_of(branch: CausedWork, by_id: Mapping[str, list[CausedWork]]) -> CausedWork | None:
+def _cause_of(branch: TreeBranch, by_id: Mapping[str, list[TreeBranch]]) -> TreeBranch | None:
     """An id that several parts have does not tell which of them was the cause."""
     for id in branch.causes:
         found = [] if id is None or id in branch.ids else by_id.get(id, [])
@@ -185,7 +187,7 @@ def _cause_of(branch: CausedWork, by_id: Mapping[str, list[CausedWork]]) -> Caus
     return None
 
 
-def _first_message(job: CausedWork, branches: Sequence[CausedWork], text: str) -> CausedWork | None:
+def _first_message(job: TreeBranch, branches: Sequence[TreeBranch], text: str) -> TreeBranch | None:
     """Return the message with which a job's correlation id has begun. Only a search for that id has all candidates."""
     if job.correlation_id != text:
         return None

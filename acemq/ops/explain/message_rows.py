@@ -13,8 +13,8 @@ from acemq.core.headers import Headers
 from acemq.ops.explain.parts import PartOutcome
 
 
-class Copy(msgspec.Struct, frozen=True, kw_only=True, eq=False):
-    """An outbox record, a dead letter or a held message. A halt counts as a copy without headers and body."""
+class MessageRow(msgspec.Struct, frozen=True, kw_only=True, eq=False):
+    """An outbox record, a dead letter or a held message. A halt counts as a row without headers and body."""
 
     source: Literal["outbox", "dead letter", "ordered queue"]
     id: str
