@@ -452,11 +452,11 @@ def doctor(
         doctors.run_checks(url, described, within=broker.timeout, workers=workers or (), **options)
     )
     checks = list(found.checks)
-    if found.answered and (databases := finder.databases()):
+    if found.answered:
         with suppress(ImportError):  # The extra `sql` is not installed.
             from acemq.ops.setup.poolers import check_poolers
 
-            checks += run_in_chosen_loop(check_poolers(databases, broker.timeout))
+            checks += run_in_chosen_loop(check_poolers(finder.databases(), broker.timeout))
     output.json_items("doctor", checks, answered=found.answered, abilities=found.capabilities, notes=found.notes)
     rows: list[tuple[str, ...]] = [(each.what, each.verdict, output.complete(each.detail)) for each in checks]
     output.table(("CHECK", "VERDICT", "DETAIL"), rows)

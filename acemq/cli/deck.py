@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import logging
 from collections.abc import Awaitable, Callable
 from contextlib import AsyncExitStack, suppress
@@ -21,7 +22,7 @@ from acemq.cli.finder import operator
 from acemq.cli.logs import TEXT_FORMAT, PrintableFormatter
 from acemq.cli.options import By, bounds
 from acemq.cli.overview import check_any_source
-from acemq.cli.sources import SourcesAccess
+from acemq.cli.services import ServicesAccess
 from acemq.errors import ConfigurationError
 from acemq.jobs.jobs import Jobs, opened_store
 from acemq.ops.base.sources import SOURCE_LIMIT, SourceName, Sources, read_each
@@ -46,7 +47,7 @@ commands = typer.Typer()
     without=["timeout", "as_json", "wide"],
 )
 def serve_deck(
-    access: SourcesAccess,
+    access: ServicesAccess,
     host: Annotated[
         str, typer.Option(metavar="ADDRESS", help=f"Address to listen on. Another one needs {TOKEN_VARIABLE}.")
     ] = "127.0.0.1",
@@ -109,11 +110,12 @@ async def _serve_demo(server: DeckServer, output: Output) -> None:
         await server.serve(airline.app, airline.jobs)
 
 
-async def _serve_sources(server: DeckServer, sources: Sources, access: SourcesAccess) -> None:
-    present = await _without_absent(sources)
-    for note in access.unread:
+async def _serve_sources(server: DeckServer, sources: Sources, access: ServicesAccess) -> None:
+    services = (replace(each, other_services=()) for each in (sources, *sources.other_services))
+    first, *others = await asyncio.gather(*map(_without_absent, services))
+    for _, note in (unread for each in (first, *others) for unread in each.unread):
         access.output.line(note)
-    await server.serve(present)
+    await (server.serve_services([first, *others]) if others else server.serve(first))
 
 
 async def _without_absent(sources: Sources) -> Sources:

@@ -6,9 +6,11 @@ import asyncio
 import errno
 import secrets
 import socket
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from acemq.deck import Deck, Operator
+from acemq.deck.services import side_by_side
 from acemq.deck.token_gate import TokenGate
 from acemq.errors import ConfigurationError, MissingExtraError
 
@@ -18,6 +20,8 @@ except ModuleNotFoundError as error:
     raise MissingExtraError("The command acemq deck", "deck") from error
 
 if TYPE_CHECKING:
+    from starlette.types import ASGIApp
+
     from acemq.app import App
     from acemq.cli.output import Output
     from acemq.deck.access import Role
@@ -46,9 +50,18 @@ class DeckServer:
 
     async def serve(self, source: App | Sources, jobs: Jobs | None = None) -> None:
         """Serve until SIGTERM or Ctrl-C, which then cancels the caller."""
-        deck = Deck(source, jobs=jobs, authorize=self._gate.operator_of, title=self._title)
+        await self._serve(self._deck_of(source, self._title, jobs))
+
+    async def serve_services(self, services: Sequence[Sources]) -> None:
+        """Serve a Deck for each service. Each has the tree of them all."""
+        await self._serve(side_by_side(services, self._title, self._deck_of))
+
+    def _deck_of(self, source: App | Sources, title: str, jobs: Jobs | None = None) -> ASGIApp:
+        return self._gate.around(Deck(source, jobs=jobs, authorize=self._gate.operator_of, title=title))
+
+    async def _serve(self, site: ASGIApp) -> None:
         config = uvicorn.Config(
-            self._gate.around(deck),
+            site,
             lifespan="off",
             ws="none",
             log_config=None,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import groupby
 from typing import Annotated
 
 import typer
@@ -11,12 +12,12 @@ from acemq.cli.command import command
 from acemq.cli.exit_codes import ExitCode
 from acemq.cli.output import Output, search_progress, to_json
 from acemq.cli.overview import check_any_source
-from acemq.cli.sources import SourcesAccess
+from acemq.cli.services import ServicesAccess
 from acemq.cli.tree import tree_lines
 from acemq.engine.telemetry import one_line
 from acemq.ops.attention.entries import NextStep
 from acemq.ops.explain import Explanation, TreePart, explain
-from acemq.ops.explain.history import ROUTINE_GAPS
+from acemq.ops.explain.history import ONLY_KEY_TEXT, ROUTINE_GAPS
 from acemq.ops.explain.parts import all_parts
 from acemq.ops.processes.stopped_messages import NO_COPY_TEXT
 
@@ -31,7 +32,7 @@ commands = typer.Typer()
     "--wide adds the ids, and each event with its time and attempt.",
 )
 def explain_id(
-    access: SourcesAccess,
+    access: ServicesAccess,
     id: Annotated[
         str, typer.Argument(metavar="ID", help="The whole id of a job or a message, a correlation id, or a key.")
     ],
@@ -41,12 +42,14 @@ def explain_id(
     with search_progress(output):
         found = access.run(lambda sources: explain(sources, id, within=access.timeout))
     check_any_source(any(each.state != "absent" for each in found.sources))
+    shown_steps = _lines_of_steps(found, access)
     steps = [access.command_line(step) for result in found.results for step in result.next_steps]
-    shown_steps = [access.command_line(step) for step in _steps_to_show(found)]
     gaps = [*found.unsearched, *found.gaps]
-    for source in found.sources:
-        if source.state == "no answer" and source.detail:
-            gaps = [gap.replace(source.detail, access.steps.complete(source.detail, source.name)) for gap in gaps]
+    for service, statuses in found.statuses.items():
+        for source in statuses:
+            if source.state == "no answer" and (detail := source.detail):
+                completed = access.of(service).steps.complete(detail, source.name)
+                gaps = [gap.replace(detail, completed) if service is None or service in gap else gap for gap in gaps]
     gaps = list(dict.fromkeys((*gaps, *access.notes, *access.unread)))
     output.json_items(
         "explain",
@@ -54,7 +57,7 @@ def explain_id(
         id=id,
         looked=found.places(in_full=True),
         gaps=gaps,
-        next_steps=steps,
+        next_steps=shown_steps if len(found.statuses) > 1 else steps,
         sources=found.sources,
         heading=found.heading,
         correlation_id=found.correlation_id,
@@ -71,7 +74,7 @@ def explain_id(
     if shown_steps or found.correlation_id:
         output.line()
     if found.correlation_id is not None:
-        output.unbroken(f"It is part of: {access.command_line(NextStep('explain', (found.correlation_id,)))}")
+        output.unbroken(f"It is part of: {access.line_for_all(NextStep('explain', (found.correlation_id,)))}")
     for step in shown_steps:
         output.unbroken(f"Next step: {step}")
     if any(each.state == "no answer" for each in found.sources):
@@ -86,8 +89,11 @@ def _show_answer(found: Explanation, output: Output) -> None:
         output.line(f"{found.id!r} must be a whole id, correlation id or key. --wide shows whole ids in lists.")
         return
     output.line(one_line(f"{found.id} has {found.tally or '1 part'}."))
-    output.line()
-    output.styled(tree_lines(found.parts, width=output.room, has_ids=output.wide, writable=output.writable))
+    for has_only_key, roots in groupby(found.parts, lambda each: each.has_only_key):
+        output.line()
+        if has_only_key:
+            output.line(ONLY_KEY_TEXT)
+        output.styled(tree_lines(list(roots), width=output.room, has_ids=output.wide, writable=output.writable))
     for part in all_parts(found.parts):
         if part.outcome is not None and part.outcome.stop is not None:
             output.line()
@@ -103,23 +109,23 @@ def _show_body(part: TreePart, state: str, output: Output) -> None:
     if part.body is None:
         output.line(NO_COPY_TEXT)
         return
-    output.line(one_line(f"The body of {state} message {part.id}:"))
+    output.line(one_line(f"The body of message {part.id} ({state}):"))
     output.styled([Text(f"  {output.writable(one_line(line))}") for line in part.body.split("\n")])
 
 
-def _steps_to_show(found: Explanation) -> list[NextStep]:
+def _lines_of_steps(found: Explanation, access: ServicesAccess) -> list[str]:
     """Return the steps of the parts that have not ended well, each once. A single part always has its own."""
-    steps = list[NextStep]()
-    for outcome in (each.outcome for each in all_parts(found.parts)):
-        if outcome and outcome.next_step not in (None, *steps) and (outcome.level != "done" or not found.tally):
-            steps += filter(None, [outcome.next_step])
-    return steps
+    lines = list[str]()
+    for part in all_parts(found.parts):
+        if part.outcome and part.outcome.next_step and (part.outcome.level != "done" or not found.tally):
+            lines.append(access.of(part.service).command_line(part.outcome.next_step))
+    return list(dict.fromkeys(lines))
 
 
-def _as_json(part: TreePart, access: SourcesAccess) -> dict[str, object]:
+def _as_json(part: TreePart, access: ServicesAccess) -> dict[str, object]:
     """The next step is a line for a shell, as in the other fields."""
     fields: dict[str, object] = {name: getattr(part, name) for name in part.__struct_fields__}
     if (outcome := part.outcome) is not None:
-        step = None if outcome.next_step is None else access.command_line(outcome.next_step)
+        step = None if outcome.next_step is None else access.of(part.service).command_line(outcome.next_step)
         fields["outcome"] = {**to_json(outcome), "next_step": step}
     return fields | {"parts": [_as_json(each, access) for each in part.parts]}

@@ -80,13 +80,19 @@ class SourceFinder:
             raise ConfigurationError(f"{self.app} has its own store; leave out {' and '.join(flags)}")
 
     def databases(self) -> list[Any]:
-        """Return the engines and URLs of all SQL databases that the options and settings name."""
-        urls = [self.url or self.default_url, self.database or settings.named_database_url()]
+        """Return the engines and URLs of all SQL databases that the options and settings name.
+
+        The broker of an `App` comes as its tables, which have its `tls=` and `credentials=`.
+        """
+        from acemq.app.tables import message_tables  # SQLAlchemy is optional.
+
+        own_broker = message_tables(self.program, self.default_url) if self.program and not self.url else None
+        urls = [None if own_broker else self.url or self.default_url, self.database or settings.named_database_url()]
         if (jobs := self.job_store_url) is not None:
             urls.append(jobs.url)
         stores: list[Any] = self.program.stores if self.program else []
         engines = [each.location.engine for each in stores if hasattr(each, "location")]
-        return [*filter(None, engines), *(url for url in urls if url and is_database(url))]
+        return [*filter(None, (own_broker, *engines)), *(url for url in urls if url and is_database(url))]
 
     # The broker
 

@@ -62,7 +62,7 @@ def _detail(entry: Entry) -> str:
     if entry.age is None:
         return entry.detail
     age = duration_text(timedelta(seconds=int(entry.age.total_seconds())))
-    return f"{entry.detail}, {'' if entry.what in _EVENTS else 'since '}{age} ago"
+    return f"{entry.detail}, {age} ago" if entry.what in _EVENTS else f"{entry.detail}, for {age}"
 
 
 def check_any_source(has_source: bool) -> None:

@@ -74,7 +74,7 @@ class SourcesAccess(Access):
     def run(self, work: Callable[[Sources], Awaitable[T]]) -> T:
         """Run `work` with the sources, and close them. Raises `ConfigurationError` if none is named."""
         closing = AsyncExitStack()
-        sources = self._sources(closing)
+        sources = self.sources(closing)
 
         async def run() -> T:
             try:
@@ -92,7 +92,8 @@ class SourcesAccess(Access):
         """Return a step as a line for a shell, with the options that name its sources. It has no password."""
         return self.steps.line(step)
 
-    def _sources(self, closing: AsyncExitStack) -> Sources:
+    def sources(self, closing: AsyncExitStack) -> Sources:
+        """Return the sources, which `closing` closes. None of them is open yet."""
         finder = self.finder
         if_present = set[SourceName]()
         topology = finder.find_topology()

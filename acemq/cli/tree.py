@@ -17,7 +17,8 @@ from acemq.ops.explain import TreePart
 MAX_NAME_CHARACTERS = 40
 MIN_PAYLOAD_CHARACTERS = 20
 """With less room beside the other columns, a payload gets a line of its own."""
-MIN_REMARK_CHARACTERS = 30
+MIN_REMARK_CHARACTERS = 36
+"""The length of an id that acemq makes."""
 _GAP = "  "
 _STYLES = {"stopped": "bold red", "under way": "cyan", "dropped": "yellow", "done": "green", "not reached": "dim"}
 _ASCII_GUIDES = str.maketrans("├└─│", "|`-|")
@@ -49,15 +50,21 @@ def tree_lines(
         return Text(guide if writable(guide) == guide else guide.translate(_ASCII_GUIDES), "dim")
 
     rows = list(_rows(parts, None, None))
-    cells = [(row.guide + shown(_name_of(row.part)), _state_of(row.part), row.time) for row in rows]
+    cells = [
+        (row.guide + shown(_name_of(row.part)), _state_of(row.part), row.time, shown(row.part.service or ""))
+        for row in rows
+    ]
     widths = [max(map(cell_len, column)) + len(_GAP) for column in zip(*cells, strict=True)]
+    if not any(row.part.service for row in rows):
+        widths[3] = 0
     room = None if width is None else width - sum(widths)
     is_beside = room is None or room >= MIN_PAYLOAD_CHARACTERS
     lines = list[Text]()
-    for row, (name, state, time) in zip(rows, cells, strict=True):
+    for row, (name, state, time, service) in zip(rows, cells, strict=True):
         part = row.part
         line = Text.assemble(lines_of(row.guide), (name.removeprefix(row.guide), "" if row.guide else "bold"))
         line.pad_right(widths[0] - cell_len(name))
+        line.append(service.ljust(widths[3]), "dim")
         line.append(state.ljust(widths[1]), _STYLES.get(part.outcome.level, "") if part.outcome else "dim")
         line.append(time.ljust(widths[2]), "dim")
         payload = shown(part.payload or "")
@@ -68,9 +75,14 @@ def tree_lines(
         indent = max(widths[0], len(row.below)) if is_beside and not has_ids else len(row.below)
         remarks += [(shown(text), style) for text, style in _remarks(row, has_ids=has_ids)]
         for text, style in remarks:
-            broken = [text] if width is None else textwrap.wrap(text, max(width - indent, MIN_REMARK_CHARACTERS))
+            broken = [text] if width is None else _wrapped(text, width - indent)
             lines += (Text.assemble(lines_of(row.below.ljust(indent)), (each, style)) for each in broken)
     return lines
+
+
+def _wrapped(text: str, room: int) -> list[str]:
+    """An id stays in one line, so that it can be pasted."""
+    return textwrap.wrap(text, max(room, MIN_REMARK_CHARACTERS), break_on_hyphens=False)
 
 
 def _rows(parts: Sequence[TreePart], above: str | None, since: datetime | None) -> Iterator[_Row]:
@@ -89,7 +101,7 @@ def _rows(parts: Sequence[TreePart], above: str | None, since: datetime | None) 
 
 def _name_of(part: TreePart) -> str:
     name = part.name if len(part.name) <= MAX_NAME_CHARACTERS else f"{part.name[: MAX_NAME_CHARACTERS - 3]}..."
-    return f"{part.kind} {name}" if part.kind in ("job", "event", "notice") else name
+    return f"{part.kind} {name}" if part.is_labelled else name
 
 
 def _state_of(part: TreePart) -> str:

@@ -28,13 +28,15 @@ class Repairs:
         self._id = found.id
         self._operator = operator
         self._by_part: dict[int, list[Repair]] = {}
-        offered = list[NextStep]()
+        offered = list[tuple[str | None, NextStep]]()
         has_main = False
         for part in sorted(all_parts(found.parts), key=lambda each: not (each.outcome and each.outcome.stop)):
             outcome = part.outcome
-            if outcome is None or outcome.level == "done" or outcome.next_step is None or outcome.next_step in offered:
+            if outcome is None or outcome.level == "done" or outcome.next_step is None:
                 continue
-            offered.append(outcome.next_step)
+            if (part.service, outcome.next_step) in offered:
+                continue
+            offered.append((part.service, outcome.next_step))
             repairs = self._by_part[id(part)] = list(self._repairs(part, outcome, outcome.next_step))
             if repairs and repairs[0].kind != "link" and not has_main:
                 repairs[0] = repairs[0]._replace(is_main=True)

@@ -76,6 +76,10 @@ class Visit(msgspec.Struct, frozen=True):
     def is_refresh(self) -> bool:
         return REFRESH_HEADER in self.request.headers
 
+    def way_to(self, service: str | None) -> str:
+        """Return the address of the Deck of one of several services, as seen from the root of this one."""
+        return "" if service is None or service == self.sources.service else f"../{quote(service)}/"
+
     def has(self, source: SourceName) -> bool:
         given = {"broker": self.sources.broker, "job store": self.sources.jobs, "outbox": self.sources.outbox}
         return given[source] is not None and source not in self.readings.absent

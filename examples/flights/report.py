@@ -88,7 +88,9 @@ def show_tree(setting: Setting, replayed: str | None) -> None:
     # Its paragraphs are the answer, the tree, and the places where it has looked.
     paragraphs = done.stdout.split("\n\n")
     for line in (paragraphs[1] if done.returncode == 0 else done.stderr or done.stdout).splitlines():
-        console.print(f"   {line}", soft_wrap=False, no_wrap=True, overflow="crop")
+        console.print(
+            f"   {line}", soft_wrap=False, no_wrap=True, overflow="crop" if console.options.ascii_only else "ellipsis"
+        )
 
 
 def show_next_steps(setting: Setting, seconds: float) -> None:

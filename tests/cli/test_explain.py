@@ -4,12 +4,17 @@ import re
 import sys
 from types import SimpleNamespace
 
+import httpx
 import pytest
 from rich.cells import cell_len
 
 from acemq.cli.tree import tree_lines
+from tests.app.conftest import start as start
+from tests.cli.deck_link import link_of
+from tests.ops.explain.conftest import both as both
 from tests.ops.explain.conftest import engine as engine
 from tests.ops.explain.order_shop import Order, OrderShop
+from tests.ops.explain.two_services import TwoServices
 from tests.stores.places import engine_for
 
 APP = "--app", "order_app:app", "--timeout", "30s"
@@ -51,7 +56,7 @@ async def test_the_tree_has_a_line_for_each_part_and_ends_with_the_repair(shop, 
         "│  NoCourier: none for 10115",
         "│  raised in tests.ops.explain.order_shop:OrderShop.__init__.<locals>.ship",
         '├─ mails  published  {"to": "amy@example.org", "subject": "Your order 42"}',
-        "│  its handler has no `once`, so its end is not recorded",
+        "│  its handler has no `once`, and has left no claim",
         '└─ job invoice.send  succeeded  {"order": 42}',
         "",
     ]
@@ -108,3 +113,40 @@ async def test_a_held_message_has_its_body_and_its_place_also_while_no_process_r
         await check()
         assert "`acemq explain m-1" in (await run("ordered", "skip", "ledger", "--key", "b-2", *APP)).err
     await check()
+
+
+BOTH_APPS = "--app", "services:shop", "--app", "services:billing"
+
+
+async def test_several_apps_give_one_tree_and_the_repair_names_the_owner(both, run, acemq_url, monkeypatch):
+    urls = (each.outbox.store.location.url.render_as_string() for each in (both.shop, both.billing))
+    own = TwoServices(acemq_url, *map(engine_for, urls))
+    monkeypatch.setitem(sys.modules, "services", SimpleNamespace(shop=own.shop.app, billing=own.billing.app))
+    await both.order({"order-1": "declined"})
+    words = *BOTH_APPS, "--timeout", "30s"
+    (root,) = (await run("explain", "order-1", *words, "--json")).json["tree"]
+    (payment,) = root["parts"]
+    repair = f"acemq dlq show payments.dlq {payment['id']} --app services:billing"
+    assert (root["service"], payment["service"], payment["outcome"]["next_step"]) == ("shop", "billing", repair)
+    shown = (await run("explain", "order-1", *words)).out
+    assert re.search(r"^orders +shop +handled .*\n└─ payments +billing +dead letter ", shown, re.MULTILINE)
+    assert shown.endswith(f"Next step: {repair}\n")
+    whole = f"It is part of: acemq explain order-1 {' '.join(BOTH_APPS)}\n"
+    assert whole in (await run("explain", payment["id"], *words)).out
+    refused = await run("explain", "order-1", *words, "--table", "other")
+    assert (refused.code, "leave out --table" in refused.err) == (2, True)
+
+
+@pytest.mark.full
+async def test_the_deck_of_several_apps_signs_in_once_and_serves_each_below_its_name(start, tmp_path):
+    (tmp_path / "services.py").write_text(
+        "from acemq import App\nshop, billing = App('memory://', name='shop'), App('memory://')\n"
+    )
+    link = await link_of(start("--port=0", *BOTH_APPS, name="deck"))
+    site = link.partition("?")[0]
+    async with httpx.AsyncClient(follow_redirects=True, timeout=60, trust_env=False) as amy:
+        assert (await amy.get(f"{site}services%3Abilling/")).status_code == 403
+        page = await amy.get(link)
+        assert (page.status_code, str(page.url)) == (200, f"{site}shop/")
+        assert 'href="./../services%3Abilling/"' in page.text
+        assert (await amy.get(f"{site}services%3Abilling/")).status_code == 200

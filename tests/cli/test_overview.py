@@ -30,6 +30,7 @@ _VARYING = (
     (r"\b[0-9a-f]{8}-[0-9a-f-]{27}\b", "ID"),
     (r'(--fault |"subject": ")[0-9a-f]{8,16}\b', r"\1FAULT"),
     (r"\b\d+ [smh] ago", "AGE ago"),
+    (r", for \d+ [smh]\b", ", for AGE"),
     (r'"age": [\d.]+', '"age": 0'),
     (r'[^\s"]+[@:][^\s"]*\b' + str(os.getpid()) + r'\b[^\s"]*', "PROCESS"),
     (r'\bacemq@[^\s"]+', "PROCESS"),

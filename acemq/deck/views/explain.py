@@ -16,7 +16,7 @@ from acemq.deck.repairs import Repairs, page_of
 from acemq.deck.responses import redirect
 from acemq.deck.visit import Visit
 from acemq.ops.explain import TreePart, explain
-from acemq.ops.explain.history import ROUTINE_GAPS
+from acemq.ops.explain.history import ONLY_KEY_TEXT, ROUTINE_GAPS
 from acemq.ops.explain.parts import all_parts
 
 EVENTS_SHOWN = 100
@@ -34,20 +34,21 @@ async def show_explanation(visit: Visit, id: str) -> Response:
     async with visit.readings.turn("fetch"):
         found = await explain(sources, id, bodies=visit.operator.may("operate"))
     parts = list(all_parts(found.parts))
-    levels = {each.outcome.level for each in parts if each.outcome is not None}
     return visit.page(
         "explain.html",
         found=found,
-        is_done=found.heading.level == "ended" and levels <= {"done", "not reached"},
         axis=TimeAxis(parts, partial(_period_of, now=datetime.now(UTC))),
         repairs=Repairs(found, visit.operator),
         page_of=partial(page_of, explained=id),
         events=found.shown_events()[-EVENTS_SHOWN:],
+        only_key_text=ONLY_KEY_TEXT,
         routine_gaps=ROUTINE_GAPS,
     )
 
 
 def _period_of(part: TreePart, now: datetime) -> tuple[datetime, datetime] | None:
-    """A part lasts from its send to its latest state, or until now while it is under way."""
+    """A part lasts from its send to its latest state, or until now while it is under way. A delay would dwarf all."""
+    if part.outcome is not None and part.outcome.state == "delayed":
+        return None
     end = now if part.outcome is not None and part.outcome.level == "under way" else part.at
     return None if end is None else (min(part.began_at or end, end), end)

@@ -10,6 +10,7 @@ from typing import cast
 from acemq.codec import Codecs, Reader
 from acemq.errors import ConfigurationError, DecodeError
 from acemq.jobs.tasks.arguments import from_stored
+from acemq.ops.base.protobuf_fields import fields_in, has_protobuf, is_text
 
 MIN_CHARACTERS = 4
 MIN_DIGITS = 8
@@ -63,6 +64,7 @@ class PayloadReader:
 
     def __init__(self, *codecs: Codecs) -> None:
         self._readers = [Reader(each, object) for each in (*codecs, Codecs.default())]
+        self._of_protobuf = [(each, Reader(each, object)) for each in codecs if has_protobuf(each)]
         self.unreadable = 0
         """The number of payloads that were neither decoded nor plain text."""
 
@@ -71,7 +73,14 @@ class PayloadReader:
             with suppress(DecodeError):
                 if not isinstance(value := await reader.read_async(body, content_type), bytes):
                     return value
-        if not "".join(body.decode(errors="surrogateescape").split()).isprintable():
+        if content_type is None and is_text(body):
+            return body
+        for codecs, reader in self._of_protobuf:
+            with suppress(DecodeError):
+                is_meant = codecs.can_decode(content_type)
+                if is_meant and (fields := fields_in(await reader.unwrapped(body, content_type))) is not None:
+                    return fields
+        if not is_text(body):
             self.unreadable += 1
         return body
 

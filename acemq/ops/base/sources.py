@@ -59,9 +59,19 @@ class Sources(msgspec.Struct, frozen=True, kw_only=True):
     """The stores of an `App` that a search leaves out, each with a sentence that says how to read it."""
     answer_wait: timedelta | None = None
     """The time that processes have to answer. Default: 2 s; less with a short limit, up to 6 s with a long one."""
+    service: str | None = None
+    """The name of the service that has these sources, if there are `other_services`."""
+    other_services: tuple[Sources, ...] = ()
+    """`explain` follows an id through these, too."""
 
     def __post_init__(self) -> None:
         convert_durations(self, "answer_wait", zero=True, optional=True)
+
+    @property
+    def services(self) -> list[Sources]:
+        """These sources and those of the other services, by their names."""
+        others = (msgspec.structs.replace(each, answer_wait=self.answer_wait) for each in self.other_services)
+        return sorted((self, *others), key=lambda each: each.service or "")
 
 
 class NamedOutbox(msgspec.Struct, frozen=True):

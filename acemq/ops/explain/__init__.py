@@ -1,8 +1,10 @@
 """What has happened to an id, as far as rows prove it: a tree of the work that it has caused, and the single events.
 
-`search.py` asks the sources. `outbox.py`, `broker.py` and `held.py` give rows of messages, `claims.py` the records of
-`once`, and `jobs.py` the jobs. `sent_messages.py` finds the queues that each message reaches, `outcomes.py` decides how
-it has ended in each, and `tree.py` joins the parts.
+`search.py` leads the search through the services, and `service_search.py` asks the sources of one. `outbox.py`,
+`broker.py` and `held.py` give rows of messages, `claims.py` the records of `once`, and `jobs.py` the jobs.
+
+`answers.py` decides the rest without I/O: `sent_messages.py` finds the queues that each message reaches, `outcomes.py`
+how it has ended in each, `tree.py` joins the parts, and `missing_parts.py` says why there may be more.
 """
 
 from acemq.ops.explain.history import Explanation as Explanation

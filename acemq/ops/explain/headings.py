@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 
 from acemq.ops.base.wording import counted
 from acemq.ops.explain.history import Standing
-from acemq.ops.explain.parts import PartOutcome, TreePart, all_parts
+from acemq.ops.explain.parts import Level, PartOutcome, TreePart, all_parts
 from acemq.ops.processes.broker_survey import SILENCE_NOTE
 
 _ORDER = ("stopped", "under way", "dropped", "unknown", "done", "not reached")
@@ -16,26 +16,44 @@ _MAX_NAMES = 3
 _NOUNS = ("dead letter", "duplicate")
 
 
-def heading_of(parts: Sequence[TreePart], unsearched: Collection[str]) -> Standing:
-    """Work that has stopped comes before work that is under way or has ended."""
+def heading_of(parts: Sequence[TreePart], unsearched: Collection[str], missing: Collection[str] = ()) -> Standing:
+    """Work that has stopped comes before work that is under way or has ended.
+
+    `unsearched`: notes on places that were not searched. `missing`: reasons why the tree may have further parts.
+    """
     reached = [each for each in _outcomes(parts) if each.level != "not reached"]
     if not reached:
         return Standing("unknown", "Not found, but a part was not searched" if unsearched else "No record of this id")
     level = min((each.level for each in reached), key=_ORDER.index)
-    latest = max((each for each in reached if each.level == level), key=_recency)
+    worst = [each for each in reached if each.level == level]
+    latest = max([each for each in worst if each.state != "delayed"] or worst, key=_recency)
     if level == "stopped":
-        return Standing("stopped", latest.summary, latest.at)
+        others = sum(each.summary != latest.summary for each in worst)
+        more = f", and stopped in {counted(others, 'other part')}" if others else ""
+        return Standing("stopped", latest.summary + more, latest.at)
+    doubt = _doubt(level, unsearched, missing)
     text, link = latest.summary, "but"
-    done = sum(each.level == "done" for each in reached)
-    if level == "done" and len(reached) > 1:
-        root = parts[0]
-        text = root.outcome.summary if len(parts) == 1 and root.kind == "job" and root.outcome else "Handled"
-    elif level == "unknown" and done:
+    has_done = any(each.level == "done" for each in reached)
+    if level == "done" and len(parts) == 1 and parts[0].kind == "job" and parts[0].outcome:
+        text = parts[0].outcome.summary
+    elif level == "done" and doubt:
+        text = "No open part was found"
+    elif level == "done" and len(reached) > 1:
+        text = "Handled"
+    elif level == "unknown" and has_done:
         text, link = f"Done, except that no end is recorded for {_unknown_among(parts)}", "and"
+    elif latest.state == "delayed" and has_done and not doubt and all(each.level != "unknown" for each in reached):
+        text = f"Done so far, with {counted(len(worst), 'part')} due later"
+    if doubt:
+        return Standing("unknown", f"{text}, {link} {doubt}")
+    return Standing("under way" if level == "under way" else "ended", text, latest.at)
+
+
+def _doubt(level: Level, unsearched: Collection[str], missing: Collection[str]) -> str:
     # Processes could only tell of a halt, and work that is done has none.
     if any(level != "done" or each != SILENCE_NOTE for each in unsearched):
-        return Standing("unknown", f"{text}, {link} a part was not searched")
-    return Standing("under way" if level == "under way" else "ended", text, latest.at)
+        return "a part was not searched"
+    return "parts may be missing" if missing else ""
 
 
 def tally_of(parts: Sequence[TreePart]) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from datetime import datetime
 from typing import TYPE_CHECKING, Literal
 
@@ -12,7 +13,7 @@ from acemq.core.topology.names import DEAD_LETTER_SUFFIXES
 from acemq.ops.attention.entries import NextStep
 from acemq.ops.base.sources import SourceName, SourceStatus
 from acemq.ops.explain.message_rows import MessageRow
-from acemq.ops.explain.parts import TreePart
+from acemq.ops.explain.parts import TreePart, all_parts
 
 if TYPE_CHECKING:
     from acemq.ops.explain.tree import TreeBranch
@@ -25,6 +26,7 @@ MAX_NAMED_QUEUES = 8
 DELETED_RECORDS_TEXT = "An outbox deletes a published record after a time."
 DELETED_JOBS_TEXT = "Ended jobs are deleted after a time. A tracked message needs its task in the app or a worker."
 LAST_FAILURE_TEXT = "Headers keep only the last failure and the last replay of a message."
+ONLY_KEY_TEXT = "The following parts have this text only as their key, and may belong to other work."
 ROUTINE_GAPS = (DELETED_RECORDS_TEXT, DELETED_JOBS_TEXT, LAST_FAILURE_TEXT)
 """These hold for nearly every id. They matter beside the single events, or if nothing was found."""
 
@@ -81,6 +83,8 @@ class SourceResult(msgspec.Struct, frozen=True, kw_only=True):
     """The jobs. A message becomes a branch only when all sources have given their rows."""
     unsearched: tuple[str, ...] = ()
     """Notes on the places that could have a match, and were not searched."""
+    missing: tuple[str, ...] = ()
+    """Notes on the effects of the found work that may be missing."""
 
 
 class Explanation(msgspec.Struct, frozen=True):
@@ -89,15 +93,28 @@ class Explanation(msgspec.Struct, frozen=True):
     tally: str
     """The number of parts in each state. It is empty unless there are several."""
     parts: tuple[TreePart, ...]
-    """The roots of the tree, oldest first."""
+    """The roots of the tree, oldest first. Those that have only the key come last."""
     correlation_id: str | None
     """The id of the larger tree to which this one belongs."""
     events: tuple[Event, ...]
     """Events of all sources, oldest first; those without a time come last. An id that was not found has none."""
     unsearched: tuple[str, ...]
+    """Notes on what the search has not seen."""
     gaps: tuple[str, ...]
     results: tuple[SourceResult, ...]
-    sources: tuple[SourceStatus, ...]
+    statuses: Mapping[str | None, tuple[SourceStatus, ...]]
+    """Those of the sources of each service. A single service has no name."""
+
+    @property
+    def sources(self) -> tuple[SourceStatus, ...]:
+        return tuple(status for each in self.statuses.values() for status in each)
+
+    @property
+    def is_done(self) -> bool:
+        """Whether the search has seen the whole, and each part has ended well."""
+        levels = {each.outcome.level for each in all_parts(self.parts) if each.outcome is not None}
+        is_whole = not any(each.missing for each in self.results)
+        return self.heading.level == "ended" and is_whole and levels <= {"done", "not reached"}
 
     @property
     def is_job(self) -> bool:
@@ -106,7 +123,7 @@ class Explanation(msgspec.Struct, frozen=True):
 
     def places(self, *, in_full: bool = False) -> list[str]:
         """Return where it has looked. Many queues are only counted, as an ordered queue has two in each partition."""
-        looked = [place for result in self.results for place in result.looked]
+        looked = list(dict.fromkeys(place for result in self.results for place in result.looked))
         queues = [each for each in looked if each.endswith(DEAD_LETTER_SUFFIXES)]
         if in_full or len(queues) <= MAX_NAMED_QUEUES:
             return looked

@@ -29,6 +29,8 @@ class MessageRow(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     written_at: datetime | None = None
     """When an outbox got it."""
     outcome: PartOutcome
+    service: str | None = None
+    """The one of several services in whose sources it was found."""
 
     @property
     def is_published(self) -> bool:

@@ -8,7 +8,7 @@ soon. So the search goes forward from the record of an id. For any other text, i
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Iterable
+from collections.abc import AsyncIterator, Awaitable, Collection, Iterable
 from datetime import timedelta
 
 from msgspec.structs import replace
@@ -34,7 +34,15 @@ class OutboxSearch:
         self._found: dict[str, PlacedRecord] = {}
         self._of_key = 0
         self._unsearched: list[str] = []
+        self._missing: list[str] = []
         self._gaps: list[str] = []
+        self._other_ids: set[str] = set()
+        """The ids of messages that were found in other outboxes."""
+
+    @property
+    def keep(self) -> timedelta | None:
+        """The time after which the store deletes a published record, if it does."""
+        return getattr(self._outbox.store, "keep", None)
 
     @property
     def result(self) -> SourceResult:
@@ -42,7 +50,7 @@ class OutboxSearch:
         found = sorted(self._found.values(), key=lambda each: each.position)
         others = [(each.record, each.ended_at) for each in found if each.record.id != self._text]
         result = result_of_records(self._outbox, others)
-        return replace(result, unsearched=tuple(self._unsearched), gaps=tuple(self._gaps))
+        return replace(result, unsearched=tuple(self._unsearched), missing=tuple(self._missing), gaps=tuple(self._gaps))
 
     async def run(self) -> None:
         """The search for the text has the time limit, and that for the effects of its records has it once more."""
@@ -59,6 +67,27 @@ class OutboxSearch:
                 self._unsearched.append(f"{missed}.")
         except Exception as error:  # This includes the errors of drivers, which an outbox does not translate.
             self._unsearched.append(f"{missed}: {reason_of(error, self._seconds)}")
+
+    async def follow(self, ids: Collection[str], *, is_optional: bool) -> None:
+        """Add the effects of messages of other outboxes. `is_optional`: the text is the correlation id of each."""
+        store = self._outbox.store
+        new = set(ids) - self._ids()
+        if not new or self._unsearched or not implements(store, OutboxTracing):
+            return
+        self._other_ids |= new
+        count = len(self._found)
+
+        async def read() -> None:
+            async for window in _backward(store, None):
+                self._keep(await store.find_linked(new, None, window, MAX_RECORDS + 1))
+
+        try:
+            await self._read_effects(read(), is_optional=is_optional)
+            if len(self._found) > count:
+                await self._find_effects(store)
+        except Exception as error:
+            reason = reason_of(error, self._seconds)
+            self._unsearched.append(f"Outbox {self._outbox.name} was not searched for all effects: {reason}")
 
     async def catch_up(self) -> None:
         """Add the records that were committed since the search. A claim that was read meanwhile may have such ones."""
@@ -106,10 +135,13 @@ class OutboxSearch:
             async for window in _forward(store, min(each.position for each in records)):
                 await self._follow_in(store, window)
 
+        await self._read_effects(read(), is_optional=is_optional)
+
+    async def _read_effects(self, reading: Awaitable[None], *, is_optional: bool) -> None:
         name = self._outbox.name
-        if is_optional and not await _ends_in(self._seconds * OPTIONAL_SHARE, read()):
-            self._gaps.append(f"Later effects with another correlation id may be missing from outbox {name}.")
-        elif not is_optional and not await _ends_in(self._seconds, read()):
+        if is_optional and not await _ends_in(self._seconds * OPTIONAL_SHARE, reading):
+            self._missing.append(f"Later effects with another correlation id may be missing from outbox {name}.")
+        elif not is_optional and not await _ends_in(self._seconds, reading):
             self._unsearched.append(f"The time was over before all effects were found in outbox {name}.")
 
     async def _follow_in(self, store: OutboxTracing, window: range) -> None:
@@ -137,7 +169,7 @@ class OutboxSearch:
             self._keep(candidates)
 
     def _ids(self) -> set[str]:
-        return {self._text, *(message_id_of(each.record) for each in self._found.values())}
+        return {self._text, *self._other_ids, *(message_id_of(each.record) for each in self._found.values())}
 
     def _keep(self, matches: Iterable[PlacedRecord]) -> None:
         """Keep the most urgent records within the limits. A store compares only roughly, so each is checked here."""

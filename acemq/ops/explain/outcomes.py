@@ -6,24 +6,23 @@ means "not yet" only where the handler would have left one that is still kept.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from datetime import datetime
+from collections.abc import Mapping, Sequence
+from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
 import msgspec
 from msgspec.structs import replace
 
 from acemq.codec.opaque import is_opaque
+from acemq.control.messages import HaltStatus
 from acemq.core.doubts import OTHER_BODY, doubt_of
 from acemq.core.identity import Claimant
 from acemq.core.notes import note_of
 from acemq.ops.attention.broker import step_for
-from acemq.ops.explain.claims import FoundClaims
 from acemq.ops.explain.message_rows import MessageRow
 from acemq.ops.explain.parts import PartOutcome
 from acemq.ops.explain.receivers import Receivers
 from acemq.ops.explain.sent_messages import QueueVisit, SentMessage
-from acemq.ops.processes.control import Processes
 from acemq.patterns.base.partition_keys import queue_of
 
 if TYPE_CHECKING:
@@ -36,8 +35,12 @@ class Evidence(msgspec.Struct, frozen=True):
     """What is known beside the rows of the messages."""
 
     receivers: Receivers
-    claims: FoundClaims
-    processes: Processes
+    claims: Mapping[str, StoredClaim]
+    read_inboxes: Sequence[object]
+    """The stores of claims that have answered."""
+    halts: Sequence[HaltStatus]
+    keeps: Mapping[str | None, timedelta]
+    """For how long the outboxes of each service keep a published record."""
     now: datetime
     is_complete: bool
     """Whether every outbox was searched to its end, so that a missing record means something."""
@@ -47,12 +50,27 @@ class Evidence(msgspec.Struct, frozen=True):
         proven = [self._proven(visit) for visit in message.visits]
         if message.kind == "run":
             return self._of_steps(message, proven)
-        return [found or self._unproven(visit) for visit, found in zip(message.visits, proven, strict=True)]
+        is_event = message.kind == "event"
+        return [
+            found or self._unproven(visit, is_event=is_event)
+            for visit, found in zip(message.visits, proven, strict=True)
+        ]
 
     def has_claim(self, queue: str, id: str) -> bool:
         """Whether a claim alone shows that the queue has got a message with this id."""
         claim = self._claim_of(QueueVisit(name=queue, queue=queue, id=id))
         return claim is not None and claim.state != "expired"
+
+    def service_of(self, visit: QueueVisit, outcome: PartOutcome) -> str | None:
+        """Return the service that has to act next: that of a record which is not published, or that of the handler."""
+        record = _latest_record(visit)
+        if record is not None and not record.is_published and outcome == record.outcome:
+            return record.service
+        # Services on one broker all find the failed message of a third one.
+        finders = {each.service for each in visit.rows if each.source != "outbox"}
+        handlers = self.receivers.services_of(visit.queue)
+        owners = [each for each in handlers if each in finders] or handlers
+        return owners[0] if owners else finders.pop() if len(finders) == 1 else None
 
     def _of_steps(self, message: SentMessage, proven: Sequence[PartOutcome | None]) -> list[PartOutcome]:
         last = max(at for at, visit in enumerate(message.visits) if visit.rows or proven[at])
@@ -78,7 +96,7 @@ class Evidence(msgspec.Struct, frozen=True):
         has_once = self.receivers.claiming_of(previous.queue, previous.type) is not None
         if before.level == "done" and message.is_pipeline and has_once and has_records:
             return replace(_NOT_REACHED, note=f"{previous.name} has ended the run")
-        reason = self._why_unknown(visit, message.rows[0].first_seen)
+        reason = self._why_unknown(visit, message.first_seen)
         return replace(unknown, note=reason or f"it has not run: {previous.name} may have ended the run, or it waits")
 
     def _proven(self, visit: QueueVisit) -> PartOutcome | None:
@@ -103,7 +121,7 @@ class Evidence(msgspec.Struct, frozen=True):
         claiming = self.receivers.claiming_of(visit.queue, visit.type)
         if claiming is not None and not claiming.has_default_key:
             return None  # The program's own key for another message may look like the default key of this one.
-        return self.claims.by_key.get(visit.claim_key)
+        return self.claims.get(visit.claim_key)
 
     def _by_claim(self, visit: QueueVisit, claim: StoredClaim, record: MessageRow | None) -> PartOutcome | None:
         match claim.state:
@@ -135,12 +153,12 @@ class Evidence(msgspec.Struct, frozen=True):
         note = "its id was claimed before it was written, and the two bodies cannot be compared"
         return replace(record.outcome, note=note)
 
-    def _unproven(self, visit: QueueVisit) -> PartOutcome:
+    def _unproven(self, visit: QueueVisit, *, is_event: bool = False) -> PartOutcome:
         """Return the outcome of a published message that has left no other row."""
         record = _latest_record(visit)
         assert record is not None
         reason = self._why_unknown(visit, record.written_at)
-        for halt in self.processes.halts:
+        for halt in self.halts:
             if queue_of(halt.name, halt.partition) == record.queue:
                 state, waits = ("may wait", "may wait") if reason else ("held up", "waits")
                 summary = f"Published, but {waits} behind the halt in {halt.name}, partition {halt.partition}"
@@ -149,6 +167,8 @@ class Evidence(msgspec.Struct, frozen=True):
         if reason is not None:
             return replace(record.outcome, note=reason)
         note = "it is in its queue, runs now, or waits for a retry"
+        if is_event:  # The bindings are those of today.
+            note += ", unless its group began later and never got it"
         return PartOutcome("waiting", "under way", f"Not yet handled in {visit.queue}", record.outcome.at, note)
 
     def _why_unknown(self, visit: QueueVisit, sent_at: datetime | None) -> str | None:
@@ -157,18 +177,18 @@ class Evidence(msgspec.Struct, frozen=True):
         if not receivers.has_app:
             return "without the App, its handler is not known"
         if (handler := receivers.handler_of(visit.queue, visit.type)) is None:
-            return "this App has no handler for it; ask the service that has, with the same id"
+            return f"no handler is known; add the --app of its service, or ask that service for {visit.id}"
         if handler.is_stream:
             return "the readers of a stream are not followed"
         if (claiming := receivers.claiming_of(visit.queue, visit.type)) is None:
-            return "its handler has no `once`, so its end is not recorded"
+            return "its handler has no `once`, and has left no claim"
         if not claiming.has_default_key:
             return "its handler claims a key of its own, which the id does not tell"
         if claiming.may_choose_tenant:
             return "its handler may claim it in the database or schema of a tenant"
-        if claiming.inbox not in self.claims.read:
+        if claiming.inbox not in self.read_inboxes:
             return "the claims of its handler were not read"
-        if visit.claim_key in self.claims.by_key and self.claims.by_key[visit.claim_key].state == "expired":
+        if visit.claim_key in self.claims and self.claims[visit.claim_key].state == "expired":
             return "its claim has expired, and proves nothing any more"
         if sent_at is None or self.now - sent_at >= claiming.retention:
             return "it is older than the retention of its claim"

@@ -49,6 +49,10 @@ class TreePart(msgspec.Struct, frozen=True, kw_only=True):
     """Its queue, exchange, pipeline, step or task."""
     id: str
     key: str | None = None
+    service: str | None = None
+    """In a tree of several services, the one that handles or repairs it."""
+    has_only_key: bool = False
+    """True for a root that was found by its key, beside others that have the same text as an id."""
     payload: str | None = None
     """An excerpt. `None`: acemq has no copy, the part above has the same one, or bodies are not shown."""
     body: str | None = None
@@ -58,6 +62,11 @@ class TreePart(msgspec.Struct, frozen=True, kw_only=True):
     """`None`: the part is a group."""
     parts: tuple[TreePart, ...] = ()
     """Its steps or subscribers, and then the work that it has caused, oldest first."""
+
+    @property
+    def is_labelled(self) -> bool:
+        """Whether its kind stands before its name. An exchange `events` says it already."""
+        return self.kind in ("job", "event", "notice") and not self.name.startswith(f"{self.kind}s ")
 
     @property
     def at(self) -> datetime | None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Sequence
+from datetime import datetime
 from itertools import groupby
 from typing import Literal
 
@@ -47,6 +48,10 @@ class SentMessage(msgspec.Struct, kw_only=True, eq=False):
     is_pipeline: bool = False
     """False for a run along a routing slip of the program's own."""
 
+    @property
+    def first_seen(self) -> datetime | None:
+        return self.rows[0].first_seen if self.rows else None
+
 
 def sent_messages_of(rows: Sequence[MessageRow], receivers: Receivers) -> list[SentMessage]:
     """Return the messages in the order of their first rows."""
@@ -74,14 +79,24 @@ def sent_messages_of(rows: Sequence[MessageRow], receivers: Receivers) -> list[S
     return sorted(messages, key=lambda message: min(places[each] for each in message.rows))
 
 
-def add_claimed_visit(messages: list[SentMessage], id: str, queue: str) -> None:
+def add_claimed_visit(messages: list[SentMessage], id: str, queue: str, receivers: Receivers) -> None:
     """Add the visit of a message that only its claim proves."""
     visit = QueueVisit(name=queue, queue=queue, id=id)
     if (event := next((each for each in messages if each.kind == "event" and each.id == id), None)) is None:
-        messages.append(SentMessage(kind="message", name=queue, id=id, rows=(), visits=[visit]))
+        messages.append(_sent_to(visit, receivers))
     else:
         visit.rows = [each for each in event.rows if each.exchange]
         event.visits.append(visit)
+
+
+def _sent_to(first: QueueVisit, receivers: Receivers) -> SentMessage:
+    """Return a message without a slip. In the queue of a step, it is a run with the later steps of the `App`."""
+    pipeline, queues = receivers.steps_from(first.queue) or ("", ())
+    if len(queues) < 2:
+        return SentMessage(kind="message", name=first.name, id=first.id, rows=first.rows, visits=[first])
+    visits = [QueueVisit(name=each.removeprefix(f"{pipeline}."), queue=each, id=first.id) for each in queues]
+    visits[0].rows = first.rows
+    return SentMessage(kind="run", name=pipeline, id=first.id, rows=first.rows, visits=visits, is_pipeline=True)
 
 
 def _sends(id: str, rows: Sequence[MessageRow], receivers: Receivers) -> list[SentMessage]:
@@ -92,7 +107,7 @@ def _sends(id: str, rows: Sequence[MessageRow], receivers: Receivers) -> list[Se
             by_queue[receivers.declared_name(row.queue, row.headers)].append(row)
     if (sent := next((each for each in rows if each.exchange), None)) is None:
         visits = [QueueVisit(name=queue, queue=queue, id=id, rows=each) for queue, each in by_queue.items()]
-        return [SentMessage(kind="message", name=each.name, id=id, rows=each.rows, visits=[each]) for each in visits]
+        return [_sent_to(each, receivers) for each in visits]
     bound = receivers.bound_to(sent.exchange, sent.queue) if sent.is_published else []
     visits = [
         QueueVisit(name=queue, queue=queue, id=id, rows=[sent, *by_queue.get(queue, ())])

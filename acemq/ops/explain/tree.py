@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict, deque
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime
-from typing import Literal
+from typing import Literal, TypeAlias
 
 import msgspec
 from msgspec.structs import replace
@@ -20,6 +20,9 @@ from acemq.ops.messages.excerpts import excerpt, whole_body
 
 MAX_DEPTH = 20
 """Work below this depth begins a tree of its own. A message that sends itself again makes a chain without an end."""
+
+_Kind: TypeAlias = Literal["message", "notice", "subscriber", "step"]
+_KINDS_OF_MEMBERS: dict[str, _Kind] = {"run": "step", "event": "subscriber"}
 
 
 class TreeBranch(msgspec.Struct, frozen=True, eq=False):
@@ -38,19 +41,29 @@ class TreeBranch(msgspec.Struct, frozen=True, eq=False):
     outbox_key: tuple[str, str] | None = None
     """The queue and the key of a message that an outbox has kept in order."""
 
+    def names(self, id: str) -> bool:
+        """Whether it has this id as its own, as its correlation id or as its cause."""
+        return id in (*self.ids, self.correlation_id, *self.causes)
 
-def branch_of(message: SentMessage, evidence: Evidence) -> TreeBranch:
-    outcomes = evidence.outcomes_of(message)
+
+def branch_of(message: SentMessage, evidence: Evidence, text: str) -> TreeBranch:
+    """`text`: the one that was searched for. A message without any row has that id, or belongs to that correlation."""
     first = _with_headers(message.rows)
     failed_in = None if first is None else h.text(noticed_failure(first.headers).get(h.FAILED_QUEUE))
-    if message.kind == "message":
-        part = _part("message" if failed_in is None else "notice", message.visits[0], outcomes[0])
+    single: _Kind = "message" if failed_in is None else "notice"
+    kind = _KINDS_OF_MEMBERS.get(message.kind, single)
+    members = [
+        replace(_part(kind, visit, outcome), service=evidence.service_of(visit, outcome))
+        for visit, outcome in zip(message.visits, evidence.outcomes_of(message), strict=True)
+    ]
+    if first is not None:
+        causes, correlation_id = (first.causation_id, first.correlation_id), first.correlation_id
     else:
-        part = _group(message, outcomes)
+        causes, correlation_id = ((), message.id) if message.rows else ((text, text), text)
     return TreeBranch(
-        part,
-        causes=() if first is None else (first.causation_id, first.correlation_id),
-        correlation_id=message.id if first is None else first.correlation_id,
+        members[0] if message.kind == "message" else _group(message, members),
+        causes=causes,
+        correlation_id=correlation_id,
         ids=frozenset({message.id, *(visit.id for visit in message.visits)}),
         failed_in=failed_in and evidence.receivers.declared_name(failed_in),
         queues=() if message.kind == "message" else tuple(visit.queue for visit in message.visits),
@@ -62,9 +75,7 @@ def _with_headers(rows: Iterable[MessageRow]) -> MessageRow | None:
     return next((each for each in rows if each.headers), None)
 
 
-def _part(
-    kind: Literal["message", "notice", "subscriber", "step"], visit: QueueVisit, outcome: PartOutcome
-) -> TreePart:
+def _part(kind: _Kind, visit: QueueVisit, outcome: PartOutcome) -> TreePart:
     """Show the body of the row that has failed, which may differ from that in the outbox."""
     with_body = [each for each in visit.rows if each.body is not None]
     shown = max(reversed(with_body), key=lambda each: each.source != "outbox", default=None)
@@ -87,11 +98,9 @@ def _sent_at(row: MessageRow) -> datetime | None:
     return row.written_at or row.first_seen
 
 
-def _group(message: SentMessage, outcomes: Sequence[PartOutcome]) -> TreePart:
-    kind: Literal["step", "subscriber"] = "step" if message.kind == "run" else "subscriber"
-    members = [_part(kind, visit, outcome) for visit, outcome in zip(message.visits, outcomes, strict=True)]
+def _group(message: SentMessage, members: list[TreePart]) -> TreePart:
     if message.kind == "run":
-        began_at = members[0].began_at or message.rows[0].first_seen
+        began_at = members[0].began_at or message.first_seen
         members[0] = replace(members[0], began_at=began_at)
         whole = TreePart(kind="run", name=message.name, id=message.id, payload=members[0].payload, began_at=began_at)
     else:
@@ -100,8 +109,9 @@ def _group(message: SentMessage, outcomes: Sequence[PartOutcome]) -> TreePart:
         whole = TreePart(
             kind="event", name=message.name, id=message.id, key=sent.key, payload=payload, began_at=sent.written_at
         )
+        whole = replace(whole, service=sent.service)
         if not members:
-            note = "no subscriber is known here; ask their services, with the same id"
+            note = f"no subscriber is known; add the --app of their services, or ask those for {message.id}"
             return replace(whole, outcome=replace(sent.outcome, note=note) if sent.is_published else sent.outcome)
     shown = (replace(each, payload=None) if each.payload == whole.payload else each for each in members)
     return replace(whole, parts=tuple(replace(each, key=None) if each.key == whole.key else each for each in shown))
@@ -139,8 +149,12 @@ def joined(branches: Sequence[TreeBranch], text: str) -> tuple[TreePart, ...]:
     # What is left after the true roots lies too deep, or in a circle of ids that a program has given.
     roots = [(each, grown(each, 0)) for each in sorted(branches, key=parents.__contains__) if each not in placed]
     beside = {branch: found for branch, _ in roots if (found := _messages_beside(branch, branches))}
-    jobs = (_only_related(part, branch.correlation_id, beside[branch]) for branch, part in roots if branch in beside)
-    return (*(part for branch, part in roots if branch not in beside), *filter(None, jobs))
+    jobs = [(each, _only_related(part, each.correlation_id, beside[each])) for each, part in roots if each in beside]
+    shown = [*(root for root in roots if root[0] not in beside), *((each, part) for each, part in jobs if part)]
+    correlations = {each.correlation_id for each in branches if each.names(text)}
+    of_id = [part for each, part in shown if not correlations or each.correlation_id in correlations]
+    of_key = [part for each, part in shown if correlations and each.correlation_id not in correlations]
+    return (*of_id, *(replace(each, has_only_key=True) for each in of_key))
 
 
 def _in_order(branches: Sequence[TreeBranch]) -> list[TreeBranch]:
@@ -187,12 +201,15 @@ def _cause_of(branch: TreeBranch, by_id: Mapping[str, list[TreeBranch]]) -> Tree
     return None
 
 
-def _first_message(job: TreeBranch, branches: Sequence[TreeBranch], text: str) -> TreeBranch | None:
-    """Return the message with which a job's correlation id has begun. Only a search for that id has all candidates."""
-    if job.correlation_id != text:
-        return None
-    firsts = [each for each in _messages_beside(job, branches) if each.causes and each.causes[0] is None]
-    return firsts[0] if len(firsts) == 1 else None
+def _first_message(effect: TreeBranch, branches: Sequence[TreeBranch], text: str) -> TreeBranch | None:
+    """Return the message with which the correlation id of a job, or of a message with an unknown cause, has begun.
+
+    Only a search for that id has all candidates.
+    """
+    correlated = [each for each in branches if each.correlation_id == text]
+    firsts = [each for each in correlated if each.part.kind != "job" and each.causes and each.causes[0] is None]
+    is_effect = effect in correlated and effect not in firsts and text not in effect.ids
+    return firsts[0] if is_effect and len(firsts) == 1 else None
 
 
 def without_bodies(parts: Iterable[TreePart]) -> tuple[TreePart, ...]:

@@ -6,6 +6,8 @@ import asyncio
 from collections.abc import Iterable
 from contextlib import nullcontext, suppress
 from datetime import timedelta
+from functools import partial
+from typing import TypeAlias
 
 from sqlalchemy import Engine
 from sqlalchemy.ext.asyncio import AsyncEngine
@@ -15,22 +17,29 @@ from acemq._drivers.sql.database import drop_idle, run_transaction
 from acemq._drivers.sql.isolation import is_behind_pooler
 from acemq.ops.setup.doctor import DoctorCheck
 from acemq.stores.sql.source import EngineSource
+from acemq.transports.sql.message_tables import MessageTables
+
+_Database: TypeAlias = AsyncEngine | Engine | MessageTables | str
 
 
-async def check_poolers(databases: Iterable[AsyncEngine | Engine | str], within: timedelta) -> list[DoctorCheck]:
+async def check_poolers(databases: Iterable[_Database], within: timedelta) -> list[DoctorCheck]:
     """Return a check for each database that is behind a pooler. It is `ok`, as a client cannot read the setting."""
     found = await asyncio.gather(*(_check(each, within) for each in dict.fromkeys(databases)))
     return [each for each in dict.fromkeys(found) if each is not None]
 
 
-async def _check(database: AsyncEngine | Engine | str, within: timedelta) -> DoctorCheck | None:
+async def _check(database: _Database, within: timedelta) -> DoctorCheck | None:
     with suppress(Exception):  # A machine that checks the broker may have no access to the database.
-        engine = EngineSource(database, None, None, lenient=True, listen=False).engine
-        if engine.dialect.name != "sqlite" and await _has_pooler(engine, within):
-            is_postgresql = engine.dialect.name == "postgresql"
+        if isinstance(database, MessageTables):
+            url, ask = database.location.url, partial(database.read, is_behind_pooler)
+        else:
+            engine = EngineSource(database, None, None, lenient=True, listen=False).engine
+            url, ask = engine.url, partial(_has_pooler, engine)
+        if url.get_backend_name() != "sqlite" and await asyncio.wait_for(ask(), within.total_seconds()):
+            is_postgresql = url.get_backend_name() == "postgresql"
             setting = "PgBouncer's `idle_transaction_timeout`" if is_postgresql else "the server's `wait_timeout`"
             detail = (
-                f"{endpoint_of(engine.url)} is a pooler, so a frozen worker keeps its locks until {setting}; "
+                f"{endpoint_of(url)} is a pooler, so a frozen worker keeps its locks until {setting}; "
                 "set that a little above the longest pause within your transactions"
             )
             if is_postgresql:
@@ -42,9 +51,8 @@ async def _check(database: AsyncEngine | Engine | str, within: timedelta) -> Doc
     return None
 
 
-async def _has_pooler(engine: AsyncEngine | Engine, within: timedelta) -> bool:
+async def _has_pooler(engine: AsyncEngine | Engine) -> bool:
     try:
-        async with asyncio.timeout(within.total_seconds()):
-            return await run_transaction(engine, nullcontext, is_behind_pooler)
+        return await run_transaction(engine, nullcontext, is_behind_pooler)
     finally:
         await drop_idle(engine)

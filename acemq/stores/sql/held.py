@@ -10,7 +10,7 @@ from itertools import accumulate
 from typing import Any, TypeVar
 
 import msgspec
-from sqlalchemy import ColumnElement, Connection, Engine, TextClause, func, inspect, select, text
+from sqlalchemy import ColumnElement, Connection, Engine, TextClause, func, inspect, or_, select, text
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
@@ -188,6 +188,14 @@ class DbHeldStore(TableStore):
         query = query.order_by(self._c.seq).limit(PAGE_MESSAGES)
         found = await self._run(lambda connection: connection.execute(query).all())
         return [each for each in map(_delivery, found) if each.message_id in ids]  # MySQL ignores case.
+
+    async def linked_to(self, id: str) -> list[Delivery]:
+        """Return the first messages that have this correlation id or cause. No index has these."""
+        names = h.CORRELATION, h.CAUSATION
+        members = (h.to_text({name: id}, arrived=True)[1:-1] for name in names)
+        has_member = or_(*(self._c.headers.contains(each, autoescape=True) for each in members))
+        found = await self._page(has_member, PAGE_MESSAGES)
+        return [each for each in found if any(h.text(each.headers.get(name)) == id for name in names)]
 
     async def _page(self, condition: ColumnElement[bool], most: int) -> list[Delivery]:
         c = self._c

@@ -1,6 +1,7 @@
 import pytest
 
 from tests.ops.explain.order_shop import Service
+from tests.ops.explain.two_services import TwoServices
 from tests.stores.places import engine_for, url_for
 
 
@@ -21,3 +22,12 @@ def url(name):
 @pytest.fixture
 def service(url, engine):
     return Service(url, engine)
+
+
+@pytest.fixture
+async def both(name, engine, tmp_path):
+    """The shop has `engine`, and billing a file of SQLite."""
+    of_billing = engine_for(f"sqlite+aiosqlite:///{tmp_path}/billing.db?timeout=30")
+    async with TwoServices(f"memory://{name[-24:].strip('-')}", engine, of_billing).running() as both:
+        yield both
+    await of_billing.dispose()

@@ -4,9 +4,10 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass
 
 from msgspec.structs import replace
+from sqlalchemy import text
 from sqlalchemy.ext.asyncio import async_sessionmaker
 
-from acemq import App, FatalError, RetryPolicy, Topology, UnitOfWork
+from acemq import App, DbOutboxStore, FatalError, RetryPolicy, Topology, UnitOfWork
 from acemq.deck.deck import sources_of
 from acemq.ops.explain import explain
 from acemq.ops.explain.parts import all_parts
@@ -27,9 +28,10 @@ class NoCourier(FatalError):
 class Service:
     """An `App` with a database and an outbox, and its operator."""
 
-    def __init__(self, url, engine, **options):
-        self.app = App(url, name="shop", database=engine, control="all", **options)
-        self.outbox, self.sessions = self.app.outbox(interval=0.05), async_sessionmaker(engine)
+    def __init__(self, url, engine, *, name="shop", keep=None, **options):
+        self.app = App(url, name=name, database=engine, control="all", **options)
+        store = () if keep is None else (DbOutboxStore(engine, keep=keep),)
+        self.outbox, self.sessions = self.app.outbox(*store, interval=0.05), async_sessionmaker(engine)
 
     @asynccontextmanager
     async def running(self):
@@ -41,9 +43,22 @@ class Service:
         async with self.sessions.begin() as session:
             return await self.outbox.bind(session).send(to, payload, **({"message_id": id} if id else {}), **options)
 
+    async def execute(self, statement):
+        async with self.sessions.begin() as session:
+            result = await session.execute(text(statement))
+            return result.all() if result.returns_rows else None
+
+    async def until_published(self):
+        async def is_published():
+            return not await self.execute("SELECT id FROM acemq_outbox WHERE published_at IS NULL")
+
+        await until_async(is_published)
+
+    def sources(self):
+        return replace(sources_of(self.app, None, None, None)(), answer_wait=LIMIT)
+
     async def explain(self, id, **options):
-        sources = replace(sources_of(self.app, None, None, None)(), answer_wait=LIMIT)
-        return await explain(sources, id, **{"within": LIMIT, **options})
+        return await explain(self.sources(), id, **{"within": LIMIT, **options})
 
     async def until(self, id, *lines):
         """Return the explanation as soon as its `outline` is these lines."""

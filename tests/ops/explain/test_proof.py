@@ -4,7 +4,6 @@ import asyncio
 from typing import Annotated
 
 import pytest
-from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from acemq import (
@@ -51,11 +50,6 @@ async def note_of(service, id, state):
     return found.parts[0].outcome.note
 
 
-async def execute(service, statement):
-    async with service.sessions.begin() as session:
-        await session.execute(text(statement))
-
-
 async def test_a_handler_that_was_rolled_back_has_not_handled_its_message(service):
     runs = pay_with(service, retry=RetryPolicy.fixed(5, NEVER))
     async with service.running():
@@ -72,7 +66,7 @@ async def test_a_refusal_is_no_success_and_does_not_hold_for_another_body(servic
         await note_of(service, "p-1", "dead letter")
         await service.app.mq.purge("payments.dlq")
         assert "it has failed (rejected)" in await note_of(service, "p-1", "refused")
-        await execute(service, "UPDATE acemq_outbox SET body = CAST('5' AS BLOB)")
+        await service.execute("UPDATE acemq_outbox SET body = CAST('5' AS BLOB)")
         await note_of(service, "p-1", "waiting")
 
 
@@ -151,8 +145,8 @@ async def test_an_expired_claim_proves_neither_that_it_was_handled_nor_that_it_w
     async with service.running():
         await service.send("payments", 5, "p-1")
         await service.until("p-1", "payments: handled")
-        await execute(service, change)
-        await execute(service, "UPDATE acemq_outbox SET created_at = created_at - 3600000")
+        await service.execute(change)
+        await service.execute("UPDATE acemq_outbox SET created_at = created_at - 3600000")
         assert note in await note_of(service, "p-1", "published")
 
 
@@ -165,7 +159,7 @@ async def test_the_queue_of_another_service_is_named_as_out_of_sight(service):
 
     async with service.running():
         await service.send("payments", 5, "p-1")
-        assert "ask the service that has" in await note_of(service, "p-1", "published")
+        assert "ask that service for p-1" in await note_of(service, "p-1", "published")
         await service.app.mq.send("orders", 5, message_id="p-1")
         await service.until("p-1", "orders: handled", "payments: published")
 
@@ -192,7 +186,7 @@ async def test_claims_that_cannot_be_read_are_not_taken_for_missing_ones(service
     async with service.running():
         await service.send("payments", 5, "p-1")
         await service.until("p-1", "payments: handled")
-        await execute(service, "DROP TABLE acemq_idempotency")
+        await service.execute("DROP TABLE acemq_idempotency")
         assert "were not read" in await note_of(service, "p-1", "published")
         assert (await service.explain("p-1")).heading.text.endswith("but a part was not searched")
 

@@ -295,7 +295,7 @@ async def test_a_chain_is_followed_through_all_windows_and_no_similar_id_is_take
     await add(service, "between")
     await add(service, "grandchild", causation_id="child")
     found = await explain(Sources(outbox=service.outbox.store), id, within=LIMIT)
-    assert [each.id for each in all_parts(found.parts)] == ["older", id, "child", "grandchild"]
+    assert [each.id for each in all_parts(found.parts)] == [id, "child", "grandchild", "older"]
 
 
 @pytest.mark.parametrize(

@@ -41,7 +41,7 @@ class OutboxOperatorCalls:
     """The part of `DbOutboxStore` that neither adds nor leases records."""
 
     max_attempts: int
-    _keep: timedelta
+    keep: timedelta
     _engine: StoreEngine
     _table: Table
     _leases: RowLeases
@@ -194,7 +194,7 @@ class OutboxOperatorCalls:
             # This read has its own transaction: `with_savepoints()` refuses a write after a read whose result has
             # changed.
             now = await self._engine.run(lambda connection: connection.execute(self._statements.now).scalar_one())
-            limit = now - self._keep // _MILLISECOND
+            limit = now - self.keep // _MILLISECOND
         else:
             limit = to_millis(before)
         given = {"before": limit, "most": batch}

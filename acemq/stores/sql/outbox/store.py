@@ -133,7 +133,7 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
         self._notifies = notify and source.options["listen"]
         self.max_attempts = check_max_attempts(max_attempts)
         self._lease = check_duration("lease", lease)
-        self._keep = check_duration("keep", keep, zero=True)
+        self.keep = check_duration("keep", keep, zero=True)
         given = _FIRST_BACKOFF if backoff is None else check_duration("backoff", backoff, zero=True)
         self._backoff = {
             "backoff": min(given // _MILLISECOND, MAX_BACKOFF_MILLISECONDS),
@@ -313,7 +313,7 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
     async def advance(self, most: int, published: Sequence[str], token: int, /) -> OutboxBatch:
         """Mark records and lease the next ones, in one transaction. A running relay calls this in place of `claim`."""
         ids = [self._text_parameter(id) for id in published]
-        return await self._fetch(most, Mark(ids, token, deletes=not self._keep))
+        return await self._fetch(most, Mark(ids, token, deletes=not self.keep))
 
     async def _fetch(self, most: int, mark: Mark | None) -> OutboxBatch:
         note_worker(self._engine.sync_engine)
@@ -395,7 +395,7 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
         return None if marked is None else from_millis(marked - DELAYED)
 
     async def published(self, ids: Sequence[str], token: int, /) -> int:
-        statement = self._statements.published if self._keep else self._statements.delete_leased
+        statement = self._statements.published if self.keep else self._statements.delete_leased
         return await self._execute(statement, ids=[self._text_parameter(id) for id in ids], token=token)
 
     original_methods: tuple[object, ...] = (claim, published, advance)

@@ -59,7 +59,7 @@ class Command(BaseCommand):
 
 
 def _with_program(words: list[str], backend: str) -> list[str]:
-    """Name the project behind the name of the command, so that an option of the user replaces it."""
+    """Name the project behind the name of the command, unless the user has given `--app`."""
     from acemq.cli.command import SHARED_OPTIONS
 
     import_module("acemq.cli.commands")  # This registers the options.
@@ -69,7 +69,8 @@ def _with_program(words: list[str], backend: str) -> list[str]:
         if command in ("run", "asyncapi", "jobs work"):
             return [*words[:end], program, *words[end:]]
         if "app" in SHARED_OPTIONS.get(command, ()):
-            return [*words[:end], "--app", program, *words[end:]]
+            is_given = any(each.partition("=")[0] == "--app" for each in words)
+            return words if is_given else [*words[:end], "--app", program, *words[end:]]
     return words
 
 

@@ -1,0 +1,30 @@
+"""The Decks of several services, each below its own name. So each page and each act has the sources of one."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from urllib.parse import quote
+
+from msgspec.structs import replace
+from starlette.requests import Request
+from starlette.responses import Response
+from starlette.routing import Mount, Route, Router
+from starlette.types import ASGIApp
+
+from acemq.deck.responses import redirect
+from acemq.ops.base.sources import Sources
+
+
+def side_by_side(services: Sequence[Sources], title: str, deck_of: Callable[[Sources, str], ASGIApp]) -> ASGIApp:
+    """Return a site whose root leads to the first service. `deck_of` gets the sources and the title of each."""
+
+    async def to_first(request: Request) -> Response:
+        query = f"?{request.url.query}" if request.url.query else ""  # It may have the token.
+        return redirect(request, f"{quote(services[0].service or '')}/{query}")
+
+    def mounted(service: Sources) -> Mount:
+        others = tuple(each for each in services if each is not service)
+        named = ", ".join(filter(None, (service.service, title)))
+        return Mount(f"/{service.service}", deck_of(replace(service, other_services=others), named))
+
+    return Router([Route("/", to_first), *map(mounted, services)])

@@ -1,0 +1,55 @@
+"""Why a tree may lack parts although each source has answered. No I/O.
+
+Only its outbox record links a message to its cause. A claim outlives that record, and a tree of claims looks done.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from acemq.control.messages import plain
+from acemq.ops.explain.message_rows import MessageRow
+from acemq.ops.explain.outcomes import Evidence
+from acemq.ops.explain.parts import TreePart, all_parts
+from acemq.ops.explain.tree import TreeBranch
+
+NO_BEGINNING_TEXT = (
+    "No outbox record begins this tree, so parts may be missing. An outbox deletes a published record after a time."
+)
+
+
+def lacks_beginning(
+    text: str, roots: Sequence[TreePart], branches: Sequence[TreeBranch], rows: Sequence[MessageRow]
+) -> bool:
+    """Whether a root that has the text as its id or correlation id is not known to be the first of its work."""
+    recorded = {each.id for each in rows if each.source == "outbox"}
+    root_ids = {each.id for each in roots}
+    for branch in branches:
+        if branch.part.id not in root_ids or not branch.names(text):
+            continue
+        is_first = text in branch.ids or not branch.causes or branch.causes[0] is None
+        if not (is_first and branch.part.id in recorded):
+            return True
+    return False
+
+
+def deleted_sends(roots: Sequence[TreePart], rows: Sequence[MessageRow], evidence: Evidence) -> Iterator[str]:
+    """Name each service whose outbox may have deleted what its handlers have sent. Each has a `keep` of its own."""
+    for service, keep in evidence.keeps.items():
+        own = (each.outcome for each in all_parts(roots) if each.service == service and each.outcome)
+        first = min((each.at for each in own if each.at and each.state == "handled"), default=None)
+        if first is None or evidence.now - first < keep:
+            continue
+        # An outbox deletes by age, so it still has each record that is younger than one that was found.
+        kept = (each.written_at or each.outcome.at for each in rows if each.service == service and each.is_published)
+        if not any(at is not None and at <= first for at in kept):
+            outbox = "The outbox" if service is None else f"The outbox of {service}"
+            yield f"{outbox} deletes a published record after a time, so what its handlers have sent may be missing."
+
+
+def unread_halts(rows: Sequence[MessageRow], evidence: Evidence) -> Iterator[str]:
+    """The status of a halt has no correlation id, so without a record nothing links it to the tree."""
+    known = {plain(each.id) for each in rows}
+    for halt in evidence.halts:
+        if halt.message_id not in known:
+            yield f"Partition {halt.partition} of {halt.name} is halted, and its messages were not searched."

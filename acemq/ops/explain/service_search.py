@@ -1,0 +1,121 @@
+"""Asks the sources of one service, and keeps what they have found."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Collection
+from datetime import timedelta
+from functools import partial
+
+from msgspec.structs import replace
+
+from acemq.core.topology.names import DEAD_LETTER_SUFFIXES
+from acemq.ops.base.sources import Sources, SourceStatus, read_each, read_outboxes
+from acemq.ops.explain.broker import records_of_halts, results_in_broker
+from acemq.ops.explain.claims import FoundClaims, read_claims
+from acemq.ops.explain.held import results_of_held_keys
+from acemq.ops.explain.history import Leads, SourceResult
+from acemq.ops.explain.jobs import result_of_enqueued_jobs, result_of_job, result_of_related_jobs
+from acemq.ops.explain.outbox import result_of_record
+from acemq.ops.explain.outbox_search import OutboxSearch
+from acemq.ops.explain.receivers import Receivers
+from acemq.ops.processes.broker_survey import SILENCE_NOTE, BrokerSurvey, read_broker
+from acemq.ops.processes.control import Processes
+
+
+class ServiceSearch:
+    """Each method is a stage of the search. A source that has not answered in `begin` is not asked again."""
+
+    def __init__(self, sources: Sources, id: str, within: timedelta) -> None:
+        self.sources, self._id, self._within = sources, id, within
+        self.statuses: list[SourceStatus] = []
+        self.outboxes: list[OutboxSearch] = []
+        self.claims = FoundClaims({}, (), SourceResult(source="outbox", looked=()))
+        self._survey: BrokerSurvey | None = None
+        self._of_job: SourceResult | None = None
+        self._older: list[SourceResult] = []
+        """These come before the results of `outboxes`, so that the records of a key stay in their order."""
+        self._later: list[SourceResult] = []
+
+    @property
+    def results(self) -> list[SourceResult]:
+        found = [*self._older, *(each.result for each in self.outboxes), *self._later]
+        return found if (service := self.sources.service) is None else [_of_service(each, service) for each in found]
+
+    @property
+    def processes(self) -> Processes:
+        return Processes() if self._survey is None else self._survey.processes
+
+    @property
+    def has_job(self) -> bool:
+        """Whether the id is that of a job."""
+        return self._of_job is not None
+
+    @property
+    def has_all_records(self) -> bool:
+        is_silent = any(each.name == "outbox" and each.state != "read" for each in self.statuses)
+        return not is_silent and not any(each.result.unsearched for each in self.outboxes)
+
+    @property
+    def keep(self) -> timedelta | None:
+        """The time for which all its outboxes keep a published record, if they tell it."""
+        return min((keep for each in self.outboxes if (keep := each.keep) is not None), default=None)
+
+    async def begin(self) -> None:
+        """Ask each source for the id itself."""
+        sources, id, within = self.sources, self._id, self._within
+        outboxes, broker, job_store = await asyncio.gather(
+            read_outboxes(sources, partial(result_of_record, id=id), within),
+            read_broker(sources, within, waits_in_full=False),
+            read_each(sources, {"job store": partial(result_of_job, sources.jobs, id)} if sources.jobs else {}, within),
+        )
+        self.statuses += [reading.status for _, reading in outboxes]
+        self.statuses += [each.status for each in (broker, *job_store) if each is not None]
+        self._older += [reading.value for _, reading in outboxes if reading.value is not None]
+        self.outboxes += [OutboxSearch(each, id, within) for each, reading in outboxes if reading.value is not None]
+        self._survey = None if broker is None else broker.value
+        self._of_job = job_store[0].value if job_store else None
+
+    async def find_enqueued_jobs(self) -> None:
+        assert self.sources.jobs is not None
+        assert self._of_job is not None
+        self._older = [replace(each, gaps=()) for each in self._older]
+        self._later += [self._of_job, await result_of_enqueued_jobs(self.sources.jobs, self._of_job, self._within)]
+
+    async def search_broker(self, leads: Callable[[], Leads], receivers: Receivers) -> None:
+        """`leads` returns what has been found so far, which each question adds to."""
+        sources, survey, within = self.sources, self._survey, self._within
+        if sources.broker is None and self.outboxes:
+            self._note("No broker is named, so dead letters were not searched.")
+        if sources.broker is not None and survey is not None:
+            self._older += await records_of_halts(survey, sources, leads(), within)
+            self._later += await results_of_held_keys(survey, sources, leads(), receivers, within)
+            self._later += await results_in_broker(await sources.broker(), survey, sources, leads(), receivers)
+
+    async def read_claims(self, keys: Collection[str]) -> None:
+        self.claims = await read_claims(self.sources, keys, self._within)
+        self._later.append(self.claims.result)
+
+    async def find_related_jobs(self, leads: Leads) -> None:
+        if self.sources.jobs is not None and SourceStatus("job store", "read") in self.statuses:
+            self._later.append(await result_of_related_jobs(self.sources.jobs, leads, self._within))
+        self._note(*(note for _, note in self.sources.unread))
+
+    def _note(self, *unsearched: str) -> None:
+        self._later.append(SourceResult(source="broker", looked=(), unsearched=unsearched))
+
+
+def _of_service(result: SourceResult, service: str) -> SourceResult:
+    """Name the service in a result. The services share the processes and the names of queues."""
+
+    def named(notes: tuple[str, ...]) -> tuple[str, ...]:
+        return tuple(each if each == SILENCE_NOTE else f"Service {service}: {each}" for each in notes)
+
+    return replace(
+        result,
+        looked=tuple(each if each.endswith(DEAD_LETTER_SUFFIXES) else f"{each} ({service})" for each in result.looked),
+        unsearched=named(result.unsearched),
+        missing=named(result.missing),
+        rows=tuple(replace(each, service=service) for each in result.rows),
+        branches=tuple(replace(each, part=replace(each.part, service=service)) for each in result.branches),
+    )

@@ -1,0 +1,69 @@
+"""The Decks of two services draw one tree, and each repair goes to the service that owns the part."""
+
+import pytest
+from axe_playwright_python.async_playwright import Axe
+from playwright.async_api import expect
+
+from acemq.deck import Deck, Operator
+from acemq.deck.services import side_by_side
+from tests.deck.browsing import browser as browser
+from tests.deck.browsing import chromium as chromium
+from tests.deck.browsing import new_page
+from tests.deck.serving import FIND_PROBLEMS, serving
+from tests.deck.shop import Visitor
+from tests.ops.explain.conftest import both as both
+from tests.ops.explain.conftest import engine as engine
+from tests.ops.explain.order_shop import part_named
+from tests.ops.explain.two_services import ALL_HANDLERS, FATES
+
+TICK = '<h2 class="verdict"><span class="state done">'
+
+
+def site_of(both):
+    def deck_of(sources, title):
+        return Deck(sources, authorize=lambda _: Operator("amy", "operate"), title=title)
+
+    return side_by_side(both.sources(), "production", deck_of)
+
+
+async def test_a_repair_in_the_tree_of_the_shop_goes_to_billing(both):
+    await both.order({"order-1": "held", "order-2": "declined"})
+    amy = Visitor(site_of(both))
+    assert (await amy.open()).response.url.path == "/shop/"
+    assert (await amy.press(await amy.open(), "Service billing")).response.url.path == "/billing/"
+    letter = await amy.press(await amy.open("shop/explain/order-2"), "See the message")
+    assert (letter.status, letter.response.url.path.startswith("/billing/dead/payments.dlq/")) == (200, True)
+
+    both.is_repaired = True
+    resumed = await amy.press(await amy.open("shop/explain/order-1"), "Resume the key")
+    assert (resumed.response.url.path, "orders in shop" in resumed.text) == ("/billing/explain/order-1", True)
+    await both.until_recorded("order-1", ALL_HANDLERS)
+
+
+async def test_only_a_whole_tree_has_a_tick_and_the_id_for_another_service_is_whole(both):
+    await both.order({"order-1": "paid"})
+    alone = await Visitor(Deck(both.shop.app, authorize=lambda _: Operator("amy", "view"))).open("explain/order-1")
+    assert TICK not in alone.html
+    assert f"ask that service for {part_named(await both.explain('order-1'), 'payments').id}" in alone.text
+    amy = Visitor(site_of(both))
+    assert TICK in (await amy.open("shop/explain/order-1")).html
+    await both.shop.execute("DELETE FROM acemq_outbox")
+    page = await amy.open("shop/explain/order-1")
+    assert (TICK in page.html, "No outbox record begins this tree" in page.text) == (False, True)
+
+
+@pytest.mark.full
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize("width", [1440, 360], ids=["desk", "phone"])
+async def test_the_tree_of_two_services_fits_the_screen(browser, both, width, tmp_path):
+    await both.order({f"order-{each}": each for each in FATES} | {"order-old": "paid"})
+    await both.shop.execute("""DELETE FROM acemq_outbox WHERE headers LIKE '%"order-old"%'""")
+    page = await new_page(browser, viewport={"width": width, "height": 800})
+    async with serving(site_of(both)) as site:
+        for name in (*FATES, "old"):
+            await page.goto(f"{site}shop/explain/order-{name}")
+            await expect(page.locator(".part", has_text="payments")).to_contain_text("in billing")
+            await page.screenshot(path=tmp_path / f"{name}-{width}.png", full_page=True)
+            await page.evaluate(Axe().axe_script)
+            assert await page.evaluate(FIND_PROBLEMS) == []
+        await page.close()
