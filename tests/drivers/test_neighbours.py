@@ -269,3 +269,17 @@ def test_the_doctor_names_the_setting_of_a_pooler(url, monkeypatch):
     said = subprocess.run(command, capture_output=True, text=True, check=True, timeout=LIMIT_SECONDS).stdout
     for setting in ("idle_transaction_timeout", "notify=False"):
         assert (setting in said) == ("psycopg" in url.drivername)
+
+
+@on("pgbouncer")
+@pytest.mark.full
+def test_the_doctor_asks_the_pooler_of_a_broker_with_the_login_of_the_app(url, tmp_path):
+    address = f"postgresql://{url.host}:{url.port}/{url.database}"
+    login = f"Credentials({url.username!r}, {url.password or 'unused'!r})"
+    (tmp_path / "shop.py").write_text(
+        f"from acemq import App, Credentials\napp = App({address!r}, credentials={login})"
+    )
+    for words in (("tables", "create"), ("doctor",)):
+        command = [sys.executable, "-m", "acemq", *words, "--app", "shop:app"]
+        said = subprocess.run(command, capture_output=True, text=True, cwd=tmp_path, timeout=LIMIT_SECONDS, check=False)
+    assert "idle_transaction_timeout" in said.stdout, said

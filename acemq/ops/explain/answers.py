@@ -12,7 +12,13 @@ from acemq.ops.base.sources import SourceStatus
 from acemq.ops.explain.headings import heading_of, tally_of
 from acemq.ops.explain.history import Event, Explanation, SourceResult
 from acemq.ops.explain.message_rows import MessageRow
-from acemq.ops.explain.missing_parts import NO_BEGINNING_TEXT, deleted_sends, lacks_beginning, unread_halts
+from acemq.ops.explain.missing_parts import (
+    NO_BEGINNING_TEXT,
+    deleted_sends,
+    lacks_beginning,
+    other_subscribers,
+    unread_halts,
+)
 from acemq.ops.explain.outcomes import Evidence
 from acemq.ops.explain.parts import TreePart, all_parts
 from acemq.ops.explain.receivers import Receivers
@@ -56,6 +62,7 @@ def explanation_of(
             missing += [NO_BEGINNING_TEXT] if parts else []
         else:
             missing += deleted_sends(of_id, rows, evidence)
+        missing += other_subscribers(rows, evidence.receivers)
         gaps += [OUT_OF_SIGHT_TEXT] if parts else [OWN_ID_TEXT, OUT_OF_SIGHT_TEXT]
         heading = heading_of(of_id, unsearched, missing)
     larger = (each.correlation_id for each in branches if id in each.ids and each.correlation_id != id)

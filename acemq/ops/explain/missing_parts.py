@@ -11,6 +11,7 @@ from acemq.control.messages import plain
 from acemq.ops.explain.message_rows import MessageRow
 from acemq.ops.explain.outcomes import Evidence
 from acemq.ops.explain.parts import TreePart, all_parts
+from acemq.ops.explain.receivers import Receivers
 from acemq.ops.explain.tree import TreeBranch
 
 NO_BEGINNING_TEXT = (
@@ -45,6 +46,13 @@ def deleted_sends(roots: Sequence[TreePart], rows: Sequence[MessageRow], evidenc
         if not any(at is not None and at <= first for at in kept):
             outbox = "The outbox" if service is None else f"The outbox of {service}"
             yield f"{outbox} deletes a published record after a time, so what its handlers have sent may be missing."
+
+
+def other_subscribers(rows: Sequence[MessageRow], receivers: Receivers) -> Iterator[str]:
+    """The process of another service names its queues, but not the events that they get."""
+    for exchange in dict.fromkeys(each.exchange for each in rows if each.exchange and each.is_published):
+        if receivers.has_app and (queues := receivers.unknown_groups_of(exchange)):
+            yield f"Another service may get the events of {exchange} in {', '.join(queues)}; add its --app."
 
 
 def unread_halts(rows: Sequence[MessageRow], evidence: Evidence) -> Iterator[str]:

@@ -34,7 +34,6 @@ class OutboxSearch:
         self._found: dict[str, PlacedRecord] = {}
         self._of_key = 0
         self._unsearched: list[str] = []
-        self._missing: list[str] = []
         self._gaps: list[str] = []
         self._other_ids: set[str] = set()
         """The ids of messages that were found in other outboxes."""
@@ -50,7 +49,7 @@ class OutboxSearch:
         found = sorted(self._found.values(), key=lambda each: each.position)
         others = [(each.record, each.ended_at) for each in found if each.record.id != self._text]
         result = result_of_records(self._outbox, others)
-        return replace(result, unsearched=tuple(self._unsearched), missing=tuple(self._missing), gaps=tuple(self._gaps))
+        return replace(result, unsearched=tuple(self._unsearched), gaps=tuple(self._gaps))
 
     async def run(self) -> None:
         """The search for the text has the time limit, and that for the effects of its records has it once more."""
@@ -68,8 +67,8 @@ class OutboxSearch:
         except Exception as error:  # This includes the errors of drivers, which an outbox does not translate.
             self._unsearched.append(f"{missed}: {reason_of(error, self._seconds)}")
 
-    async def follow(self, ids: Collection[str], *, is_optional: bool) -> None:
-        """Add the effects of messages of other outboxes. `is_optional`: the text is the correlation id of each."""
+    async def follow(self, ids: Collection[str]) -> None:
+        """Add the effects of messages of other outboxes."""
         store = self._outbox.store
         new = set(ids) - self._ids()
         if not new or self._unsearched or not implements(store, OutboxTracing):
@@ -82,7 +81,7 @@ class OutboxSearch:
                 self._keep(await store.find_linked(new, None, window, MAX_RECORDS + 1))
 
         try:
-            await self._read_effects(read(), is_optional=is_optional)
+            await self._read_effects(read())
             if len(self._found) > count:
                 await self._find_effects(store)
         except Exception as error:
@@ -125,24 +124,18 @@ class OutboxSearch:
         self._keep(found)
 
     async def _find_effects(self, store: OutboxTracing) -> None:
-        """If the text is their correlation id, only an effect that was given another one can still be missing."""
-        records = self._found.values()
-        if self._ids() == {self._text}:
-            return
-        is_optional = all(correlation_id_in(each.record.headers) == self._text for each in records)
+        """Even if the text is their correlation id, an effect may have been given another one."""
 
         async def read() -> None:
-            async for window in _forward(store, min(each.position for each in records)):
+            async for window in _forward(store, min(each.position for each in self._found.values())):
                 await self._follow_in(store, window)
 
-        await self._read_effects(read(), is_optional=is_optional)
+        if self._ids() != {self._text}:
+            await self._read_effects(read())
 
-    async def _read_effects(self, reading: Awaitable[None], *, is_optional: bool) -> None:
-        name = self._outbox.name
-        if is_optional and not await _ends_in(self._seconds * OPTIONAL_SHARE, reading):
-            self._missing.append(f"Later effects with another correlation id may be missing from outbox {name}.")
-        elif not is_optional and not await _ends_in(self._seconds, reading):
-            self._unsearched.append(f"The time was over before all effects were found in outbox {name}.")
+    async def _read_effects(self, reading: Awaitable[None]) -> None:
+        if not await _ends_in(self._seconds, reading):
+            self._unsearched.append(f"The time was over before all effects were found in outbox {self._outbox.name}.")
 
     async def _follow_in(self, store: OutboxTracing, window: range) -> None:
         """Each round finds the effects of the records of the round before."""

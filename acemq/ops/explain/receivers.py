@@ -81,6 +81,12 @@ class Receivers:
         bound = (each.queue for each in self._bindings if each.exchange == exchange and fits(each.key))
         return list(dict.fromkeys(map(self.declared_name, bound)))
 
+    def unknown_groups_of(self, exchange: str) -> list[str]:
+        """Return the queues that are named like a subscription to this exchange, and whose bindings are not known."""
+        bound = {self.declared_name(each.queue) for each in self._bindings}
+        named = (each for each in self.queues if each.startswith(f"{exchange}."))
+        return [each for each in named if each not in bound and not self.services_of(each)]
+
     def handler_of(self, queue: str, type: str | None) -> Input | None:
         """A bus has one handler for each type."""
         fitting = (each for each in self._handlers if type is None or not each.types or type in each.types)

@@ -78,11 +78,9 @@ async def _follow_records(services: Sequence[ServiceSearch], id: str) -> None:
     outboxes = [outbox for each in services for outbox in each.outboxes]
     await asyncio.gather(*(each.run() for each in outboxes))
     followed = {id}
-    while rows := [each for each in _rows(services) if each.id not in followed]:
-        ids = {each.id for each in rows}
+    while ids := {each.id for each in _rows(services)} - followed:
         followed |= ids
-        is_optional = all(each.correlation_id == id for each in rows)
-        await asyncio.gather(*(each.follow(ids, is_optional=is_optional) for each in outboxes))
+        await asyncio.gather(*(each.follow(ids) for each in outboxes))
 
 
 def _rows(services: Sequence[ServiceSearch]) -> list[MessageRow]:

@@ -3,12 +3,13 @@
 import pytest
 from msgspec.structs import replace
 
+from acemq import App, RetryPolicy, UnitOfWork
 from acemq.ops.explain import explain
 from acemq.ops.explain.parts import all_parts
 from tests.ops.explain.order_shop import outline, part_named
 from tests.ops.explain.two_services import FATES, TwoServices
 from tests.stores.places import engine_for
-from tests.waiting import LIMIT
+from tests.waiting import LIMIT, NEVER
 
 TWO_HOURS = 7_200_000
 
@@ -92,6 +93,25 @@ async def test_a_service_whose_database_does_not_answer_is_named_as_not_searched
     assert outline(found.parts) == ["orders: handled", "  payments: published"]
     assert (found.heading.level, found.is_done) == ("unknown", False)
     assert found.unsearched[0].startswith("Service billing was not searched. Its outbox has not answered")
+
+
+async def test_an_event_is_not_called_handled_while_another_service_may_get_it(service, url):
+    other = App(url, name="mail")
+
+    @other.subscribe("shop", "order.*", int, group="mail", retry=RetryPolicy.fixed(5, NEVER))
+    async def mail(number: int) -> None:
+        raise ConnectionError
+
+    @service.app.subscribe("shop", "order.*", int, group="stock")
+    @service.app.once()
+    async def reserve(number: int, unit: UnitOfWork) -> None: ...
+
+    async with service.running(), other.lifespan():
+        async with service.sessions.begin() as session:
+            await service.outbox.bind(session).publish("shop", "order.placed", 7, message_id="e-1")
+        found = await service.until("e-1", "shop order.placed", "  shop.stock: handled")
+    assert found.heading.text == "No open part was found, but parts may be missing"
+    assert found.unsearched == ("Another service may get the events of shop in shop.mail; add its --app.",)
 
 
 async def test_alone_each_service_leads_to_the_payment(both):
