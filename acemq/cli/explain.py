@@ -17,6 +17,7 @@ from acemq.cli.tree import tree_lines
 from acemq.engine.telemetry import one_line
 from acemq.ops.attention.entries import NextStep
 from acemq.ops.explain import Explanation, TreePart, explain
+from acemq.ops.explain.answers import silence_note
 from acemq.ops.explain.history import ONLY_KEY_TEXT, ROUTINE_GAPS
 from acemq.ops.explain.parts import all_parts
 from acemq.ops.processes.stopped_messages import NO_COPY_TEXT
@@ -44,13 +45,7 @@ def explain_id(
     check_any_source(any(each.state != "absent" for each in found.sources))
     shown_steps = _lines_of_steps(found, access)
     steps = [access.command_line(step) for result in found.results for step in result.next_steps]
-    gaps = [*found.unsearched, *found.gaps]
-    for service, statuses in found.statuses.items():
-        for source in statuses:
-            if source.state == "no answer" and (detail := source.detail):
-                completed = access.of(service).steps.complete(detail, source.name)
-                gaps = [gap.replace(detail, completed) if service is None or service in gap else gap for gap in gaps]
-    gaps = list(dict.fromkeys((*gaps, *access.notes, *access.unread)))
+    gaps = _notes_of(found, access)
     output.json_items(
         "explain",
         found.events,
@@ -81,6 +76,19 @@ def explain_id(
         raise typer.Exit(ExitCode.ATTENTION if found.events else ExitCode.UNREACHABLE)
     if not found.events:
         raise typer.Exit(ExitCode.USAGE)
+
+
+def _notes_of(found: Explanation, access: ServicesAccess) -> list[str]:
+    """A command in the error of a source gets the options of that source's service."""
+
+    def completed(note: str) -> str:
+        for service, statuses in found.statuses.items():
+            for source in statuses:
+                if source.state == "no answer" and note == silence_note(service, source):
+                    return note.replace(source.detail, access.of(service).steps.complete(source.detail, source.name))
+        return note
+
+    return list(dict.fromkeys((*map(completed, found.unsearched), *found.gaps, *access.notes, *access.unread)))
 
 
 def _show_answer(found: Explanation, output: Output) -> None:

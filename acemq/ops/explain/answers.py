@@ -50,7 +50,8 @@ def explanation_of(
     branches += _jobs(results, evidence.receivers)
     parts = joined(branches, id)
     of_id = [each for each in parts if not each.has_only_key]
-    unsearched = [*_silent(statuses), *(note for each in results for note in each.unsearched)]
+    unsearched = [silence_note(name, each) for name in statuses for each in statuses[name] if each.state == "no answer"]
+    unsearched += [note for each in results for note in each.unsearched]
     missing = [note for each in results for note in each.missing]
     gaps = [gap for each in results for gap in each.gaps]
     if any(each.part.kind == "job" and each.part.id == id for each in branches):
@@ -118,9 +119,6 @@ def _jobs(results: Sequence[SourceResult], receivers: Receivers) -> list[TreeBra
     return [replace(each, part=owned(each.part)) for each in by_id.values()]
 
 
-def _silent(statuses: Mapping[str | None, Sequence[SourceStatus]]) -> Iterator[str]:
-    for service, of_service in statuses.items():
-        lead = "The" if service is None else f"Service {service} was not searched. Its"
-        for each in of_service:
-            if each.state == "no answer":
-                yield f"{lead} {each.name} has not answered: {each.detail}"
+def silence_note(service: str | None, source: SourceStatus) -> str:
+    lead = "The" if service is None else f"Service {service} was not searched. Its"
+    return f"{lead} {source.name} has not answered: {source.detail}"

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 
 from acemq.ops.base.wording import counted
 from acemq.ops.explain.history import Standing
-from acemq.ops.explain.parts import Level, PartOutcome, TreePart, all_parts
+from acemq.ops.explain.parts import PartOutcome, TreePart, all_parts
 from acemq.ops.processes.broker_survey import SILENCE_NOTE
 
 _ORDER = ("stopped", "under way", "dropped", "unknown", "done", "not reached")
@@ -49,7 +49,7 @@ def heading_of(parts: Sequence[TreePart], unsearched: Collection[str], missing: 
     return Standing("under way" if level == "under way" else "ended", text, latest.at)
 
 
-def _doubt(level: Level, unsearched: Collection[str], missing: Collection[str]) -> str:
+def _doubt(level: str, unsearched: Collection[str], missing: Collection[str]) -> str:
     # Processes could only tell of a halt, and work that is done has none.
     if any(level != "done" or each != SILENCE_NOTE for each in unsearched):
         return "a part was not searched"
