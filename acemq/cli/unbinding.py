@@ -56,7 +56,10 @@ def remove_binding(
         if is_declared
         else "A newer build may need this binding, and a running old build may declare it again."
     )
-    output.line(f"{risk} A publish that no other binding matches will be unroutable.")
+    output.line(
+        f"{risk} A publish that no other binding matches will be unroutable, and in an outbox holds up the later "
+        "records of its key. So first give such a publisher mandatory=False."
+    )
     confirm(f"Remove {name}{', although the queue may miss messages' if force else ''}?", yes=yes)
     began = time.monotonic()
     has_existed = broker.run_audited(lambda mq, jobs: bindings.unbind(mq, request, described, by=actor, jobs=jobs))

@@ -274,7 +274,7 @@ def test_the_doctor_names_the_setting_of_a_pooler(url, monkeypatch):
 @on("pgbouncer")
 @pytest.mark.full
 def test_the_doctor_asks_the_pooler_of_a_broker_with_the_login_of_the_app(url, tmp_path):
-    address = f"postgresql://{url.host}:{url.port}/{url.database}"
+    address = f"postgresql+psycopg://{url.host}:{url.port}/{url.database}"
     login = f"Credentials({url.username!r}, {url.password or 'unused'!r})"
     (tmp_path / "shop.py").write_text(
         f"from acemq import App, Credentials\napp = App({address!r}, credentials={login})"

@@ -225,7 +225,7 @@ async def test_the_command_of_the_advice_removes_the_binding_and_no_exit_code_ch
         assert (removed.exit_code, (await mq.plan(bound("orders", "order.paid"))).advice) == (0, ())
     said = " ".join(removed.output.split())
     assert "A newer build may need this binding, and a running old build may declare it again" in said
-    assert "will be unroutable" in said
+    assert "will be unroutable, and in an outbox holds up the later records of its key" in said
     assert (await acemq_command(url, *words, "--yes")).exit_code == 1
     declared = await acemq_command(url, *words[:-1], "order.paid", *program)
     assert "Your topology still has this binding" in declared.output

@@ -36,6 +36,48 @@ async def test_a_retry_keeps_its_key_and_is_compared_again(url, orders):
     await check_a_retry_of_the_old_build(url, orders)
 
 
+@on_memory_and_rabbitmq
+async def test_the_steps_of_the_manual_ship_each_order_once_and_do_not_stop_the_outbox(url, orders, tmp_path):
+    engine = create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/shop.db?timeout=30")
+    shop, queue, shipped = App(url, database=engine, control="off"), f"{orders}.shipping", []
+    outbox = shop.outbox()
+
+    def shipping(pattern):
+        app = App(url, database=engine, control="off")
+
+        @app.subscribe(orders, pattern, dict, group="shipping", concurrency=1)
+        @app.once(key=lambda message: f"ship:{message.payload['id']}")
+        async def ship(order: dict, unit: UnitOfWork) -> None:
+            shipped.append(order["id"])
+
+        return app
+
+    async def publish(number, state, **options):
+        async with engine.begin() as connection:
+            order = {"id": number, "state": state}
+            await outbox.bind(connection).publish(orders, f"order.{state}", order, key=f"order-{number}", **options)
+
+    await shop.create_tables()
+    async with shop.lifespan():
+        async with (old := shipping("order.placed")).lifespan():
+            await shop.mq.declare(bound(orders, "order.paid"))  # The first new process has started.
+            await publish(1, "placed")
+            await publish(2, "paid")
+            await until_parked(old, orders, 1)
+            await until(lambda: shipped == [1])
+        async with shipping("order.paid").lifespan():
+            await publish(1, "paid")
+            await shop.mq.replay(f"{queue}.parked").run()
+            await until(lambda: 2 in shipped)
+            await shop.mq.unbind(queue, orders, "order.placed")
+            await publish(3, "placed", mandatory=False)
+            await publish(3, "paid")
+            await until(lambda: 3 in shipped)
+        assert (await shop.mq.depth(f"{queue}.parked")).ready == 0
+    await engine.dispose()
+    assert shipped == [1, 2, 3]
+
+
 async def test_the_reason_names_the_key_and_three_ways_out(url, orders):
     queue = f"{orders}.shipping"
     async with acemq.connect(url) as mq, build(url, orders, "order.paid", []).lifespan():

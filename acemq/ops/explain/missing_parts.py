@@ -50,7 +50,7 @@ def deleted_sends(roots: Sequence[TreePart], rows: Sequence[MessageRow], evidenc
 
 def other_subscribers(rows: Sequence[MessageRow], receivers: Receivers) -> Iterator[str]:
     """The process of another service names its queues, but not the events that they get."""
-    for exchange in dict.fromkeys(each.exchange for each in rows if each.exchange and each.is_published):
+    for exchange in dict.fromkeys(each.exchange for each in rows if each.exchange):
         if receivers.has_app and (queues := receivers.unknown_groups_of(exchange)):
             yield f"Another service may get the events of {exchange} in {', '.join(queues)}; add its --app."
 
