@@ -56,6 +56,7 @@ def branch_of(message: SentMessage, evidence: Evidence, text: str) -> TreeBranch
         replace(_part(kind, visit, outcome), service=evidence.service_of(visit, outcome))
         for visit, outcome in zip(message.visits, evidence.outcomes_of(message), strict=True)
     ]
+    causes: tuple[str | None, ...]
     if first is not None:
         causes, correlation_id = (first.causation_id, first.correlation_id), first.correlation_id
     else:

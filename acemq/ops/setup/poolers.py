@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from contextlib import nullcontext, suppress
 from datetime import timedelta
 from functools import partial
-from typing import TypeAlias
+from typing import Any, TypeAlias, cast
 
 from sqlalchemy import Engine
 from sqlalchemy.ext.asyncio import AsyncEngine
@@ -16,10 +16,10 @@ from acemq._drivers.sql.address import endpoint_of
 from acemq._drivers.sql.database import drop_idle, run_transaction
 from acemq._drivers.sql.isolation import is_behind_pooler
 from acemq.ops.setup.doctor import DoctorCheck
+from acemq.ops.setup.tables import TableOwner
 from acemq.stores.sql.source import EngineSource
-from acemq.transports.sql.message_tables import MessageTables
 
-_Database: TypeAlias = AsyncEngine | Engine | MessageTables | str
+_Database: TypeAlias = AsyncEngine | Engine | str | TableOwner
 
 
 async def check_poolers(databases: Iterable[_Database], within: timedelta) -> list[DoctorCheck]:
@@ -30,11 +30,11 @@ async def check_poolers(databases: Iterable[_Database], within: timedelta) -> li
 
 async def _check(database: _Database, within: timedelta) -> DoctorCheck | None:
     with suppress(Exception):  # A machine that checks the broker may have no access to the database.
-        if isinstance(database, MessageTables):
-            url, ask = database.location.url, partial(database.read, is_behind_pooler)
-        else:
+        if isinstance(database, AsyncEngine | Engine | str):
             engine = EngineSource(database, None, None, lenient=True, listen=False).engine
             url, ask = engine.url, partial(_has_pooler, engine)
+        else:  # These are the tables of a transport, which logs in by itself.
+            url, ask = database.location.url, partial(cast("Any", database).read, is_behind_pooler)
         if url.get_backend_name() != "sqlite" and await asyncio.wait_for(ask(), within.total_seconds()):
             is_postgresql = url.get_backend_name() == "postgresql"
             setting = "PgBouncer's `idle_transaction_timeout`" if is_postgresql else "the server's `wait_timeout`"
