@@ -47,7 +47,7 @@ commands = typer.Typer()
 def correct_message(
     broker: BrokerAccess,
     source: Annotated[str, typer.Argument(help=SOURCE_HELP)],
-    id: Annotated[str, typer.Argument(help="The whole id of the message.")],
+    id: Annotated[str, typer.Argument(help="The whole id of the message, or its reference.")],
     payload: Annotated[str | None, typer.Argument(help="The new body as JSON. Default: standard input.")] = None,
     file: Annotated[str | None, typer.Option(metavar="PATH", help="Read the JSON from this file.")] = None,
     force: Force = False,
@@ -86,12 +86,12 @@ def correct_message(
     body, unknown = broker.run(prepare)
     if unknown:
         output.line(f"Warning: {unknown_fields_text(unknown)}.")
-    confirm(f"Replay {id!r} with this body, and delete the original?", yes=yes)
+    confirm(f"Replay {message.id!r} with this body, and delete the original?", yes=yes)
     began = time.monotonic()
     queue = broker.run_audited(replay)
     took = timedelta(seconds=time.monotonic() - began)
     output.json_result(1, skipped={}, took=took, queue=queue, unknown_fields=unknown)
-    output.line(f"{id} is corrected, and replayed into {queue}.")
+    output.line(f"{message.id} is corrected, and replayed into {queue}.")
 
 
 def _changes(before: bytes, after: bytes) -> list[str]:

@@ -41,7 +41,7 @@ LISTED_ROWS = 20
 def show_dead_letters(
     broker: BrokerAccess,
     source: Annotated[str, typer.Argument(help=SOURCE_HELP)],
-    id: Annotated[str | None, typer.Argument(help="Id of one message, or the beginning of it.")] = None,
+    id: Annotated[str | None, typer.Argument(help="Id of one message, its beginning, or its reference.")] = None,
     where: Where = None,
     limit: Annotated[
         int | None,
@@ -109,7 +109,7 @@ def show_force_warning(warning: str | None, output: Output) -> None:
 
 async def _find(mq: AceMQ, source: str, id: str, broker: BrokerAccess) -> tuple[dead_letters.DeadLetter, bytes]:
     """Return a message, and its body as JSON if the codec of the program can read it."""
-    message = await dead_letters.find(mq, source, id)
+    message = await dead_letters.find(mq, source, id, completes=True)
     if (program := broker.finder.program) is not None:
         with suppress(ConfigurationError, PayloadStoreError):
             return message, await MessageBody(mq, source, message, program).as_json()
@@ -118,7 +118,11 @@ async def _find(mq: AceMQ, source: str, id: str, broker: BrokerAccess) -> tuple[
 
 def _show_faults(faults: Sequence[MessageFault], output: Output) -> None:
     listed = faults if output.wide else faults[:LISTED_ROWS]
-    rows = [(each.fault or None, each.count, each.how, _cause(each)) for each in listed]
+    rows = [
+        (each.fault or None, each.count, each.how if each is fault else "of these", _cause(each))
+        for fault in listed
+        for each in (fault, *fault.parts)
+    ]
     output.table(("FAULT", "MESSAGES", "HOW", "ERROR"), rows, right=("MESSAGES",))
     if len(listed) < len(faults):
         output.line(f"--wide also lists the {counted(len(faults) - len(listed), 'smaller fault')}.")

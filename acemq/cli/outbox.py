@@ -31,7 +31,7 @@ outbox = typer.Typer(
     rich_markup_mode=None,
 )
 
-Ids = Annotated[list[str] | None, typer.Argument(metavar="[ID]...", help="Ids of records, or the beginnings of them.")]
+Ids = Annotated[list[str] | None, typer.Argument(metavar="[ID]...", help="Whole ids of records.")]
 Since = Annotated[
     timedelta | None,
     typer.Option(
@@ -88,7 +88,7 @@ def show_retired(
     output = access.output
     limit = check_limit(limit)
     if id is not None:
-        found = access.run(lambda store: outboxes.find(store, id))
+        found = access.run(lambda store: outboxes.find(store, id, completes=True))
         output.json_items("outbox.record", [found])
         _show_record(found, access.store.max_attempts, output)
         access.advise(remedies.for_failed_records(found.id, all_retired=False))
@@ -205,7 +205,7 @@ def cancel_records(
 )
 def discard_records(
     access: OutboxAccess,
-    ids: Annotated[list[str], typer.Argument(metavar="ID...", help="Ids of records, or the beginnings of them.")],
+    ids: Annotated[list[str], typer.Argument(metavar="ID...", help="Whole ids of records.")],
     reason: Annotated[str, typer.Option(metavar="TEXT", help="The reason, which is kept with the record.")],
     yes: Yes = False,
     by: By = None,

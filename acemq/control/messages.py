@@ -1,4 +1,4 @@
-"""Requests and answers on the exchange `acemq.control`. They are plain JSON, and contain no body of a message.
+"""Requests and answers on the exchange `acemq.control`. They are plain JSON. Only `show_message` gets a body.
 
 Processes of several versions read them side by side, so a new field needs a default.
 """
@@ -27,9 +27,16 @@ EXCHANGE = "acemq.control"
 REQUEST_KEY = "request"
 MAX_REQUEST_BYTES = 16 * 1024
 MAX_TEXT_CHARS = 1_000
+MAX_SHOWN_BODY_BYTES = 16 * 1024
 
 Act: TypeAlias = Literal[
-    "pause_consumers", "resume_consumers", "resume_partition", "skip_message", "resume_reader", "skip_entry"
+    "pause_consumers",
+    "resume_consumers",
+    "resume_partition",
+    "skip_message",
+    "show_message",
+    "resume_reader",
+    "skip_entry",
 ]
 Outcome: TypeAlias = Literal["done", "begun", "refused", "failed", "not_here"]
 """`begun`: another answer follows at its end. `not_here`: the process has no such consumer or halt."""
@@ -88,6 +95,9 @@ class ActAnswer(msgspec.Struct, frozen=True):
     affected: int = 0
     """Number of consumers or messages."""
     detail: str = ""
+    body: bytes = b""
+    """For `show_message`, the beginning of the body as the broker has it, so an encrypted one stays encrypted."""
+    content_type: str | None = None
 
 
 class ConsumerStatus(msgspec.Struct, frozen=True, kw_only=True):

@@ -24,6 +24,8 @@ ROLES: tuple[Role, ...] = get_args(Role)
 MAX_ADDRESS_BYTES = 32 * 1024
 MAX_FORM_BYTES = 1024 * 1024
 MAX_FIELDS = 500
+OWN_SESSION = "acemq.deck.session"
+"""The key in the scope of a request that has passed a `TokenGate`."""
 
 
 class Operator(msgspec.Struct, frozen=True):

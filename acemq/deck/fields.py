@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Generator, Iterable
 from contextlib import contextmanager
 from datetime import UTC, datetime
@@ -12,6 +13,7 @@ from urllib.parse import unquote
 import msgspec
 from starlette.exceptions import HTTPException
 
+from acemq.deck.addresses import packed
 from acemq.deck.formats import cut
 from acemq.errors import ConfigurationError, EncodeError
 from acemq.jobs.admin.readers import check_filter
@@ -53,6 +55,12 @@ class FormFields:
     def ids(self) -> tuple[str, ...]:
         """Return the ids of the ticked rows."""
         return tuple(unquote(value) for name, value in self.pairs if name == "id")
+
+    def without_ids(self, ids: Iterable[str]) -> FormFields:
+        """Return the fields without one ticked row for each of these ids."""
+        others = [pair for pair in self.pairs if pair[0] != "id"]
+        ticked = Counter(self.ids()) - Counter(ids)
+        return FormFields([*others, *(("id", packed(each)) for each in ticked.elements())])
 
     def where(self) -> tuple[str, ...]:
         """Return the filters of messages. Older links have the fields `how` and `error-type` instead."""

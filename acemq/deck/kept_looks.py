@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 from weakref import WeakKeyDictionary
@@ -24,7 +24,7 @@ class KeptLooks:
     def __init__(self) -> None:
         self.scans: dict[MessageSelection, tuple[float, QueueScan]] = {}
         """The last scan of each source, and the last one with filters, each with the time at which it was read."""
-        self.previews: dict[tuple[MessageSelection, datetime], frozenset[int] | None] = {}
+        self.previews: dict[tuple[MessageSelection, datetime], frozenset[str] | None] = {}
         """The messages that each has covered. They are too many for the address of the act."""
 
 
@@ -70,7 +70,7 @@ def _kept_scans(kept: KeptLooks, selection: MessageSelection) -> Iterator[QueueS
             # Only its rows tell how many messages of one fault need force.
             if len(rows) >= (fault.count if whole.needs_force else min(fault.count, PAGE_ROWS)):
                 needs_force = Counter(each.needs_force for each in rows if each.needs_force)
-                yield QueueScan(whole.source, rows, (fault,), whole.extent, needs_force)
+                yield QueueScan(whole.source, rows, (fault,), whole.extent, needs_force, whole.read_at)
 
 
 def known_depth(visit: Visit, source: str) -> int:
@@ -82,10 +82,11 @@ def known_depth(visit: Visit, source: str) -> int:
 
 
 def depths_in(reading: Snapshot) -> dict[str, int]:
-    """Return the depths of the dead-letter and parked queues that have messages."""
-    return {
-        source: count
-        for queue, each in reading.broker_queues.items()
-        for source, count in ((dead_letter_queue_of(queue), each.dead), (parked_queue_of(queue), each.parked))
-        if count
-    }
+    """Return the depths of the dead-letter and parked queues that have messages, joined for several partitions."""
+    whole_of = {queue: name for name, queues in reading.ordered.items() for queue in queues}
+    joined = defaultdict[str, dict[str, int]](dict)
+    for queue, each in reading.broker_queues.items():
+        for source_of, count in ((dead_letter_queue_of, each.dead), (parked_queue_of, each.parked)):
+            if count:
+                joined[source_of(whole_of.get(queue, queue))][source_of(queue)] = count
+    return {whole if len(parts) > 1 else next(iter(parts)): sum(parts.values()) for whole, parts in joined.items()}

@@ -16,13 +16,15 @@ from urllib.parse import quote, urlencode
 from starlette.responses import Response
 
 from acemq.deck.access import read_query
-from acemq.deck.addresses import path_of
+from acemq.deck.addresses import path_of, with_query
 from acemq.deck.visit import TICKET_FIELDS, Visit
 from acemq.ops.messages import looks
 
 VIEW_WAIT_SECONDS = 5.0
 ACT_WAIT_SECONDS = 15.0
 """An ordinary slice of a bulk act ends within this time."""
+PACED_WAIT_SECONDS = 1.0
+"""An act with a rate is slow by intent, so its operator soon gets the page that can stop it."""
 UNWATCHED_SECONDS = 30
 
 Work = Callable[[], Coroutine[Any, Any, Response]]
@@ -32,10 +34,17 @@ class _LongRequest:
     def __init__(self, visit: Visit, work: Work) -> None:
         self.operator = visit.operator
         self.is_act = visit.request.method == "POST"
+        self._stop = visit.stop
         self.progress: dict[str, looks.Extent] = {}
         with looks.reporting_to(self.progress.__setitem__):
             self.task = asyncio.create_task(work(), name="acemq Deck reads messages")
         self.expiry: asyncio.TimerHandle | None = None
+
+    def stop(self) -> None:
+        """End the work. A bulk act then answers with its final numbers."""
+        if not self._stop.is_set():
+            self._stop.set()
+            self.task.cancel()
 
 
 class LongRequests:
@@ -50,7 +59,9 @@ class LongRequests:
         if ticket is None or visit.request.method == "POST":
             return await self._begin(visit, work)
         request = self._running.get(ticket)
-        if request is not None and request.operator == visit.operator:
+        if request is not None and request.operator == visit.operator and not request.task.cancelled():
+            if visit.fields.text("ticket_stop"):
+                request.stop()
             return request.task.result() if request.task.done() else self._keep_waiting(visit, ticket, request)
         until = visit.fields.number("ticket_until", most=2**53) or 0
         if time.time() < until:
@@ -59,8 +70,9 @@ class LongRequests:
 
     async def _begin(self, visit: Visit, work: Work) -> Response:
         request = _LongRequest(visit, work)
+        act_wait = PACED_WAIT_SECONDS if visit.fields.text("rate") else ACT_WAIT_SECONDS
         try:
-            await asyncio.wait([request.task], timeout=ACT_WAIT_SECONDS if request.is_act else VIEW_WAIT_SECONDS)
+            await asyncio.wait([request.task], timeout=act_wait if request.is_act else VIEW_WAIT_SECONDS)
         except asyncio.CancelledError:
             request.task.cancel()
             raise
@@ -85,4 +97,8 @@ def _progress_page(visit: Visit, ticket: str, until: int, request: _LongRequest 
     path = quote(path_of(visit.request).lstrip("/"), errors="replace")
     query = [pair for pair in read_query(visit.request) if pair[0] not in TICKET_FIELDS]
     again = f"{path}?{urlencode([*query, ('ticket', ticket), ('ticket_until', until)])}"
-    return visit.page("progress.html", 202, again=again, progress={} if request is None else request.progress)
+    stop = with_query(again, {"ticket_stop": 1}) if visit.fields.text("before") else None
+    is_stopping = bool(visit.fields.text("ticket_stop"))
+    progress = {} if request is None else request.progress
+    again = stop if stop and is_stopping else again
+    return visit.page("progress.html", 202, again=again, stop=stop, is_stopping=is_stopping, progress=progress)

@@ -15,6 +15,7 @@ from acemq.deck import formats
 from acemq.deck.addresses import address, packed, root_of
 from acemq.jobs.formats.step_failures import is_step_retrying
 from acemq.jobs.tasks.deaths import error_line
+from acemq.ops import facts
 from acemq.ops.base.wording import counted, offset
 from acemq.ops.processes.partition_load import busiest_key, handler_time
 from acemq.ops.processes.stopped_messages import NO_COPY_TEXT
@@ -50,13 +51,16 @@ cast("dict[str, object]", _templates.filters).update(
     cut=formats.cut,
     cut_error=formats.cut_error,
     error_line=error_line,
+    format_body=facts.format_body,
     handler_time=handler_time,
     is_step_retrying=is_step_retrying,
+    job_facts=facts.job_facts,
     number=formats.number,
     offset=offset,
     packed=packed,
     prose=formats.prose,
     rate=formats.rate,
+    record_facts=facts.record_facts,
     sentence=formats.sentence,
     short_id=formats.short_id,
     span=formats.span,

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import hmac
 import math
+import secrets
 from collections.abc import Mapping
 from datetime import timedelta
+from typing import NamedTuple
 from urllib.parse import quote, unquote, urlencode
 
 from starlette.exceptions import HTTPException
@@ -14,7 +16,7 @@ from starlette.responses import Response
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from acemq.core.clock import SYSTEM, Clock, sleep
-from acemq.deck.access import Operator, log, read_form, read_query
+from acemq.deck.access import OWN_SESSION, Operator, log, read_form, read_query
 from acemq.deck.addresses import path_of
 from acemq.deck.responses import STATIC_FILES, redirect, render
 from acemq.errors import ConfigurationError
@@ -24,12 +26,20 @@ GUESS_SECONDS = 1.0
 WARY_SECONDS = 60.0
 """Each attempt is delayed during this time after a wrong token."""
 SIGN_IN = "sign-in"
+SIGN_OUT = "sign-out"
+
+
+class _DeckSession(NamedTuple):
+    name: str
+    end: int
+    signature: str
 
 
 class TokenGate:
     """Lets operators who have the token pass. Its `operator_of` is the `authorize` of the Deck behind it.
 
-    It keeps no sessions: each process with the same token accepts the cookie, and a new token ends all of them.
+    Each process with the same token and role accepts the cookie, and a new token ends all sessions. A process keeps
+    only the cookies that have signed out there.
     """
 
     def __init__(self, token: str, operator: Operator, *, asks: bool, title: str = "", clock: Clock = SYSTEM) -> None:
@@ -40,20 +50,26 @@ class TokenGate:
         self._title = title
         self._clock = clock
         self._last_wrong = -math.inf
+        self._signed_out: dict[str, int] = {}
+        """The signatures of these cookies, with the times at which they expire."""
 
     def around(self, deck: ASGIApp) -> ASGIApp:
         async def app(scope: Scope, receive: Receive, send: Send) -> None:
             own = await self._respond(Request(scope, receive)) if scope["type"] == "http" else None
-            await (own or deck)(scope, receive, send)
+            await (own or deck)({**scope, OWN_SESSION: True}, receive, send)
 
         return app
 
     async def operator_of(self, request: Request) -> Operator | None:
+        session = self._session_of(request)
+        return session and Operator(session.name, self._operator.role)
+
+    def _session_of(self, request: Request) -> _DeckSession | None:
         signed, _, signature = request.cookies.get(_cookie_name(request), "").rpartition(".")
-        if not hmac.compare_digest(_bytes(signature), _bytes(self._signature(signed))):
+        if not hmac.compare_digest(_bytes(signature), _bytes(self._signature(signed))) or signature in self._signed_out:
             return None
-        end, _, name = signed.partition(".")
-        return Operator(unquote(name), self._operator.role) if self._clock.now().timestamp() < int(end) else None
+        end, _, name = signed.split(".", 2)
+        return _DeckSession(unquote(name), int(end), signature) if self._clock.now().timestamp() < int(end) else None
 
     async def _respond(self, request: Request) -> Response | None:
         """Return `None` for a request that the Deck answers."""
@@ -61,6 +77,9 @@ class TokenGate:
         try:
             if self._asks and (request.method, path) == ("POST", f"/{SIGN_IN}"):
                 return await self._sign_in_by_form(request, dict(await read_form(request)))
+            if (request.method, path) == ("POST", f"/{SIGN_OUT}"):
+                await read_form(request)  # This refuses a form of another site.
+                return self._sign_out(request)
             query = read_query(request)
             here = quote(path.lstrip("/"), errors="replace") + _as_query([p for p in query if p[0] != "token"])
             if not self._asks and (token := dict(query).get("token")) is not None:
@@ -106,7 +125,9 @@ class TokenGate:
         return is_right
 
     def _signed_in(self, request: Request, operator: Operator, to: str) -> Response:
-        signed = f"{int((self._clock.now() + SESSION).timestamp())}.{quote(operator.name, safe='')}"
+        end = int((self._clock.now() + SESSION).timestamp())
+        # The random part tells this session from one that has signed out in the same second.
+        signed = f"{end}.{secrets.token_hex(8)}.{quote(operator.name, safe='')}"
         response = redirect(request, to)
         response.set_cookie(
             _cookie_name(request),
@@ -118,8 +139,17 @@ class TokenGate:
         )
         return response
 
+    def _sign_out(self, request: Request) -> Response:
+        if (session := self._session_of(request)) is not None:
+            now = self._clock.now().timestamp()
+            self._signed_out = {signature: end for signature, end in self._signed_out.items() if now < end}
+            self._signed_out[session.signature] = session.end
+        response = redirect(request)
+        response.delete_cookie(_cookie_name(request), secure=_is_https(request), httponly=True)
+        return response
+
     def _signature(self, text: str) -> str:
-        return hmac.new(self._token, _bytes(f"acemq deck cookie {text}"), "sha256").hexdigest()
+        return hmac.new(self._token, _bytes(f"acemq deck role {self._operator.role} {text}"), "sha256").hexdigest()
 
     def _form(self, request: Request, given: Mapping[str, str], **errors: str) -> Response:
         name = given.get("name", "")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections import defaultdict
 from collections.abc import Sequence
 from typing import Generic, NamedTuple, TypeVar
@@ -12,13 +13,14 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from acemq.deck.access import Operator, is_from_own_page
+from acemq.deck.access import OWN_SESSION, Operator, is_from_own_page
 from acemq.deck.addresses import address, path_of, with_query
 from acemq.deck.fields import FormFields
 from acemq.deck.formats import cut
 from acemq.deck.next_steps import section_of, step_of
 from acemq.deck.readings import COUNTS_KEPT_SECONDS, SharedReadings, Snapshot
 from acemq.deck.responses import redirect, render
+from acemq.deck.visibility import sees_contents, visible_to
 from acemq.jobs import Jobs
 from acemq.jobs.values import Actor
 from acemq.mq import AceMQ
@@ -30,7 +32,7 @@ T = TypeVar("T")
 PAGE_ROWS = 50
 REFRESH_HEADER = "acemq-refresh"
 MAX_RESULT_CHARACTERS = 600
-TICKET_FIELDS = ("ticket", "ticket_until")
+TICKET_FIELDS = ("ticket", "ticket_until", "ticket_stop")
 """These fields name a request of `long_requests`."""
 
 _SECTIONS: tuple[tuple[str, str, tuple[SourceName, ...]], ...] = (
@@ -67,6 +69,8 @@ class Visit(msgspec.Struct, frozen=True):
     sources: Sources
     readings: SharedReadings
     title: str
+    stop: asyncio.Event = msgspec.field(default_factory=asyncio.Event)
+    """Set before the request is cancelled for an operator, who then still waits for its result."""
 
     @property
     def actor(self) -> Actor:
@@ -79,6 +83,15 @@ class Visit(msgspec.Struct, frozen=True):
     def way_to(self, service: str | None) -> str:
         """Return the address of the Deck of one of several services, as seen from the root of this one."""
         return "" if service is None or service == self.sources.service else f"../{quote(service)}/"
+
+    @property
+    def sees_contents(self) -> bool:
+        return sees_contents(self.operator)
+
+    @property
+    def can_sign_out(self) -> bool:
+        """Whether the session is the Deck's own. A mounted Deck leaves that to the login of its host."""
+        return OWN_SESSION in self.request.scope
 
     def has(self, source: SourceName) -> bool:
         given = {"broker": self.sources.broker, "job store": self.sources.jobs, "outbox": self.sources.outbox}
@@ -134,13 +147,20 @@ class Visit(msgspec.Struct, frozen=True):
         # A link from elsewhere must not put words into the page.
         said = self.fields.text("said") if is_from_own_page(self.request) else None
         common = {"title": self.title, "visit": self, "may": self.operator.may, "step_of": step_of}
-        return render(self.request, template, status, **common, nav=nav, said=said, **values)
+        return render(self.request, template, status, **common, nav=nav, said=said, **visible_to(self.operator, values))
 
     @property
     def tree(self) -> str | None:
         """The address of the tree from which the operator has come to an act."""
         id = self.fields.text("explain")
         return None if id is None else address("explain", unquote(id))
+
+    @property
+    def previous_view(self) -> str | None:
+        """The whole address of the view that has led to this page, with its filters and its position."""
+        referer = self.request.headers.get("referer", "")
+        is_view = referer.startswith(("http://", "https://")) and "/acts/" not in referer
+        return referer if is_view and is_from_own_page(self.request) else None
 
     def done(self, to: str, said: str) -> Response:
         """Answer an act. Its result travels in the address, as the next request may reach another process."""

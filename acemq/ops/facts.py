@@ -31,6 +31,7 @@ _BEYOND_ASCII = re.compile(r"[^\x00-\x7e]")
 def message_facts(message: DeadLetter) -> Facts:
     return [
         ("id", message.id),
+        ("reference", message.reference),
         ("type", message.type),
         ("correlation", message.correlation_id),
         ("attempt", message.attempt),

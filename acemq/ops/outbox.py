@@ -119,16 +119,18 @@ async def count_held_back(store: OutboxKeeper, failed: Sequence[RetiredRecord]) 
     return max(sum([await store.pending_with_key(key) for key in set(keys)]) - len(keys), 0)
 
 
-async def find(store: OutboxKeeper, id: str) -> RetiredRecord:
-    """Return the retired or failing record with this id, among the oldest 1,000 of each kind. A unique beginning of an
-    id is enough."""
-    return _retired_record(_matching(await _failed(store), id, store.name))
+async def find(store: OutboxKeeper, id: str, *, completes: bool = False) -> RetiredRecord:
+    """Return the retired or failing record with this id, among the oldest 1,000 of each kind.
+
+    With `completes`, a unique beginning of an id is enough.
+    """
+    return _retired_record(_matching(await _failed(store), id, store.name, completes=completes))
 
 
 async def whole_ids(store: OutboxKeeper, ids: Sequence[str]) -> list[str]:
     """Return the complete ids, each once. Raises `ConfigurationError` if one of the records has not failed."""
     there = await _failed(store)
-    return list(dict.fromkeys(_matching(there, id, store.name).id for id in ids))
+    return list(dict.fromkeys(_matching(there, id, store.name, completes=False).id for id in ids))
 
 
 async def all_retired_ids(store: OutboxKeeper) -> list[str]:
@@ -254,8 +256,10 @@ async def _failed(store: OutboxKeeper) -> list[OutboxRecord]:
     return list({record.id: record for record in records}.values())
 
 
-def _matching(there: Sequence[OutboxRecord], id: str, outbox: str) -> OutboxRecord:
-    found = [record for record in there if record.id == id] or [each for each in there if each.id.startswith(id)]
+def _matching(there: Sequence[OutboxRecord], id: str, outbox: str, *, completes: bool) -> OutboxRecord:
+    found = [each for each in there if each.id == id]
+    if completes and not found:
+        found = [each for each in there if each.id.startswith(id)]
     if len(found) == 1:
         return found[0]
     if found:

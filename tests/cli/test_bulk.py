@@ -66,6 +66,7 @@ async def test_previews_refusals_and_results_look_as_in_the_golden_files(run, jo
         "jobs cancel --tag late",
         "jobs cancel --tag late --yes",
         "jobs requeue --all --yes",
+        "jobs requeue --reason cancelled --yes",
         "dlq purge q-orders --yes",
         "dlq purge q-none.dlq --yes",
         f"dlq purge {dead} --where error~ --yes",

@@ -104,7 +104,7 @@ async def test_dlq_show_of_one_message_has_its_headers_and_body(run: Run, mq: Ac
     assert '{\n  "order": 2\n}' in shown.out
     assert re.search(r"^x-tenant +other$", shown.out, re.MULTILINE)
     assert await ids(mq, dead) == ["o-1", "o-2", "o-3"]
-    for unknown, text in (("o-9", "no message 'o-9' is among the first 3"), ("o-", "3 messages of")):
+    for unknown, text in (("o-9", "no message 'o-9' is among the first 3"), ("o-", "several messages of")):
         refused = await run("dlq", "show", dead, unknown)
         assert (refused.code, text in refused.err) == (ExitCode.USAGE, True)
 

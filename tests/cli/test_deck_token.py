@@ -22,9 +22,9 @@ def clock():
     return MovableClock()
 
 
-def browser(clock, *, asks=False, token=TOKEN, address="http://deck:8642", **options):
+def browser(clock, *, asks=False, token=TOKEN, role="operate", address="http://deck:8642", **options):
     """Behind the gate is a page that names the operator."""
-    gate = TokenGate(token, Operator("amy", "operate"), asks=asks, clock=clock)
+    gate = TokenGate(token, Operator("amy", role), asks=asks, clock=clock)
 
     async def page(scope, receive, send):
         operator = await gate.operator_of(Request(scope))
@@ -124,3 +124,16 @@ async def test_guesses_wait_and_lock_no_operator_out(clock, caplog):
         await clock.advance(timedelta(minutes=1))
         assert (await amy.get(f"/?token={TOKEN}")).status_code == 303
     assert caplog.text.count("a wrong token") == 1
+
+
+async def test_a_cookie_is_refused_with_another_role_and_after_its_sign_out(clock):
+    async with browser(clock, role="view") as amy, browser(clock, role="purge") as elsewhere:
+        await amy.get(f"/?token={TOKEN}")
+        cookie = {"Cookie": "; ".join(f"{name}={value}" for name, value in amy.cookies.items())}
+        assert (await elsewhere.get("/", headers=cookie)).status_code == 403
+        assert (await amy.post("/sign-out", headers={"Sec-Fetch-Site": "cross-site"})).status_code == 403
+        assert (await amy.get("/", headers=cookie)).json() == ["amy", "view"]
+
+        await amy.post("/sign-out", headers=OWN_PAGE)
+        assert (len(amy.cookies), (await amy.get("/", headers=cookie)).status_code) == (0, 403)
+        assert (await amy.get(f"/?token={TOKEN}", follow_redirects=True)).json() == ["amy", "view"]

@@ -280,7 +280,7 @@ async def test_an_unknown_id_among_several_leaves_all_as_they_are(run: Run, shop
         refused = await run("outbox", *words, "--yes")
         assert (refused.code, "no record 'o-9'" in refused.err) == (ExitCode.USAGE, True)
     several = await run("outbox", "release", "o-", "--yes")
-    assert (several.code, "2 failed records of acemq_outbox begin with 'o-'" in several.err) == (ExitCode.USAGE, True)
+    assert (several.code, "no record 'o-'" in several.err) == (ExitCode.USAGE, True)
     assert await shop.retired() == ["o-1", "o-2"]
 
 

@@ -272,7 +272,7 @@ async def test_the_steps_of_an_app_start_a_missing_worker_and_repeat_no_url_of_a
     review = "acemq outbox retired --app shop:app"
     assert await steps_of(run, *options) == {"retired": review, "unserved": worker, "schedule unserved": worker}
     assert "acemq jobs work MODULE:NAME QUEUE" in (await run("overview")).out
-    assert "for an earlier record with key 'amy'" in (await run("explain", "s-2", *options)).out
+    assert "for an earlier record of its key" in (await run("explain", "s-2", *options)).out
     outbox.location.engine.dispose()
 
 

@@ -1,6 +1,7 @@
 """The timeline in `acemq jobs show`, `--repeat-step`, and `acemq dlq correct`."""
 
 import json
+import re
 import time
 
 import pytest
@@ -141,3 +142,15 @@ async def test_the_preview_of_a_large_body_shows_its_first_change(run, mq, salar
     asked = await run("dlq", "correct", "salaries.dlq", "s-2", json.dumps([*numbers[:9_000], -7, *numbers[::-1]]))
     assert (asked.code, "149,-7,99" in words(asked)) == (ExitCode.REFUSED, True)
     assert time.process_time() - began < 10
+
+
+async def test_one_of_two_messages_with_one_id_is_chosen_by_its_reference(run, mq):
+    await mq.declare(Topology().queue("payments", dead_letter=True))
+    for body in ("original", "duplicate"):
+        await mq.send("payments.dlq", body, message_id="pay-1")
+    refused = await run("dlq", "correct", "payments.dlq", "pay-1", '"new"', "--yes")
+    references = re.findall(r"pay-1@\w+", refused.err)
+    assert (refused.code, len(references)) == (2, 2)
+    assert "duplicate" in (await run("dlq", "show", "payments.dlq", references[1])).out
+    assert (await run("dlq", "correct", "payments.dlq", references[1], '"new"', "--yes")).code == 0
+    assert "original" in (await run("dlq", "show", "payments.dlq", "pay-")).out

@@ -41,6 +41,7 @@ class Shop:
 
     def __init__(self, folder, url, *, text="", cause="", store=None, queue="orders", ordered="ledger"):
         self.text, self.queue, self.is_failing, self.handled = text, queue, True, []
+        self.raises = None
         self.cause = cause = cause or text
         self.ledger = Ledger(folder, url, queue=ordered, control="all")
         self.app = app = self.ledger.app
@@ -54,7 +55,7 @@ class Shop:
         @app.consume(queue, str)
         async def charge(message):
             if self.is_failing:
-                raise CardDeclined(f"the bank has said no {cause}")
+                raise CardDeclined(self.raises or f"the bank has said no {cause}")
             self.handled.append(message.id)
 
         @jobs.task("mail.send", queue="mail", redact=["password"])

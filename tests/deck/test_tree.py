@@ -107,8 +107,10 @@ async def test_a_halted_message_has_its_body_from_the_outbox_or_says_that_there_
         await service.until("amy", "ledger: halted")
         amy = visitor_of(service)
         queue = await amy.open("queues/ordered/ledger")
-        for page in (queue, await amy.press(queue, "Skip the message"), await amy.open("explain/amy")):
-            assert ('"rent"' in page.text, "no copy of the body" in page.text) == (has_copy, not has_copy)
+        skip = await amy.press(queue, "Skip the message")
+        for page in (queue, skip, await amy.open("explain/amy")):
+            has_body = has_copy or page is skip
+            assert ('"rent"' in page.text, "no copy of the body" in page.text) == (has_body, not has_body)
             assert "<locals>.book" in page.text
 
 

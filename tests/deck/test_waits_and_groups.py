@@ -59,7 +59,7 @@ async def test_a_queue_shows_its_largest_groups_and_takes_their_cap(jobs):
     form = await amy.press(page, "Cap each group")
     assert (await amy.press(form, "Set the group cap", cap="0")).status == 400
     assert "Group cap3" in (await amy.press(form, "Set the group cap", cap="3")).text
-    await amy.press(form, "Set the group cap", cap="")
+    await amy.press(await amy.press(page, "Cap each group"), "Set the group cap", cap="")
     assert [each.group_cap for each in await jobs.queues.all()] == [None]
 
 

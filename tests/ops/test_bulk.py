@@ -10,7 +10,7 @@ import pytest
 import acemq
 from acemq import ConfigurationError, ConnectionFailedError, Message, Topology
 from acemq.core.clock import SYSTEM
-from acemq.jobs import Actor, JobFilter, Jobs, Place
+from acemq.jobs import Actor, DeadReason, JobFilter, Jobs, Place
 from acemq.jobs.stores.memory import MemoryJobStore
 from acemq.jobs.values import Requeue
 from acemq.ops.base.bulk import BulkScope, Pace
@@ -24,6 +24,7 @@ from tests.proxy import Proxy
 
 AMY = Actor(by="amy")
 MAILS = JobSelection(match=JobFilter(task="mail"))
+CANCELLED_MAILS = JobSelection(match=JobFilter(task="mail", reason=DeadReason.CANCELLED))
 SHORTEST_SLICE = Pace(within=timedelta())
 
 
@@ -48,7 +49,8 @@ class Program:
         await tick()
         return [each.id for each in handles]
 
-    async def act(self, verb, scope, selection=MAILS, how=Requeue(), **options):  # noqa: B008
+    async def act(self, verb, scope, selection=None, how=Requeue(), **options):  # noqa: B008
+        selection = selection or (CANCELLED_MAILS if verb == "requeue" else MAILS)
         return await getattr(bulk_jobs, verb)(
             self.jobs, selection, scope, *([how] if verb == "requeue" else []), by=AMY, **options
         )

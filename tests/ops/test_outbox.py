@@ -62,10 +62,10 @@ async def test_what_is_retired_is_shown_with_its_error(store: MemoryOutboxStore)
 
 
 async def test_a_record_is_found_by_the_beginning_of_its_id(store: MemoryOutboxStore) -> None:
-    assert (await outbox.find(store, "o-1")).id == "o-1", "the whole id comes first"
+    assert (await outbox.find(store, "o-1", completes=True)).id == "o-1", "the whole id comes first"
     assert (await outbox.find(store, "o-10")).id == "o-10"
     with pytest.raises(ConfigurationError, match="2 failed records of memory begin with 'o'"):
-        await outbox.find(store, "o")
+        await outbox.find(store, "o", completes=True)
     with pytest.raises(ConfigurationError, match="'o-2' is among the 2 failed records of memory: it has not failed"):
         await outbox.find(store, "o-2")
 

@@ -12,6 +12,7 @@ from acemq.cli.command import command
 from acemq.cli.jobs.access import By, JobId, Limit, StoreAccess, operator
 from acemq.cli.jobs.timeline import show_timeline
 from acemq.errors import ConfigurationError
+from acemq.jobs import Jobs
 from acemq.jobs.admin.history import outcome_of
 from acemq.jobs.tasks.deaths import error_line
 from acemq.jobs.values import Cursor, DeadReason, JobFilter, JobRecord, JobView, Place
@@ -154,7 +155,11 @@ def show_job(
     """Show the state, arguments, timeline and history of a job. A dead one also has a next step."""
     output = store.output
     revealed_by = operator(by) if reveal else None
-    found = store.run(lambda jobs: ops.details(jobs, id, revealed_by=revealed_by))
+
+    async def read(jobs: Jobs) -> ops.JobDetails:
+        return await ops.details(jobs, await ops.whole_id(jobs, id), revealed_by=revealed_by)
+
+    found = store.run(read)
     job = found.job
     output.json_items("job", [job], **{name: value for name, value in found._asdict().items() if name != "job"})
     output.table(("JOB", job.id), job_facts(found))

@@ -132,6 +132,9 @@ async def carry_out(name: str, act: BulkAct, visit: Visit) -> Response:
         if so_far.scope.most:
             async with asyncio.timeout(None if act.reads_queue else (SLICE + PER_CALL).total_seconds()):
                 result = await act.run(visit, so_far.scope, Pace(per_call=PER_CALL, within=SLICE, progress=progress))
+    except asyncio.CancelledError:
+        if not visit.stop.is_set():
+            raise
     except Exception as error:
         trouble = trouble_of(error, PER_CALL.total_seconds())
         if trouble.status != 503 and so_far.asked == result.left:
@@ -141,9 +144,10 @@ async def carry_out(name: str, act: BulkAct, visit: Visit) -> Response:
     ended = {
         "doubt": result.in_doubt or None,
         "error": trouble and trouble.reason,
-        "goes_on": 1 if trouble is None and 0 < result.left < result.asked else None,
+        "goes_on": 1 if trouble is None and not visit.stop.is_set() and 0 < result.left < result.asked else None,
     }
-    return await _lead_to_result(name, act, visit, so_far.after(result), ended)
+    rest = replace(visit, fields=visit.fields.without_ids(result.references))
+    return await _lead_to_result(name, act, rest, so_far.after(result), ended)
 
 
 async def _lead_to_result(

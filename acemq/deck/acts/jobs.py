@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from datetime import timedelta
 from functools import partial
+from hashlib import blake2b
 from urllib.parse import unquote
 
 from starlette.exceptions import HTTPException
 from starlette.responses import Response
 
 from acemq.deck.acts.bulk import REASONS, BulkAct
+from acemq.deck.acts.conflicts import PresentValue
 from acemq.deck.acts.single import ActForm, FormInput, SingleAct
 from acemq.deck.addresses import address, packed
 from acemq.deck.fields import FILTER_FIELDS, FormFields, WrongField, blaming
@@ -25,13 +27,14 @@ from acemq.jobs.stores.rules import needs_inspection
 from acemq.jobs.tasks.records import REDACTED
 from acemq.jobs.values import GROUP_LIMIT
 from acemq.ops.base.bulk import BulkResult, BulkScope, Pace, Preview
-from acemq.ops.jobs import bulk_jobs
+from acemq.ops.jobs import bulk_jobs, workflows
 from acemq.ops.jobs import jobs as ops
 from acemq.ops.jobs.bulk_jobs import JobSelection, JobVerb
-from acemq.ops.jobs.edited_arguments import keeping_unset_fields
+from acemq.ops.jobs.edited_arguments import editable_arguments, read_edited
 
 MAX_DELAY_SECONDS = 366 * 86_400
 MAX_OFFERED_STEPS = 200
+_STEPS_ARE_DONE = "These steps are done with the present arguments. They keep their results, and do not run again."
 _CANCELLED = {
     CancelResult.REQUESTED: "The job runs, and its worker is asked to stop it.",
     CancelResult.TOO_LATE: "The job has ended already. Nothing was changed.",
@@ -46,17 +49,19 @@ async def _enqueue_form(visit: Visit) -> ActForm:
     like = visit.fields.text("like")
     job = None if like is None else (await ops.details(visit.jobs, like)).job
     lock = f"the lock “{job.lock}”, " if job and job.lock else ""
+    same_queue = "" if job is None else f"{job.queue} for {job.task}, otherwise "
+    arguments = "{}" if job is None else await _arguments_text(visit, job)
     return ActForm(
         heading="Enqueue a job" if job is None else f"Run {job.task} again",
         lead="The task checks the arguments. The new job names you as its creator."
         + ("" if job is None else f" It keeps {lock}tags, headers and time limits, also with other arguments."),
         button="Enqueue",
-        to=address("acts", "enqueue", like=job and job.id),
+        to=address("acts", "enqueue", like=job and job.id, **visit.fields.only("form")),
         back="jobs" if job is None else address("jobs", job.id),
         inputs=[
             FormInput("task", "Task", "choice", job and job.task, choices=dict(sorted(tasks.items()))),
-            _arguments_input(job, "A JSON object, by parameter name."),
-            FormInput("queue", "Queue", "text", job and job.queue, "Empty: that of the task."),
+            FormInput("arguments", "Arguments", "json", arguments, "A JSON object, by parameter name."),
+            FormInput("queue", "Queue", hint=f"Empty: {same_queue}that of the task."),
             FormInput("group", "Group", "text", job and job.group, "Empty: none."),
             FormInput("priority", "Priority", "number", job and job.priority, "From -100 to 100."),
             FormInput("delay", "Delay in seconds", "number"),
@@ -91,43 +96,63 @@ async def _enqueue(visit: Visit) -> Response:
             delay=wait,
             group=group,
             like=like,
+            request_id=_request_id(fields),
+        )
+    if not job.was_new:
+        return visit.done(
+            address("jobs", job.id), "This form was sent before, and this is its job. No other is enqueued."
         )
     return visit.done(address("jobs", job.id), f"The job is enqueued in {job.queue}.")
 
 
+def _request_id(fields: FormFields) -> str | None:
+    """An operator who goes back to a form and changes it wants another job."""
+    if not fields.text("form"):
+        return None
+    return f"deck-{blake2b(ascii(sorted(fields.given.items())).encode(), digest_size=16).hexdigest()}"
+
+
 async def _edit_form(visit: Visit) -> ActForm:
-    job = (await ops.details(visit.jobs, visit.fields.required("job"))).job
+    details = await ops.details(visit.jobs, visit.fields.required("job"))
+    job = details.job
+    present = await _present_arguments(visit, job)
+    hint = f"A JSON object, by parameter name. {REDACTED} keeps a redacted value."
+    done = [each for each in details.timeline if each.kind == "step" and each.state == "done"]
     return ActForm(
         heading=f"Edit the arguments of {job.task}",
         lead="The task checks them. A dead job stays dead until it is requeued.",
+        warning=_STEPS_ARE_DONE if done else None,
+        timeline=workflows.folded(done),
         button="Save",
-        to=address("acts", "edit-job", job=job.id, revision=job.revision),
+        to=address("acts", "edit-job", job=job.id),
         back=address("jobs", job.id),
-        inputs=[_arguments_input(job, f"A JSON object, by parameter name. {REDACTED} keeps a redacted value.")],
+        inputs=[FormInput("arguments", "Arguments", "json", present.text, hint)],
+        present=present,
     )
 
 
 async def _edit(visit: Visit) -> Response:
     jobs = visit.jobs
-    id = visit.fields.required("job")
     arguments = visit.fields.json_object("arguments")
-    job = (await ops.details(jobs, id)).job
-    arguments = await keeping_unset_fields(jobs, job.id, arguments)
-    revision = visit.fields.number("revision", 1, 2**31) or 1
+    job = (await ops.details(jobs, visit.fields.required("job"))).job
+    (await _present_arguments(visit, job)).check_seen()
+    arguments = await read_edited(jobs, job.id, arguments)
     is_dead = job.state is JobState.DEAD
+    edit = jobs.dead.edit if is_dead else jobs.edit
     with blaming("arguments"):
-        await (jobs.dead.edit if is_dead else jobs.edit)(id, revision=revision, by=visit.actor, arguments=arguments)
-    return visit.done(address("jobs", id), f"The arguments are saved.{' Requeue the job to run it.' * is_dead}")
+        await edit(job.id, revision=job.revision, by=visit.actor, arguments=arguments)
+    return visit.done(address("jobs", job.id), f"The arguments are saved.{' Requeue the job to run it.' * is_dead}")
 
 
-def _arguments_input(job: JobRecord | None, hint: str) -> FormInput:
-    if job is None:
-        text = "{}"
-    elif job.arguments is None:
-        text = job.payload
-    else:
-        text = as_json(job.arguments)
-    return FormInput("arguments", "Arguments", "json", text, hint)
+async def _present_arguments(visit: Visit, job: JobRecord) -> PresentValue:
+    return PresentValue(await _arguments_text(visit, job), str(job.revision), "revision", visit.fields.text("revision"))
+
+
+async def _arguments_text(visit: Visit, job: JobRecord) -> str:
+    arguments = await editable_arguments(visit.jobs, job)
+    if arguments is None:
+        return "{}" if job.payload == REDACTED else job.payload
+    return as_json(arguments)
 
 
 async def _run_now(visit: Visit) -> Response:
@@ -251,7 +276,7 @@ def _list_of(place: str, fields: FormFields) -> str:
 
 
 ACTS = {
-    "enqueue": SingleAct(_enqueue, _enqueue_form),
+    "enqueue": SingleAct(_enqueue, _enqueue_form, creates=True),
     "edit-job": SingleAct(_edit, _edit_form),
     "run-now": SingleAct(_run_now),
     "signal": SingleAct(_signal, _signal_form),
@@ -275,7 +300,8 @@ BULK_ACTS = {
         verb="requeue",
         done="requeued",
         thing="dead job",
-        lead="Each runs again with all its attempts, and keeps its id and its history.",
+        lead="Each runs again with all its attempts, and keeps its id and its history. "
+        "A cancelled job is skipped, unless you have selected it by its row, its reason or its fault.",
         selected_by=(*FILTER_FIELDS, "all"),
         inputs=[
             FormInput("rate", "Jobs per second", "number", hint="Empty: all are due at once."),

@@ -5,12 +5,14 @@ from __future__ import annotations
 from contextlib import suppress
 from functools import partial
 from typing import Literal
+from urllib.parse import unquote
 
 from msgspec.structs import replace
 from starlette.exceptions import HTTPException
 from starlette.responses import Response
 
 from acemq.deck.acts.bulk import FORCE, BulkAct
+from acemq.deck.acts.conflicts import PresentValue
 from acemq.deck.acts.single import ActForm, FormInput, SingleAct
 from acemq.deck.addresses import address, packed
 from acemq.deck.fields import FormFields, WrongField, blaming
@@ -26,6 +28,7 @@ from acemq.ops.messages import bulk_messages
 from acemq.ops.messages.bodies import unknown_fields_text
 from acemq.ops.messages.bulk_messages import MessageSelection
 from acemq.ops.messages.dead_letters import DeadLetter
+from acemq.ops.messages.references import fingerprint_in, id_in
 
 _UNCHECKED = "This Deck does not have the handler, so it cannot check the fields."
 _UNREAD = (
@@ -38,7 +41,7 @@ def _selection(fields: FormFields) -> MessageSelection:
     ids = fields.ids()
     if not (where or ids or fields.text("all")):
         raise HTTPException(400, "No message is selected. Go back, and tick at least one row.")
-    return MessageSelection(fields.required("source"), where, frozenset(ids))
+    return MessageSelection(fields.required("source"), where, ids)
 
 
 async def _preview(verb: Literal["purge", "replay"], visit: Visit) -> Preview[DeadLetter]:
@@ -47,7 +50,8 @@ async def _preview(verb: Literal["purge", "replay"], visit: Visit) -> Preview[De
     async with visit.readings.turn("fetch"):
         known = known_depth(visit, selection.source)
         preview = await bulk_messages.preview(await visit.mq(), verb, selection, known=known)
-    kept_looks(visit).previews[selection, preview.scope.before] = preview.scope.covered
+    if not selection.ids:  # The references of ticked rows travel in the address.
+        kept_looks(visit).previews[selection, preview.scope.before] = preview.scope.covered
     return preview
 
 
@@ -71,26 +75,42 @@ async def _act(verb: Literal["purge", "replay"], visit: Visit, scope: BulkScope,
 
 
 def _back(fields: FormFields) -> str:
-    return address("dead", **fields.only("source"))
+    return address("dead", **fields.only("source"), where=list(fields.where()))
 
 
 async def _correction(visit: Visit) -> Correction:
+    """If the message of the form has failed again, return its successor, which the form then shows as a conflict."""
     source = visit.fields.required("source")
-    if len(ids := visit.fields.ids()) != 1:
-        raise HTTPException(400, "A correction is for one message. Go back, and open that message.")
+    name = unquote(visit.fields.required("id"))
     await check_answer(visit, source)
+    find = partial(Correction.find, await visit.mq(), source, program=visit.sources.program)
     async with visit.readings.turn("fetch"):
-        return await Correction.find(await visit.mq(), source, ids[0], visit.sources.program)
+        try:
+            return await find(name)
+        except ConfigurationError:
+            if visit.request.method == "POST" and fingerprint_in(name):
+                with suppress(ConfigurationError):
+                    return await find(id_in(name))
+            raise
+
+
+async def _present_body(visit: Visit, correction: Correction) -> PresentValue:
+    if len(text := await correction.body.as_json()) > MAX_BODY_BYTES:
+        raise HTTPException(400, "The body is too large for this form. Use `acemq dlq correct`.")
+    message = correction.message
+    # A message without an id gets another one at each look, so only the fingerprints are compared.
+    name = visit.fields.required("id")
+    is_other = fingerprint_in(name) not in (None, fingerprint_in(message.reference))
+    return PresentValue(format_body(text), packed(message.reference), "id", name if is_other else None)
 
 
 async def _correct_form(visit: Visit) -> ActForm:
     source = visit.fields.required("source")
     correction = await _correction(visit)
     message = correction.message
-    if len(text := await correction.body.as_json()) > MAX_BODY_BYTES:
-        raise HTTPException(400, "The body is too large for this form. Use `acemq dlq correct`.")
+    present = await _present_body(visit, correction)
     check = "It is checked against the handler's class." if correction.body.handler else _UNCHECKED
-    inputs = [FormInput("body", "Body", "json", format_body(text), f"JSON. {check}")]
+    inputs = [FormInput("body", "Body", "json", present.text, f"JSON. {check}")]
     if given := visit.fields.text("body"):
         with suppress(ConfigurationError):  # The page names this refusal.
             if await correction.body.unknown_fields(await correction.body.with_json(given.encode())):
@@ -102,16 +122,18 @@ async def _correct_form(visit: Visit) -> ActForm:
         lead="The message returns to the queue that it failed in, with its id and headers. Its present body is "
         f"deleted for good. The error was: {cut_error(message.error, 400) or 'not recorded'}",
         button="Correct and replay",
-        to=address("acts", "correct-message", source=source, id=packed(message.id)),
-        back=address("dead", source, message.id),
+        to=address("acts", "correct-message", source=source),
+        back=address("dead", source, message.reference),
         inputs=inputs,
         warning=message.force_warning,
+        present=present,
     )
 
 
 async def _correct(visit: Visit) -> Response:
     text = visit.fields.required("body")
     correction = await _correction(visit)
+    (await _present_body(visit, correction)).check_seen()
     with blaming("body"):
         body = await correction.body.with_json(text.encode())
     if (unknown := await correction.body.unknown_fields(body)) and not visit.fields.text("unknown"):

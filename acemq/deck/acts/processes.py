@@ -16,7 +16,7 @@ from acemq.deck.visit import Visit
 from acemq.ops.base.sources import SOURCE_LIMIT
 from acemq.ops.processes import control
 from acemq.ops.processes.control import NO_ANSWER_TEXT, ControlResult
-from acemq.ops.processes.stopped_messages import read_bodies
+from acemq.ops.processes.stopped_messages import read_body_before_skip
 
 SKIP_WORDS = "skip 1"
 _NOT_CONSUMED = "No process that has answered consumes this queue. Nothing was changed."
@@ -65,7 +65,7 @@ async def _skip_form(visit: Visit) -> ActForm:
         back=address("queues", "ordered", name),
         words=SKIP_WORDS,
         stop=halt,
-        body=(await read_bodies(visit.sources, [halt], SOURCE_LIMIT)).get((name, id)),
+        body=await read_body_before_skip(visit.sources, halt, SOURCE_LIMIT, by=visit.actor),
     )
 
 

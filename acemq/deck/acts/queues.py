@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from starlette.responses import Response
 
+from acemq.deck.acts.conflicts import PresentValue
 from acemq.deck.acts.single import ActForm, FormInput, SingleAct
 from acemq.deck.addresses import address
-from acemq.deck.fields import blaming
+from acemq.deck.fields import WrongField, blaming
 from acemq.deck.visit import Visit
 from acemq.ops.base.wording import counted
 from acemq.ops.jobs import jobs as ops
+from acemq.ops.jobs.task_names import known_tasks
 
 
 async def _pause_form(visit: Visit) -> ActForm:
@@ -51,13 +53,20 @@ async def _cap_form(visit: Visit) -> ActForm:
         to=address("acts", "cap-queue", queue=name),
         back=address("queues", "jobs", name),
         inputs=[FormInput("cap", "Jobs at once", "number", cap, "Empty: no cap.")],
+        present=_present_cap(visit, cap),
     )
+
+
+def _present_cap(visit: Visit, cap: int | None) -> PresentValue:
+    return PresentValue("no cap" if cap is None else str(cap), str(cap), "was", visit.fields.text("was"))
 
 
 async def _cap(visit: Visit) -> Response:
     name = visit.fields.required("queue")
     most = visit.fields.number("cap")
-    await ops.cap_queue(visit.jobs, name, most, by=visit.actor)
+    queue = await ops.find_queue(visit.jobs, name)
+    _present_cap(visit, queue.cap).check_seen()
+    await visit.jobs.queues.cap(name, most, revision=queue.revision, by=visit.actor)
     effect = "has no cap" if most is None else f"runs at most {counted(most, 'job')} at once"
     return visit.done(address("queues", "jobs", name), f"Queue {name} {effect}.")
 
@@ -71,12 +80,14 @@ async def _group_cap_form(visit: Visit) -> ActForm:
         to=address("acts", "cap-groups", queue=queue.name),
         back=address("queues", "jobs", queue.name),
         inputs=[FormInput("cap", "Jobs of one group at once", "number", queue.group_cap, "Empty: no cap.")],
+        present=_present_cap(visit, queue.group_cap),
     )
 
 
 async def _cap_groups(visit: Visit) -> Response:
     name = visit.fields.required("queue")
     most = visit.fields.number("cap", 1)
+    _present_cap(visit, (await ops.find_queue(visit.jobs, name)).group_cap).check_seen()
     _, text = await ops.cap_groups(visit.jobs, name, most, by=visit.actor)
     return visit.done(address("queues", "jobs", name), text)
 
@@ -88,13 +99,14 @@ async def _breaker_form(visit: Visit) -> ActForm:
         button="Open the breaker",
         to=address("acts", "open-breaker"),
         back="workers",
-        inputs=[FormInput("task", "Task")],
+        inputs=[FormInput("task", "Task", "choice", choices={each: each for each in await known_tasks(visit.jobs)})],
     )
 
 
 async def _open_breaker(visit: Visit) -> Response:
-    with blaming("task"):
-        found = await visit.jobs.breakers.open(visit.fields.required("task").strip(), by=visit.actor)
+    if (task := visit.fields.required("task")) not in await known_tasks(visit.jobs):
+        raise WrongField("task", "No worker and no recent job has this task. Choose one of the list.")
+    found = await visit.jobs.breakers.open(task, by=visit.actor)
     return visit.done("workers", f"The circuit breaker of {found.task} is {found.state}.")
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import secrets
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Literal
 
@@ -10,10 +11,14 @@ from starlette.responses import Response
 
 from acemq.control.messages import HaltStatus
 from acemq.deck.access import Role
+from acemq.deck.acts.conflicts import PresentValue
+from acemq.deck.addresses import with_query
 from acemq.deck.fields import WrongField
 from acemq.deck.problems import Trouble, trouble_of
+from acemq.deck.responses import redirect
 from acemq.deck.visit import Visit
 from acemq.jobs import TimelineEntry
+from acemq.ops.jobs.workflows import Fold
 
 
 class FormInput(msgspec.Struct, frozen=True):
@@ -37,7 +42,7 @@ class ActForm(msgspec.Struct, frozen=True, kw_only=True):
     inputs: Sequence[FormInput] = ()
     words: str | None = None
     """The words that the operator types to confirm."""
-    timeline: Sequence[TimelineEntry] = ()
+    timeline: Sequence[TimelineEntry | Fold] = ()
     """Entries of a workflow that the operator is to see first."""
     stop: HaltStatus | None = None
     """The held or halted message that the operator is to see first."""
@@ -45,6 +50,8 @@ class ActForm(msgspec.Struct, frozen=True, kw_only=True):
     """Its body, if acemq has a copy."""
     warning: str | None = None
     """A risk of this act that its lead does not name."""
+    present: PresentValue | None = None
+    """The value that the first input replaces."""
 
 
 class SingleAct(msgspec.Struct, frozen=True):
@@ -54,11 +61,18 @@ class SingleAct(msgspec.Struct, frozen=True):
     role: Role = "operate"
     reads_queue: bool = False
     """Whether it may pass many other messages before it reaches its own."""
+    creates: bool = False
+    """Whether its form has an id in the field `form`, by which the act knows a form that is sent again."""
 
 
 async def ask(act: SingleAct, visit: Visit, trouble: Trouble | None = None) -> Response:
     assert act.form is not None
+    if act.creates and trouble is None and not visit.fields.text("form"):
+        # In the address, the id also outlasts a reload and the browser's Back.
+        return redirect(visit.request, visit.here(form=secrets.token_hex(8)))
     form = await act.form(visit)
+    if (present := form.present) is not None:
+        form = msgspec.structs.replace(form, to=with_query(form.to, {present.field: present.seen or present.version}))
     return visit.page("act.html", trouble.status if trouble else 200, form=form, trouble=trouble, preview=None)
 
 

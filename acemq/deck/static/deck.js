@@ -2,6 +2,7 @@
 
 const REFRESH_MS = 5000;
 const ANSWER_MS = 15000;
+const ACT = "acemq-act";
 const UNITS = [["d", 86400], ["h", 3600], ["m", 60], ["s", 1]];
 
 const all = (selector, within = document) => [...within.querySelectorAll(selector)];
@@ -14,8 +15,6 @@ function button(text, press) {
   made.addEventListener("click", () => press(made));
   return made;
 }
-
-// ---- Times, countdowns and copy buttons ----
 
 function enhance(part) {
   for (const time of all("time", part)) {
@@ -51,7 +50,7 @@ function showZone() {
   if (zone && minutes) zone.textContent = `${minutes < 0 ? "−" : "+"}${two(Math.floor(size / 60))}:${two(size % 60)}`;
 }
 
-// ---- The refresh ----
+// The refresh
 
 function isInUse(part) {
   const selection = getSelection();
@@ -103,7 +102,7 @@ function keepLive(line) {
   setTimeout(turn, REFRESH_MS);
 }
 
-// ---- Acts ----
+// Acts
 
 // The time of its preview names a bulk act. Only the tab that has sent one slice sends the next, and only once.
 const actOf = (form) => new URL(form.action).searchParams.get("before");
@@ -113,23 +112,29 @@ addEventListener("submit", (event) => {
   if (form.method !== "post") return;
   if (form.ariaBusy === "true") return event.preventDefault();  // a double click
   form.ariaBusy = "true";
-  if (actOf(form)) sessionStorage.setItem("acemq-act", actOf(form));
+  if (actOf(form)) sessionStorage.setItem(ACT, actOf(form));
 });
 addEventListener("pageshow", () => all("[aria-busy]").forEach((form) => form.removeAttribute("aria-busy")));
 
-const isInProgress = () => document.querySelector("meta[http-equiv=refresh]") !== null;
+const isInProgress = () => all("meta[http-equiv=refresh]").length > 0;
 
 function continueAct() {
-  if (isInProgress()) return;  // The result of the slice is still to come.
-  const form = document.querySelector("[data-continue]"), sent = sessionStorage.getItem("acemq-act");
-  sessionStorage.removeItem("acemq-act");
-  if (form && sent === actOf(form)) setTimeout(() => form.requestSubmit(), 300);  // after the numbers are painted
+  const [form] = all("[data-continue]"), [stop] = all("[data-stop]"), sent = sessionStorage.getItem(ACT);
+  let next;
+  stop?.addEventListener("click", (event) => {
+    sessionStorage.removeItem(ACT);
+    clearTimeout(next);
+    if (!next) return;
+    event.preventDefault();  // A sent slice would go on.
+    stop.textContent = form.ariaBusy ? "Stopping…" : "See what is left";
+  }, { once: true });
+  if (isInProgress()) return sent || stop?.click();
+  sessionStorage.removeItem(ACT);
+  if (form && sent === actOf(form)) next = setTimeout(() => form.requestSubmit(), 300);  // after the numbers are painted
 }
 
-// ---- Start ----
-
 const address = new URL(location.href);
-const passing = ["said", "ticket", "ticket_until"].filter((name) => address.searchParams.has(name));
+const passing = ["said", "ticket", "ticket_until", "ticket_stop"].filter((name) => address.searchParams.has(name));
 if (passing.length && !isInProgress()) {  // a result is no part of a link for a colleague
   passing.forEach((name) => address.searchParams.delete(name));
   history.replaceState(null, "", address);

@@ -14,19 +14,22 @@ from starlette.exceptions import HTTPException
 from starlette.responses import Response
 
 from acemq.deck import kept_looks
-from acemq.deck.access import check_role
+from acemq.deck.addresses import address
 from acemq.deck.fields import FILTER_FIELDS
+from acemq.deck.responses import redirect
+from acemq.deck.visibility import check_search_of_contents
 from acemq.deck.visit import PAGE_ROWS, Visit
 from acemq.errors import AcemqError, ConfigurationError, PayloadStoreError
 from acemq.jobs.values import Fault, Place
 from acemq.ops.base.sources import SOURCE_LIMIT, SourceName, extra_seconds_of, read_each, reason_of
-from acemq.ops.facts import MAX_BODY_BYTES, format_body, message_facts
+from acemq.ops.facts import MAX_BODY_BYTES, message_facts
 from acemq.ops.jobs.jobs import failed_steps_of
 from acemq.ops.messages import dead_letters, filters
 from acemq.ops.messages.bodies import MessageBody
 from acemq.ops.messages.bulk_messages import MessageSelection
 from acemq.ops.messages.dead_letters import QueueScan
 from acemq.ops.messages.looks import Extent
+from acemq.patterns.replay import MessageFault
 
 LIST_TIME = timedelta(seconds=4)
 """The list of all faults reads each queue for so long. The view of one queue reads all of it."""
@@ -88,10 +91,12 @@ async def _show_faults(visit: Visit) -> Response:
     _refuse_refresh(visit)
     await asyncio.gather(read("broker", read_messages, FETCH_LIMIT), read("job store", read_jobs, SOURCE_LIMIT))
     parts = [scans.get(source) or QueueScan(source, (), (), Extent(0, depth)) for source, depth in depths.items()]
+    faults: list[MessageFault | Fault] = [*(fault for each in parts for fault in each.faults), *of_jobs]
     dead_jobs = sum(each.count for each in of_jobs)
     return visit.page(
         "dead.html",
-        faults=visit.window([*(fault for each in parts for fault in each.faults), *of_jobs]),
+        faults=visit.window(sorted(faults, key=lambda each: -each.count)),
+        read_at=min((each.read_at for each in scans.values() if each.read_at), default=None),
         dead_jobs=dead_jobs,
         depths={each.source: each.extent.total for each in parts if each.extent.total},
         unread={each.source: each.extent for each in parts if each.extent.unread},
@@ -121,7 +126,7 @@ async def _show_source(visit: Visit, source: str) -> Response:
     except ConfigurationError as error:
         return visit.page("message_fault.html", 400, **form, refusal=reason_of(error))
     if any(map(filters.reads_contents, where)):
-        check_role(visit.operator, "operate")  # The number of matches would give the contents away.
+        check_search_of_contents(visit.operator)
     await check_answer(visit, source)
     async with visit.readings.turn("fetch"):
         found = await kept_looks.scan(visit, selection)
@@ -134,6 +139,7 @@ async def _show_source(visit: Visit, source: str) -> Response:
         matches=found.matches,
         replayed=sum(each.replays > 0 for each in found.messages),
         extent=found.extent,
+        read_at=found.read_at,
         warning=dead_letters.force_warning(found.needs_force),
     )
 
@@ -142,14 +148,14 @@ async def show_message(visit: Visit, source: str, id: str) -> Response:
     _check_fetch(visit, source)
     await check_answer(visit, source)
     async with visit.readings.turn("fetch"):
-        message = await dead_letters.find(await visit.mq(), source, id, known=kept_looks.known_depth(visit, source))
-    body = format_body(message.body) if visit.operator.may("operate") else None
+        try:
+            message = await dead_letters.find(await visit.mq(), source, id, known=kept_looks.known_depth(visit, source))
+        except dead_letters.AmbiguousIdError:
+            return redirect(visit.request, address("dead", source=source, where=f"id={id}"))
     refusal = await _why_not_correctable(visit, source, message) if visit.operator.may("purge") else None
     facts = message_facts(message)
     warning = message.force_warning
-    return visit.page(
-        "message.html", source=source, message=message, facts=facts, body=body, refusal=refusal, warning=warning
-    )
+    return visit.page("message.html", source=source, message=message, facts=facts, refusal=refusal, warning=warning)
 
 
 async def _why_not_correctable(visit: Visit, source: str, message: dead_letters.DeadLetter) -> str | None:

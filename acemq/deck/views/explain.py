@@ -32,7 +32,7 @@ async def show_explanation(visit: Visit, id: str) -> Response:
         raise HTTPException(400, "Messages are fetched only when an operator opens the view.")
     sources = replace(visit.sources, answer_wait=QUICK_ANSWER_WAIT)
     async with visit.readings.turn("fetch"):
-        found = await explain(sources, id, bodies=visit.operator.may("operate"))
+        found = await explain(sources, id, bodies=visit.sees_contents)
     parts = list(all_parts(found.parts))
     return visit.page(
         "explain.html",

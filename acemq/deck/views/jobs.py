@@ -8,19 +8,21 @@ from functools import partial
 
 from starlette.responses import Response
 
-from acemq.deck.access import check_role
 from acemq.deck.charts import TimeAxis
 from acemq.deck.fields import FILTER_FIELDS, WrongField
 from acemq.deck.job_story import ShownErrors
 from acemq.deck.problems import trouble_of
+from acemq.deck.responses import redirect
+from acemq.deck.visibility import check_search_of_contents
 from acemq.deck.visit import PAGE_ROWS, Visit
-from acemq.jobs import TimelineEntry
+from acemq.jobs import JobRecord, TimelineEntry
 from acemq.jobs.jobs import opened_store, tasks_of
-from acemq.jobs.values import DeadReason, JobRecord, JobState, Place
-from acemq.ops.facts import job_facts
+from acemq.jobs.values import DeadReason, JobState, Place
+from acemq.ops.attention.jobs import live_workers
 from acemq.ops.jobs import jobs as ops
 from acemq.ops.jobs import workflows
-from acemq.ops.jobs.job_search import EVERY_JOB, JobQuery, arguments_text, search_jobs, without_values
+from acemq.ops.jobs.job_search import EVERY_JOB, JobQuery, arguments_text, search_jobs
+from acemq.ops.jobs.task_names import known_tasks
 
 SEARCH_FIELDS = ("retrying", "arg")
 _PLACES = {JobState.DEAD: Place.DEAD, JobState.SUCCEEDED: Place.ARCHIVE}
@@ -50,30 +52,40 @@ async def _page(visit: Visit, place: Place, details: ops.JobDetails | None) -> R
     jobs = visit.jobs
     match = visit.fields.job_filter()
     search = JobQuery(bool(visit.fields.text("retrying")), (visit.fields.text("arg") or "").strip())
-    sees_values = visit.operator.may("operate")
-    if search.argument:  # A search would confirm a guess.
-        check_role(visit.operator, "operate")
-    if details is not None and not sees_values:
-        details = details._replace(job=without_values(details.job))
+    if search.argument:
+        check_search_of_contents(visit.operator)
     now = await (await opened_store(jobs)).now()
+    page = await search_jobs(jobs, place, match, search, visit.fields.cursor(), most=PAGE_ROWS)
+    meant = [] if page.rows or details or match.task is None else await _tasks_like(visit, place, match.task)
+    if len(meant) == 1 and not visit.is_refresh:  # An act on all that match needs the whole name.
+        return redirect(visit.request, visit.here(task=meant[0]))
     return visit.page(
         "jobs.html",
         **_form(visit, place),
-        page=await search_jobs(jobs, place, match, search, visit.fields.cursor(), most=PAGE_ROWS),
+        page=page,
+        meant_tasks=meant,
         count=await jobs.read.count(place, match) if search == EVERY_JOB else None,
-        arguments_text=arguments_text if sees_values else _names_text,
+        arguments_text=arguments_text,
         store_now=now,
         details=details,
         job=details and details.job,
-        facts=details and job_facts(details),
+        has_lost_worker=details is not None and await _has_lost_worker(visit, details.job, now),
         trouble=None,
         errors=ShownErrors(),
         **_timeline(visit, details.timeline if details else (), now),
     )
 
 
-def _names_text(job: JobRecord) -> str:
-    return arguments_text(without_values(job))
+async def _has_lost_worker(visit: Visit, job: JobRecord, now: datetime) -> bool:
+    if job.state is not JobState.RUNNING:
+        return False
+    return job.worker not in {each.id for each in await live_workers(visit.jobs.store, now)}
+
+
+async def _tasks_like(visit: Visit, place: Place, text: str) -> list[str]:
+    """Return the tasks whose names contain the text, unless it is a whole name itself."""
+    known = await known_tasks(visit.jobs, place)
+    return [] if text in known else [each for each in known if text.casefold() in each.casefold()]
 
 
 def _timeline(visit: Visit, entries: Sequence[TimelineEntry], now: datetime) -> dict[str, object]:

@@ -7,7 +7,6 @@ from starlette.responses import Response
 from acemq.core.envelope import correlation_id_in
 from acemq.deck.visit import PAGE_ROWS, Visit
 from acemq.ops import outbox as ops
-from acemq.ops.facts import format_body, record_facts
 from acemq.ops.messages.dead_letters import MAX_MESSAGES
 
 FAILING_SHOWN = 10
@@ -30,7 +29,5 @@ async def show_record(visit: Visit, id: str) -> Response:
         "record.html",
         record=record,
         tree_id=correlation_id_in(record.headers) or record.id,
-        is_retired=record.attempts >= visit.outbox.max_attempts,
-        facts=record_facts(record, visit.outbox.max_attempts),
-        body=format_body(record.body) if visit.operator.may("operate") else None,
+        max_attempts=visit.outbox.max_attempts,
     )

@@ -26,7 +26,7 @@ async def show_broker_queue(visit: Visit, name: str) -> Response:
     halts = visit.window([each for each in processes.halts if each.name == row.name], "halts_from", 10)
     held_keys = visit.window([each for each in held if each.name == row.name], "held_from", 10)
     room_waits = visit.window([each for each in processes.room_waits if each.name == row.name], "waits_from", 10)
-    shown = [*halts.rows, *room_waits.rows, *held_keys.rows] if visit.operator.may("operate") else []
+    shown = [*halts.rows, *room_waits.rows, *held_keys.rows] if visit.sees_contents else []
     return visit.page(
         "broker_queue.html",
         row=row,

@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-import msgspec
 from starlette.responses import Response
 
 from acemq.deck.visit import PAGE_ROWS, Visit
 from acemq.errors import JobRefusedError
 from acemq.jobs.schedules.planning import cron_of
-from acemq.jobs.tasks.records import REDACTED
 from acemq.ops.attention.jobs import schedule_entries
 from acemq.ops.jobs import schedules as ops
-from acemq.ops.jobs.job_search import argument_names
 
 OCCURRENCES_SHOWN = 30
 TIMES_SHOWN = 5
@@ -35,11 +32,6 @@ async def show_list(visit: Visit) -> Response:
     )
 
 
-def _names_in(payload: str) -> str:
-    names = argument_names(payload)
-    return REDACTED if names is None else msgspec.json.encode(names).decode()
-
-
 async def show_schedule(visit: Visit, name: str) -> Response:
     jobs = visit.jobs
     report = await ops.find(jobs, name)
@@ -49,7 +41,6 @@ async def show_schedule(visit: Visit, name: str) -> Response:
     return visit.page(
         "schedule.html",
         report=report,
-        arguments=record.call.payload if visit.operator.may("operate") else _names_in(record.call.payload),
         entries=await schedule_entries(jobs, record),
         times=[at.astimezone(cron_of(record).tzinfo) for at in times],
         history=(await ops.history(jobs, name, OCCURRENCES_SHOWN)).rows,

@@ -33,6 +33,7 @@ from acemq.jobs.values import (
     Acted,
     Actor,
     Cursor,
+    DeadReason,
     Fault,
     JobEdit,
     JobFilter,
@@ -163,6 +164,9 @@ class DeadJobs:
 
         Each 100 jobs are one transaction, so repeat a call that was interrupted. An empty filter is refused, because a
         tenant that is `None` by mistake would select the jobs of all others.
+
+        Cancelled jobs are skipped as `cancelled`, unless the filter names their `reason` or their `fault`. Jobs
+        that have died with a cancelled one stay dead, too.
         """
         match = check_filter(match)
         if match == ALL:
@@ -170,7 +174,9 @@ class DeadJobs:
         actor = actor_of(by)
         how = check_requeue(inspected, delay, priority, per_second)
         store = await self._runtime.opened()
-        return await _requeue_in_order(store, await newest_jobs(store, Place.DEAD, match, sys.maxsize), how, actor)
+        found, cancelled = await jobs_to_requeue(store, match, sys.maxsize)
+        acted = await _requeue_in_order(store, found, how, actor)
+        return replace(acted, skipped=dict(Counter(acted.skipped) + Counter(cancelled=cancelled)))
 
     async def requeue_fault(
         self,
@@ -215,6 +221,34 @@ async def _requeue_in_order(store: JobStore, found: list[tuple[datetime, str]], 
             affected=total.affected + acted.affected, skipped=dict(skipped), sample=total.sample or acted.sample
         )
     return total
+
+
+async def cancelled_among(store: JobStore, match: JobFilter, jobs: Sequence[JobRecord]) -> set[str]:
+    """Return the ids of the jobs that a requeue by this filter leaves. A fault has one reason, so it names that too.
+
+    The store itself skips a job whose dependency is dead. One that is deleted since may have been cancelled.
+    """
+    if match.reason is not None or match.fault is not None:
+        return set()
+    dependants = (job for job in jobs if job.reason is DeadReason.DEPENDENCY)
+    causes = {job.id: id for job in dependants for id in job.after if id in (job.last_error or "")}
+    deleted = {id for id in set(causes.values()) if await store.get(id) is None}
+    return {job.id for job in jobs if job.reason is DeadReason.CANCELLED or causes.get(job.id) in deleted}
+
+
+async def jobs_to_requeue(store: JobStore, match: JobFilter, most: int) -> tuple[list[tuple[datetime, str]], int]:
+    """Return the dead jobs of a filter as `newest_jobs` does, and the number of cancelled ones that it leaves out."""
+    found: list[tuple[datetime, str]] = []
+    left_out = 0
+    after: Cursor | None = None
+    while len(found) < most:
+        page = await read_page(store, Place.DEAD, match, after, min(most - len(found), PAGE_LIMIT))
+        cancelled = await cancelled_among(store, match, page.rows)
+        found += [(job.created_at, job.id) for job in page.rows if job.id not in cancelled]
+        left_out += len(cancelled)
+        if (after := page.next) is None:
+            break
+    return found, left_out
 
 
 def check_requeue(inspected: bool, delay: Duration | None, priority: int | None, per_second: float | None) -> Requeue:

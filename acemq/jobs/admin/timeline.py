@@ -15,7 +15,7 @@ from acemq.jobs.admin.durations import RunStarts, earliest_beginnings
 from acemq.jobs.admin.steps import RecordReader, with_padded_numbers
 from acemq.jobs.formats.notes import Note, Stamp, StepRetry, end_of_wait, name_of_wait, notes_of
 from acemq.jobs.formats.saga_log import BEGAN_STEP, LogEntry, is_saga, log_of
-from acemq.jobs.formats.step_failures import failed_step_of, is_step_retrying, without_mark
+from acemq.jobs.formats.step_failures import failed_step_of, is_step_retrying, own_error_of, without_mark
 from acemq.jobs.stores.signals import (
     BEGAN,
     ENDED,
@@ -220,7 +220,7 @@ class JobTimeline:
         return _FailedAttempt(note.kind, at, error_line(note.error_type, text), position)
 
     def _add_run(self, failures: list[_FailedAttempt], run: AttemptRecord) -> None:
-        error = error_line(run.error_type, without_mark(run.text or ""))
+        error = own_error_of(run) or error_line(run.error_type, without_mark(run.text or ""))
         noted = [number for number, each in enumerate(failures) if each.fence == run.fence]
         if noted and not run.counted:  # The note of a retry and its run tell of the same attempt.
             failures[noted[-1]] = failures[noted[-1]]._replace(error=error, traceback=run.traceback)

@@ -12,15 +12,26 @@ from acemq.jobs.formats.saga_log import IN_STEP
 from acemq.jobs.limits import ERROR_LIMIT, TRACEBACK_LIMIT, cut
 from acemq.jobs.values import AttemptRecord, FailureText, JobRecord, JobView
 
+_MAX_OWN_CHARACTERS = 400
 _QUOTED = r"""('(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")"""
 _HEADING = re.compile(rf"  In step {_QUOTED}:")
+_OWN_ERROR = re.compile(rf"{_HEADING.pattern} (.+)")
 _OF_SAGA = re.compile(rf"{IN_STEP}{_QUOTED} ")
 _RETRIED = re.compile(rf" \(step {_QUOTED} is retried\)$")
 
 
-def in_step(failure: FailureText, step: str) -> FailureText:
-    """Name the step above the traceback. The line is indented like the others."""
-    return replace(failure, traceback=cut(f"  In step {step!r}:\n{failure.traceback}", TRACEBACK_LIMIT))
+def in_step(failure: FailureText, step: str, own: FailureText | None = None) -> FailureText:
+    """Name the step above the traceback, in a line that is indented like the others.
+
+    `own` is the step's error, if the workflow has raised another one in its place.
+    """
+    error = "" if own is None else f" {own.error_type}: {cut(' '.join(own.text.split()), _MAX_OWN_CHARACTERS)}"
+    return replace(failure, traceback=cut(f"  In step {step!r}:{error}\n{failure.traceback}", TRACEBACK_LIMIT))
+
+
+def own_error_of(run: AttemptRecord) -> str | None:
+    """Return the error of the failed step, if it is not that of the run."""
+    return found[2] if (found := _OWN_ERROR.match(run.traceback or "")) else None
 
 
 def as_retried(failure: FailureText, step: str) -> FailureText:

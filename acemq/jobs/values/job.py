@@ -185,9 +185,9 @@ _EXPLAINED = {
     "exhausted": ("the last attempt lost its worker, or the limit was lowered", "find what kills the worker"),
     "interrupted": (
         "a stop cut its only attempt, or more than 20 stops interrupted it",
-        "check its effects, then requeue with inspected=True; give workers a longer drain, or make the work resumable",
+        "check its effects, then requeue it as inspected; give workers a longer drain, or make the work resumable",
     ),
-    "zombie": ("its worker was lost; the work may be half done", "check its effects, then requeue with inspected=True"),
+    "zombie": ("its worker was lost; the work may be half done", "check its effects, then requeue it as inspected"),
     "cancelled": ("a person or program cancelled it", "none, or requeue"),
     "node_missing": ("no worker of its node fetched it", "start a worker there and requeue, or purge"),
     "dependency": ("a job that it waited for is dead", "requeue the job that failed first; this one then waits again"),

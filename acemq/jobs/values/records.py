@@ -274,7 +274,7 @@ class Acted(msgspec.Struct, frozen=True, kw_only=True):
 
     affected: int = 0
     skipped: Mapping[str, int] = {}
-    """Unchanged jobs by reason: `gone`, `key_held`, `dependency`, `needs_inspection` or `over_cap`."""
+    """Unchanged jobs by reason: `gone`, `key_held`, `dependency`, `needs_inspection`, `cancelled` or `over_cap`."""
     sample: tuple[str, ...] = ()
 
 

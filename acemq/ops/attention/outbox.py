@@ -38,4 +38,6 @@ async def outbox_findings(outbox: NamedOutbox) -> Findings:
 def _cause(summary: OutboxSummary) -> str:
     if summary.is_unattended:
         return "; no relay publishes from it"
-    return "" if summary.failing is None else f"; one fails: {quoted(without_code(summary.failing.error))}"
+    if summary.failing is not None:
+        return f"; one fails: {quoted(without_code(summary.failing.error))}"
+    return "; a retired record holds up the later ones of its key" if summary.retired else ""

@@ -38,6 +38,8 @@ class BulkResult(msgspec.Struct, frozen=True, kw_only=True):
     took: timedelta = timedelta()
     position: Cursor | None = None
     """The last job that the act has dealt with."""
+    references: tuple[str, ...] = ()
+    """The messages that it has changed. A further slice must not take equal ones in their place."""
 
     @property
     def left(self) -> int:
@@ -61,8 +63,8 @@ class BulkScope(msgspec.Struct, frozen=True, kw_only=True):
     """The position at which the earlier slices of the act have ended."""
     affected: int = 0
     """Items that the earlier slices have changed."""
-    covered: frozenset[int] | None = None
-    """Hashes of the messages that the preview has counted, as a queue can change its order. Valid in its process."""
+    covered: frozenset[str] | None = None
+    """Fingerprints of the messages that the preview has counted, as a queue can change its order."""
 
     def __post_init__(self) -> None:
         check_range("most", self.most, 0, MAX_ITEMS)
@@ -149,7 +151,9 @@ class Tally:
 
         await run_to_end(counted())
 
-    def add(self, acted: Acted, *, position: Cursor | None = None, in_doubt: int = 0) -> None:
+    def add(
+        self, acted: Acted, *, position: Cursor | None = None, in_doubt: int = 0, references: Sequence[str] = ()
+    ) -> None:
         so_far = self.result
         self.result = BulkResult(
             asked=so_far.asked,
@@ -159,6 +163,7 @@ class Tally:
             sample=(*so_far.sample, *acted.sample)[:MAX_EXAMPLES],
             took=timedelta(seconds=time.monotonic() - self._began),
             position=position or so_far.position,
+            references=so_far.references + tuple(references),
         )
         self._pace.progress(self.result)
 

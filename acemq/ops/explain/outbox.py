@@ -89,7 +89,7 @@ def _outcome_of(
 def _wait_of(record: OutboxRecord) -> str:
     if record.attempts:
         return f"waits for a relay, after {counted(record.attempts, 'failed attempt')}"
-    return "waits for a relay" + (f" or for an earlier record with key {record.key!r}" if record.key else "")
+    return "waits for a relay" + (" or for an earlier record of its key" if record.key else "")
 
 
 def _events_of_record(

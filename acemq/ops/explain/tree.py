@@ -16,7 +16,7 @@ from acemq.ops.explain.message_rows import MessageRow
 from acemq.ops.explain.outcomes import Evidence
 from acemq.ops.explain.parts import PartOutcome, TreePart, all_parts
 from acemq.ops.explain.sent_messages import QueueVisit, SentMessage
-from acemq.ops.messages.excerpts import excerpt, whole_body
+from acemq.ops.messages.excerpts import ENCRYPTED_TEXT, excerpt, whole_body
 
 MAX_DEPTH = 20
 """Work below this depth begins a tree of its own. A message that sends itself again makes a chain without an end."""
@@ -213,5 +213,16 @@ def _first_message(effect: TreeBranch, branches: Sequence[TreeBranch], text: str
     return firsts[0] if is_effect and len(firsts) == 1 else None
 
 
-def without_bodies(parts: Iterable[TreePart]) -> tuple[TreePart, ...]:
-    return tuple(replace(each, payload=None, body=None, parts=without_bodies(each.parts)) for each in parts)
+def without_bodies(parts: Sequence[TreePart], *, hides_keys: bool = False) -> tuple[TreePart, ...]:
+    """A key may be taken from an encrypted payload, and other parts may share it. Such a tree shows no keys."""
+    hides_keys = hides_keys or any(each.payload == ENCRYPTED_TEXT for each in all_parts(parts))
+    return tuple(
+        replace(
+            each,
+            key=None if hides_keys else each.key,
+            payload=None,
+            body=None,
+            parts=without_bodies(each.parts, hides_keys=hides_keys),
+        )
+        for each in parts
+    )

@@ -15,7 +15,7 @@ from msgspec.structs import force_setattr, replace
 from acemq._util.checks import check_switch
 from acemq.errors import ConfigurationError
 from acemq.jobs import Acted, Actor, CancelResult, JobFilter, JobRecord, Jobs, JobState, Place
-from acemq.jobs.admin.dead_jobs import JOBS_PER_TRANSACTION, spread
+from acemq.jobs.admin.dead_jobs import JOBS_PER_TRANSACTION, cancelled_among, spread
 from acemq.jobs.admin.readers import ALL, check_filter, read_page
 from acemq.jobs.jobs import opened_store, tasks_of
 from acemq.jobs.limits import check_ids, optional_span
@@ -152,11 +152,28 @@ async def purge_by_ids(jobs: Jobs, place: Place, ids: Sequence[str], *, by: Acto
 async def requeue(
     jobs: Jobs, selection: JobSelection, scope: BulkScope, how: Requeue, *, by: Actor, pace: Pace = UNLIMITED
 ) -> BulkResult:
-    """Requeue dead jobs in the order of enqueue, so that a job follows those that it waits for."""
+    """Requeue dead jobs in the order of enqueue, so that a job follows those that it waits for.
+
+    A filter skips cancelled jobs unless it names their reason. The store then skips the jobs that wait for them.
+    """
     tally = Tally(scope.most, pace)
     found = list[tuple[datetime, str]]()
+    cancelled = set[str]()
+
+    async def requeue_some(ids: Sequence[str]) -> Acted:
+        wanted = [id for id in ids if id not in cancelled]
+        acted = Acted()
+        if wanted:
+            delay = spread(how, scope.affected + tally.result.affected).delay
+            acted = await jobs.dead.requeue_many(
+                wanted, by=by, inspected=how.inspected, delay=delay, priority=how.priority, per_second=how.per_second
+            )
+        return replace(acted, skipped={**acted.skipped, "cancelled": len(ids) - len(wanted)})
+
     async with aclosing(_pages(jobs, "requeue", selection, replace(scope, after=None), tally)) as pages:
         async for page in pages:
+            if not selection.ids:
+                cancelled |= await tally.read(cancelled_among(jobs.store, selection.match, page))
             keys = ((job.created_at, job.id) for job in page)
             found += (key for key in keys if scope.after is None or key > (scope.after.at, scope.after.id))
             if len(found) >= scope.most:
@@ -166,16 +183,7 @@ async def requeue(
         if not tally.goes_on:
             return tally.result
         batch = found[start : start + JOBS_PER_TRANSACTION]
-        call = partial(
-            jobs.dead.requeue_many,
-            [id for _, id in batch],
-            by=by,
-            inspected=how.inspected,
-            delay=spread(how, scope.affected + tally.result.affected).delay,
-            priority=how.priority,
-            per_second=how.per_second,
-        )
-        await tally.change(len(batch), call, Cursor(*batch[-1]))
+        await tally.change(len(batch), partial(requeue_some, [id for _, id in batch]), Cursor(*batch[-1]))
     tally.no_more_found()
     return tally.result
 

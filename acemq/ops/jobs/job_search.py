@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple, cast
 
 import msgspec
@@ -13,7 +13,6 @@ from acemq.errors import EncodeError
 from acemq.jobs import Cursor, JobFilter, JobRecord, Jobs, JobState, JobView, Place
 from acemq.jobs.formats.step_failures import is_step_retrying
 from acemq.jobs.stores.rules import PAGE_LIMIT
-from acemq.jobs.tasks.records import REDACTED
 
 MAX_LOOKED_AT = 2_000
 MAX_CHARACTERS = 16_000_000
@@ -21,7 +20,7 @@ MAX_CHARACTERS = 16_000_000
 
 They are counted as shown, because the length of a redacted payload must not change how far a search looks.
 """
-_NAMED = re.compile(r"([\w.-]+)=(.*)", re.DOTALL)
+_NAMED = re.compile(r"([\w.-]+) *= *(.*)", re.DOTALL)
 
 
 class JobQuery(NamedTuple):
@@ -102,18 +101,6 @@ def with_plain_arguments(job: JobRecord) -> JobRecord:
     except EncodeError:  # another codec can write more; the stored payload is shown then
         plain = None
     return msgspec.structs.replace(job, arguments=plain)
-
-
-def argument_names(payload: str, arguments: Mapping[str, object] | None = None) -> dict[str, object] | None:
-    """Return the arguments with `•••` for each value. `None`: the payload does not tell their names."""
-    names = _decoded(payload) if arguments is None else arguments
-    return dict.fromkeys(cast("Mapping[str, object]", names), REDACTED) if isinstance(names, Mapping) else None
-
-
-def without_values(job: JobRecord) -> JobRecord:
-    """Return the job with only the names of its arguments."""
-    names = argument_names(job.payload, job.arguments)
-    return msgspec.structs.replace(job, arguments=names, payload=REDACTED, original_payload=None)
 
 
 def arguments_text(job: JobRecord) -> str:

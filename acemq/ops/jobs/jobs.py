@@ -18,6 +18,7 @@ from acemq.jobs import (
     CancelResult,
     Count,
     DeadReason,
+    Dedupe,
     JobEvent,
     JobFilter,
     JobRecord,
@@ -43,16 +44,19 @@ from acemq.jobs.values.lag import Lag, lag_of
 from acemq.ops.base.audit import audit_act
 from acemq.ops.base.trend import Trend
 from acemq.ops.base.wording import counted
-from acemq.ops.jobs.edited_arguments import keeping_unset_fields
+from acemq.ops.jobs.edited_arguments import editable_arguments, read_argument, read_edited
 from acemq.ops.jobs.job_search import search_jobs, with_plain_arguments
 from acemq.ops.jobs.runs import queue_trends
 
 MAX_SEARCHED_JOBS = 1_000
 """Most jobs of each place (active, succeeded, dead) that are searched for the beginning of an id."""
 _ID_CHARACTERS = 36
+REPEAT_WINDOW = timedelta(days=1)
+"""A form that is sent again within this time enqueues no second job."""
 
 SKIP_REASONS = {
     "gone": "not dead, or not in this store",
+    "cancelled": "it was cancelled, or its dependency is deleted; requeue it by its id, or filter by its reason",
     "dependency": "a job that it waits for is dead; requeue that one",
     "half_done": "a saga that is neither done nor undone; requeue it, or purge it by its id",
     "key_held": "another job holds the dedupe key",
@@ -85,6 +89,7 @@ class _KeptValue(msgspec.Struct):
 class EnqueuedJob(NamedTuple):
     id: str
     queue: str
+    was_new: bool
 
 
 class QueueReport(msgspec.Struct, frozen=True):
@@ -108,7 +113,6 @@ async def list_jobs(jobs: Jobs, place: Place, match: JobFilter, most: int) -> Pa
 
 async def details(jobs: Jobs, job_id: str, *, revealed_by: Actor | None = None) -> JobDetails:
     """Return a job with its history. `revealed_by` shows its redacted arguments, which the audit records."""
-    job_id = await _whole_id(jobs, job_id)
     revealed = None if revealed_by is None else await jobs.read.reveal(job_id, by=revealed_by)
     job = with_plain_arguments(revealed or await _find_job(jobs, job_id))
     saga = await jobs.read.saga(job_id)
@@ -151,7 +155,7 @@ def _next_step(job: JobRecord, saga: SagaProgress | None, failed_steps: Sequence
 
 
 async def attempts(jobs: Jobs, job_id: str) -> list[AttemptRecord]:
-    return await jobs.read.attempts(await _whole_id(jobs, job_id))
+    return await jobs.read.attempts(await whole_id(jobs, job_id))
 
 
 async def result_text(jobs: Jobs, job_id: str) -> str | None:
@@ -210,8 +214,12 @@ async def enqueue(
     delay: Duration | None = None,
     group: str | None = None,
     like: str | None = None,
+    request_id: str | None = None,
 ) -> EnqueuedJob:
-    """Enqueue a job in the operator's name. The task checks the arguments. `like`: the job that it repeats."""
+    """Enqueue a job in the operator's name. The task checks the arguments, which are JSON values.
+
+    `like` is the job that it repeats. A second call with one `request_id` returns the job of the first.
+    """
     tasks = tasks_of(jobs)
     if (task := tasks.get(name)) is None:
         known = ", ".join(sorted({each.name for each in tasks.values()}))
@@ -221,7 +229,11 @@ async def enqueue(
     configured: ConfiguredTask[..., Any] = task
     if earlier and tasks.get(earlier.task) is task:
         configured = _as_before(task, earlier, delay)
-        arguments = await keeping_unset_fields(jobs, earlier.id, arguments)
+        arguments = await read_edited(jobs, earlier.id, arguments)
+    else:
+        arguments = {name: read_argument(task, name, value) for name, value in arguments.items()}
+    if request_id is not None:
+        configured = configured.options(dedupe=Dedupe(request_id, REPEAT_WINDOW))
     try:
         call = configured.options(queue=queue, priority=priority, delay=delay, group=group, created_by=by.by).call(
             **arguments
@@ -229,14 +241,16 @@ async def enqueue(
     except TypeError as error:
         raise ConfigurationError(f"{error}; its parameters are: {', '.join(task.arguments.names) or 'none'}") from None
     (handle,) = await jobs.enqueue_many([call])
-    await audit_act(by, "enqueue", task.name, Acted(affected=1, sample=(handle.id,)), jobs=jobs)
-    return EnqueuedJob(handle.id, handle.queue)
+    if handle.was_new:
+        await audit_act(by, "enqueue", task.name, Acted(affected=1, sample=(handle.id,)), jobs=jobs)
+    return EnqueuedJob(handle.id, handle.queue, handle.was_new)
 
 
 def _as_before(task: ConfiguredTask[..., Any], job: JobRecord, delay: Duration | None) -> ConfiguredTask[..., Any]:
     """Leave out what would refuse the new job or end it at once: the dedupe key, `expires_at`, dependencies."""
     start_within = start_within_of(job.headers)
     return task.options(
+        queue=job.queue,
         lock=job.lock,
         tags=job.tags,
         timeout=timeout_of(job.headers),
@@ -259,7 +273,7 @@ async def edit(
     job = await _find_job(jobs, job_id)
     arguments = None
     if changes or unset:
-        arguments = await keeping_unset_fields(jobs, job.id, _changed_arguments(job, changes, unset))
+        arguments = await read_edited(jobs, job.id, await _changed_arguments(jobs, job, changes, unset))
     if job.state is JobState.PENDING:
         run_at = None if delay is None else await jobs.store.now() + check_span("--delay", delay, zero=True)
         return await jobs.edit(
@@ -268,7 +282,7 @@ async def edit(
     if job.state is not JobState.DEAD:
         raise ConfigurationError(f"the state of job {job_id} is {job.state}; only pending and dead jobs can be edited")
     if arguments is None or delay is not None or priority is not None:
-        raise ConfigurationError(f"job {job_id} is dead; give --priority and --delay to `acemq jobs requeue`")
+        raise ConfigurationError(f"job {job_id} is dead; requeue it, which also takes a priority and a delay")
     return await jobs.dead.edit(job_id, revision=job.revision, by=by, arguments=arguments)
 
 
@@ -320,7 +334,7 @@ async def _find_job(jobs: Jobs, job_id: str) -> JobRecord:
     return job
 
 
-async def _whole_id(jobs: Jobs, start: str) -> str:
+async def whole_id(jobs: Jobs, start: str) -> str:
     """Complete the beginning of an id. Only for reading: an older job, which is not looked at, may begin alike."""
     if await jobs.get(start) is not None:
         return start
@@ -349,14 +363,11 @@ async def find_queue(jobs: Jobs, name: str) -> QueueView:
     raise UnknownQueueError(name)
 
 
-def _changed_arguments(job: JobRecord, changes: Mapping[str, object], unset: Sequence[str]) -> dict[str, object]:
-    before = job.arguments
-    if before is None:  # they do not fit the task, which is the usual reason for an edit
-        try:
-            before = msgspec.json.decode(job.payload, type=dict[str, object])
-        except (msgspec.DecodeError, RecursionError):
-            text = f"the arguments of job {job.id} are redacted or not JSON; replace them all with jobs.dead.edit()"
-            raise ConfigurationError(text) from None
+async def _changed_arguments(
+    jobs: Jobs, job: JobRecord, changes: Mapping[str, object], unset: Sequence[str]
+) -> dict[str, object]:
+    if (before := await editable_arguments(jobs, job)) is None:
+        raise ConfigurationError(f"the arguments of job {job.id} are not JSON; replace them all with jobs.dead.edit()")
     if missing := [name for name in unset if name not in before]:
         raise ConfigurationError(f"job {job.id} has no argument {missing[0]!r}; it has: {', '.join(before) or 'none'}")
     return {name: value for name, value in before.items() if name not in unset} | dict(changes)

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from acemq.errors import ConfigurationError
 from acemq.jobs import Acted, Actor, Jobs, TimelineEntry
-from acemq.jobs.admin.dead_jobs import newest_jobs, spread
+from acemq.jobs.admin.dead_jobs import jobs_to_requeue, spread
 from acemq.jobs.jobs import opened_store
 from acemq.jobs.values import Requeue
 from acemq.ops.jobs.bulk_jobs import JobSelection
@@ -85,7 +85,8 @@ async def preview_repeat(
 async def _dead_ids(jobs: Jobs, selection: JobSelection) -> list[str]:
     """The oldest job comes first, so that the jobs of a lock run in their order."""
     store = await opened_store(jobs)
-    found = await newest_jobs(store, *selection.search("requeue", await store.now()), MAX_REPEATED_JOBS + 1)
+    _, match = selection.search("requeue", await store.now())
+    found, _ = await jobs_to_requeue(store, match, MAX_REPEATED_JOBS + 1)
     if not found:
         raise ConfigurationError("no dead job matches; `acemq jobs faults` lists them")
     if len(found) > MAX_REPEATED_JOBS:

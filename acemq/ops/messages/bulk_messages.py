@@ -12,8 +12,6 @@ import msgspec
 from msgspec.structs import force_setattr
 
 from acemq.core.doubts import doubt_of
-from acemq.core.envelope import message_id_in
-from acemq.core.headers import without_broker_headers
 from acemq.core.message import Message
 from acemq.engine.connection import runtime_of
 from acemq.errors import ConfigurationError
@@ -25,6 +23,7 @@ from acemq.ops.base.bulk import MAX_EXAMPLES, MAX_ITEMS, UNLIMITED, BulkResult, 
 from acemq.ops.messages import filters, looks
 from acemq.ops.messages.dead_letters import DeadLetter, dead_letter_of
 from acemq.ops.messages.looks import run_without_copies
+from acemq.ops.messages.references import NamedMessages, fingerprint_of, id_in, reference_to
 from acemq.ops.messages.replays import audit_detail
 from acemq.patterns.replay import (
     DEAD_LETTER_SUFFIXES,
@@ -49,8 +48,8 @@ class MessageSelection(msgspec.Struct, frozen=True):
     source: str
     where: tuple[str, ...] = ()
     """Filters as `filters.parse` reads them. A message must pass all of them."""
-    ids: frozenset[str] = frozenset()
-    """Ticked rows. Empty: any id."""
+    ids: tuple[str, ...] = ()
+    """The references of the ticked rows, or ids. Empty: any message."""
     older_than: timedelta | None = None
     """Counts from the last failure, or else from the sending. A message whose headers have no time is not selected."""
 
@@ -67,25 +66,19 @@ class MessageSelection(msgspec.Struct, frozen=True):
                 raise ConfigurationError(f"filter {text!r} matches every message; give a text, or leave it out")
 
     def accepts(self, scope: BulkScope) -> filters.MessageFilter:
+        """Return the filter for one pass through the queue."""
         tests = [filters.failed_before(scope.before), *map(filters.parse, self.where)]
         if self.older_than is not None:
             tests += [filters.has_time, filters.failed_before(scope.before - self.older_than)]
-        return lambda message: (
-            (not self.ids or message.id in self.ids)
-            and (scope.covered is None or hash_of(message) in scope.covered)
-            and all(test(message) for test in tests)
-        )
+        if (covered := scope.covered) is not None:
+            tests.append(lambda message: fingerprint_of(message) in covered)
+        if self.ids:
+            tests.append(NamedMessages(self.ids))
+        return lambda message: all(test(message) for test in tests)
 
     def reader(self, mq: AceMQ, scope: BulkScope, *, force: bool) -> Replay:
         """`force`: whether it also takes the messages whose work may be done or cancelled."""
         return Replay(mq, self.source, force=force).in_batches(MESSAGES_PER_CALL).where(self.accepts(scope))
-
-
-def hash_of(message: Message[bytes]) -> int:
-    """Hash what a look leaves unchanged. Another library may send no id, and a message can fail in several queues."""
-    id = message_id_in(message.wire_headers, message.delivery.message_id)
-    headers = repr(sorted(without_broker_headers(message.headers).items()))
-    return hash((id, message.body, headers, message.failure))
 
 
 async def preview(
@@ -95,12 +88,15 @@ async def preview(
     scope = BulkScope(most=0, before=runtime_of(mq).clock.now())
     accepts = selection.accepts(scope)
     examples = list[DeadLetter]()
-    covered = list[int]()
+    covered = list[str]()
+    ticked = list[str]()
     needs_force = Counter[str]()
 
     def see(place: int, message: Message[bytes]) -> bool:
         if accepts(message):
-            covered.append(hash_of(message))
+            covered.append(fingerprint_of(message))
+            if selection.ids:
+                ticked.append(reference_to(message))
             if verb == "replay" and (doubt := doubt_of(message.wire_headers)) is not None:
                 needs_force[doubt.reason] += 1
             if len(examples) < MAX_EXAMPLES:
@@ -111,7 +107,13 @@ async def preview(
     scope = msgspec.structs.replace(scope, most=len(covered), covered=frozenset(covered))
     hidden = extent.unread if extent.hidden else 0
     return Preview(
-        verb=verb, scope=scope, examples=examples, more=extent.unread > 0, hidden=hidden, needs_force=needs_force
+        verb=verb,
+        scope=scope,
+        examples=examples,
+        more=extent.unread > 0,
+        hidden=hidden,
+        ids=tuple(ticked),
+        needs_force=needs_force,
     )
 
 
@@ -169,14 +171,16 @@ async def _change(reader: Replay, tally: Tally, run: Callable[[Replay], Awaitabl
 
     def note(message: Message[bytes]) -> bool:
         if reader.force or doubt_of(message.wire_headers) is None:
-            chosen.append(message.id)
+            chosen.append(reference_to(message))
         return True
 
     def report(so_far: ReplayResult) -> None:
         looks.report_progress(so_far, total)
         done = tally.result.affected
         sure = so_far.replayed - so_far.in_doubt  # falls if the broker may not have read acknowledgements
-        tally.add(Acted(affected=sure - done, sample=tuple(chosen[done:sure])), in_doubt=so_far.in_doubt)
+        changed = chosen[done:sure]
+        acted = Acted(affected=sure - done, sample=tuple(map(id_in, changed)))
+        tally.add(acted, in_doubt=so_far.in_doubt, references=changed)
 
     reader = reader.where(note, hold=MAX_SEARCHED_MESSAGES).reporting(report, every=1)
     try:

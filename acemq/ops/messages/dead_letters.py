@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 
 import msgspec
 from msgspec.structs import replace
@@ -20,13 +20,19 @@ from acemq.ops.base.bulk import MAX_ITEMS
 from acemq.ops.messages.excerpts import excerpt, given_key
 from acemq.ops.messages.filters import MessageFilter
 from acemq.ops.messages.looks import HIDDEN, Extent, look, queues_to_read
-from acemq.patterns.replay import MAX_SEARCHED_MESSAGES, replay_count
+from acemq.ops.messages.references import fingerprint_in, fingerprint_of, id_in, reference_to
+from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, MAX_SEARCHED_MESSAGES, replay_count
 from acemq.patterns.replay.faults import FaultCounter, MessageFault
 from acemq.patterns.replay.result import name_unforced
 
 MAX_MESSAGES = 1_000
 """Largest number of messages or records that one call reads or changes."""
 PULL_WAIT = timedelta(milliseconds=200)
+MAX_LISTED_CHOICES = 5
+
+
+class AmbiguousIdError(ConfigurationError):
+    """Several different messages of a queue have the id that was to name one."""
 
 
 class DeadLetter(msgspec.Struct, frozen=True):
@@ -35,6 +41,8 @@ class DeadLetter(msgspec.Struct, frozen=True):
     place: int
     """Position in the queue, from 1."""
     id: str
+    reference: str
+    """Names this message alone, also if others have its id. It changes when the message fails again."""
     type: str
     attempt: int
     replays: int
@@ -82,6 +90,7 @@ class QueueScan(msgspec.Struct, frozen=True):
     extent: Extent
     needs_force: Mapping[str, int] = {}
     """The matches that a replay leaves without force, by reason."""
+    read_at: datetime | None = None
 
     @property
     def matches(self) -> int:
@@ -157,28 +166,44 @@ async def scan(
 
     most = MAX_SEARCHED_MESSAGES if where or limit is None else limit
     extent = await look(mq, source, see, most=most, within=within, known=known)
-    return QueueScan(source, tuple(found), tuple(counter.faults()), extent, dict(needs_force))
+    return QueueScan(source, tuple(found), tuple(counter.faults()), extent, dict(needs_force), datetime.now(UTC))
 
 
-async def find(mq: Connection, source: str, id: str, *, known: int = 0) -> DeadLetter:
-    """Return the first message with this id. A unique beginning of an id is enough."""
-    last = list[DeadLetter]()
-    matches = 0
+async def find(mq: Connection, source: str, name: str, *, known: int = 0, completes: bool = False) -> DeadLetter:
+    """Return the one message that a reference or an id names. With `completes`, the beginning of an id is enough.
+
+    For an id it reads on after the first match, as a second message can have that id.
+    """
+    fingerprint = fingerprint_in(name)
+    exact = dict[str, DeadLetter]()
+    completed = dict[str, DeadLetter]()
 
     def see(place: int, message: Message[bytes]) -> bool:
-        nonlocal matches
-        if message.id.startswith(id):
-            matches += 1
-            last[:] = [dead_letter_of(place, message)]
-        return message.id == id
+        is_referred_to = fingerprint is not None and fingerprint_of(message) == fingerprint
+        is_named = is_referred_to or message.id == name
+        choices = exact if is_named else completed
+        if (is_named or (completes and message.id.startswith(name))) and len(choices) <= MAX_LISTED_CHOICES:
+            choices.setdefault(reference_to(message), dead_letter_of(place, message))
+        # A look at a whole queue of live messages would keep them from their consumers.
+        return is_referred_to or (is_named and not source.endswith(DEAD_LETTER_SUFFIXES))
 
     extent = await look(mq, source, see, known=known)
-    if last and (matches <= 1 or last[0].id == id):
-        return last[0]
-    if matches:
-        raise ConfigurationError(f"{matches:,} messages of {source} begin with {id!r}; give more of the id")
+    found = exact or completed
+    if len({each.id for each in found.values()}) > 1:
+        raise ConfigurationError(f"several messages of {source} begin with {name!r}; give more of the id")
+    if len(found) > 1:
+        raise AmbiguousIdError(f"several messages of {source} have this id; name one of them: {_choices(found)}")
+    if found:
+        return found.popitem()[1]
     rest = f"; {extent.unread:,} were not read: {HIDDEN}" if extent.hidden else ""
-    raise ConfigurationError(f"no message {id!r} is among the first {extent.read:,} of {source}{rest}")
+    if fingerprint is not None:
+        raise ConfigurationError(f"message {id_in(name)!r} has left {source}, or has failed again since{rest}")
+    raise ConfigurationError(f"no message {name!r} is among the first {extent.read:,} of {source}{rest}")
+
+
+def _choices(found: Mapping[str, DeadLetter]) -> str:
+    listed = [f"{name} (place {each.place:,})" for name, each in found.items()][:MAX_LISTED_CHOICES]
+    return ", ".join(listed) + (" and more" if len(found) > len(listed) else "")
 
 
 def dead_letter_of(place: int, message: Message[bytes]) -> DeadLetter:
@@ -188,6 +213,7 @@ def dead_letter_of(place: int, message: Message[bytes]) -> DeadLetter:
     return DeadLetter(
         place=place,
         id=envelope.id,
+        reference=reference_to(message),
         type=envelope.type,
         attempt=envelope.attempt,
         replays=replay_count(wire),

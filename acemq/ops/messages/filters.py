@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
+
+import msgspec
 
 from acemq.core.faults import check_fault_id
 from acemq.core.headers import Headers
@@ -48,9 +51,11 @@ def parse(text: str) -> MessageFilter:
         )
     field = form["field"].strip()
     read = _reader(field)
-    value = form["value"]
+    value = form["value"] if field == form["field"] else form["value"].lstrip()  # as in `attempt = 3`
     if form["operator"] == "~":
         wanted = value.casefold()
+        if field == "body":
+            return lambda message: any(wanted in each.casefold() for each in _spellings(message.body))
         return lambda message: wanted in read(message).casefold()
     must_equal = form["operator"] == "="
     if field == "fault":
@@ -59,6 +64,13 @@ def parse(text: str) -> MessageFilter:
     if field == "error-type":  # A class may be named with or without its module.
         return lambda message: f".{read(message)}".endswith(f".{value}") is must_equal
     return lambda message: (read(message) == value) is must_equal
+
+
+def _spellings(body: bytes) -> Iterator[str]:
+    """Yield a body as it is stored, and JSON also as the lists show it, with a space after each colon and comma."""
+    yield body.decode(errors="replace")
+    with suppress(msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+        yield msgspec.json.format(body, indent=0).decode()
 
 
 def reads_contents(text: str) -> bool:

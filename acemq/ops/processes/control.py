@@ -244,6 +244,20 @@ async def skip_message(
     return await _act(mq, _request("skip_message", name, by, partition, message_id, since), by, jobs, wait)
 
 
+async def show_message(
+    mq: Connection, name: str, partition: int, message_id: str, *, by: Actor, wait: Duration = ANSWER_WAIT
+) -> ActAnswer | None:
+    """Return the answer with the body of the message that holds up a partition. It needs `control="all"` there."""
+    answers: dict[str, ActAnswer] = {}
+
+    def shown() -> ActAnswer | None:
+        return next((each for each in answers.values() if each.outcome == "done"), None)
+
+    request = _request("show_message", name, by, partition, message_id)
+    await _ask(mq, request, ActAnswer, answers, wait, lambda: shown() or _are_all_listeners(mq, len(answers)))
+    return shown()
+
+
 async def resume_reader(
     mq: Connection, stream: str, offset: int, *, by: Actor, jobs: Jobs | None = None, wait: Duration = ANSWER_WAIT
 ) -> ControlResult:

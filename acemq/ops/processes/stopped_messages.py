@@ -1,7 +1,7 @@
 """The body of the message at which a key is held or a partition is halted.
 
 The status of a process has no body, because each client of the broker can read it. So the body comes from the table of
-held keys, or from the outbox.
+held keys, or from the outbox. Before a skip, the process that has the message is asked for it.
 """
 
 from __future__ import annotations
@@ -12,10 +12,12 @@ from contextlib import suppress
 from datetime import datetime, timedelta
 
 from acemq._util.inspection import implements
-from acemq.control.messages import HaltStatus, HeldKeyStatus
+from acemq.control.messages import MAX_SHOWN_BODY_BYTES, HaltStatus, HeldKeyStatus
 from acemq.core.topology.names import ordered_queue_of
+from acemq.jobs.values import Actor
 from acemq.ops.base.sources import Sources
 from acemq.ops.messages.excerpts import whole_body
+from acemq.ops.processes.control import show_message
 from acemq.ops.processes.held_keys import find_held_store
 from acemq.stores import OutboxFinding, OutboxKeeper, OutboxRecord
 from acemq.stores.held import row_of
@@ -47,3 +49,15 @@ async def read_bodies(sources: Sources, stops: Sequence[HaltStatus], within: tim
                     if (stop.name, stop.message_id) not in bodies and (found := await find_record(outbox, stop)):
                         bodies[stop.name, stop.message_id] = whole_body(found[0].body, found[0].content_type)
     return bodies
+
+
+async def read_body_before_skip(sources: Sources, stop: HaltStatus, within: timedelta, *, by: Actor) -> str | None:
+    """Prefer a stored copy, which does not have to pass through the broker."""
+    stored = (await read_bodies(sources, [stop], within)).get((stop.name, stop.message_id))
+    if stored is not None or sources.broker is None:
+        return stored
+    answer = await show_message(await sources.broker(), stop.name, stop.partition, stop.message_id, by=by)
+    if answer is None:
+        return None
+    rest = "\n… and the rest, which the dead letter will have" * (len(answer.body) == MAX_SHOWN_BODY_BYTES)
+    return whole_body(answer.body, answer.content_type) + rest

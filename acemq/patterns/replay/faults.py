@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterable, Mapping
+from copy import deepcopy
 from datetime import datetime
 
 import msgspec
+from msgspec.structs import replace
 
 from acemq.core.faults import SharedText
 from acemq.core.message import NO_FAILURE, FailureInfo, Message
@@ -13,6 +16,7 @@ from acemq.core.message import NO_FAILURE, FailureInfo, Message
 MAX_FAULTS = 1_000
 MAX_FAULTS_OF_ONE_PLACE = 20
 """More faults of one class and place are folded into one, as their texts will differ in a name or the like."""
+MAX_PARTS = 5
 _OTHER_FAULTS = FailureInfo(f"other faults than the first {MAX_FAULTS:,}; use a filter to see them")
 
 
@@ -34,6 +38,8 @@ class MessageFault(msgspec.Struct, frozen=True, kw_only=True):
     """The id of the first of these messages."""
     traceback: str | None
     """The traceback of `sample`."""
+    parts: tuple[MessageFault, ...] = ()
+    """If over 20 faults of one class and place are folded into this one, the five largest of them."""
 
 
 def fault_of(message: Message[bytes]) -> str:
@@ -52,6 +58,8 @@ class FaultCounter:
         self._groups: dict[str, _FaultGroup] = {}
         self._members: defaultdict[str, list[str]] = defaultdict(list)
         """The faults of each class and place, by the id that they would share."""
+        self._parts: dict[str, _FaultGroup] = {}
+        """The faults that are folded into another, each still counted by itself."""
 
     def add(self, message: Message[bytes]) -> None:
         failure = message.failure or NO_FAILURE
@@ -64,21 +72,33 @@ class FaultCounter:
         if is_new := fault not in self._groups:
             self._groups[fault] = _FaultGroup(message.id, failure)
         self._groups[fault].add(message.id, failure)
-        if is_new and fault and folded:
+        if fault == folded and (own in self._parts or len(self._parts) < MAX_FAULTS):
+            if own not in self._parts:
+                self._parts[own] = _FaultGroup(message.id, failure)
+                self._members[fault].append(own)
+            self._parts[own].add(message.id, failure)
+        elif is_new and fault and folded:
             self._members[folded].append(fault)
             if len(self._members[folded]) > MAX_FAULTS_OF_ONE_PLACE:
                 self._fold(folded)
 
     def _fold(self, folded: str) -> None:
-        members = (self._groups.pop(each) for each in self._members.pop(folded))
-        first, *others = sorted(members, key=lambda each: each.has_only_duplicates)
+        members = {each: self._groups.pop(each) for each in self._members[folded]}
+        self._parts |= members
+        first, *others = sorted(members.values(), key=lambda each: each.has_only_duplicates)
+        whole = self._groups[folded] = deepcopy(first)
         for other in others:
-            first.merge(other)
-        self._groups[folded] = first
+            whole.merge(other)
 
     def faults(self) -> list[MessageFault]:
         """Return the faults, the largest first. The group of all others comes last, as it cannot be selected."""
-        found = (group.as_fault(fault, self._source) for fault, group in self._groups.items())
+        return [
+            replace(each, parts=tuple(self._largest_first(self._parts, self._members.get(each.fault, ()))[:MAX_PARTS]))
+            for each in self._largest_first(self._groups, self._groups)
+        ]
+
+    def _largest_first(self, groups: Mapping[str, _FaultGroup], faults: Iterable[str]) -> list[MessageFault]:
+        found = (groups[fault].as_fault(fault, self._source) for fault in faults)
         return sorted(found, key=lambda each: (not each.fault, -each.count, each.fault))
 
 

@@ -1,13 +1,16 @@
 """A program or a command requeues the dead jobs of one tenant, in their order."""
 
+import asyncio
+from functools import partial
+
 import pytest
 from msgspec.structs import replace
 
 from acemq import ConfigurationError, FatalError, MemoryJobStore, RedisJobStore
-from acemq.jobs import Actor, JobFilter, Jobs, Place
+from acemq.jobs import Actor, DeadReason, JobFilter, Jobs, Place
 from acemq.jobs.values import Requeue
 from acemq.ops.jobs import bulk_jobs
-from tests.jobs.databases import DATABASES, new_database
+from tests.jobs.databases import DATABASES, job_store, new_database
 from tests.waiting import until
 
 GROUP = 'a%"é\\_'
@@ -76,7 +79,7 @@ async def test_a_command_that_cannot_take_all_jobs_takes_the_first(sim, monkeypa
         ids.append((await task.enqueue(number)).id)
         await jobs.cancel(ids[-1], by="amy")
         await sim.clock.advance(1)
-    chosen = bulk_jobs.JobSelection(match=JobFilter(lock="hook"))
+    chosen = bulk_jobs.JobSelection(match=JobFilter(lock="hook", reason=DeadReason.CANCELLED))
     for expected in (ids[:2], ids[2:4], ids[4:]):
         scope = (await bulk_jobs.preview(jobs, "requeue", chosen)).scope
         assert list((await bulk_jobs.requeue(jobs, chosen, scope, Requeue(), by=Actor(by="amy"))).sample) == expected
@@ -98,3 +101,31 @@ async def test_a_store_that_ignores_the_group_requeues_nothing():
         with pytest.raises(ConfigurationError, match="cannot select by group"):
             await jobs.dead.requeue_matching(JobFilter(group="acme"), by="amy")
         assert len((await jobs.dead.page()).rows) == 2
+
+
+async def requeue_as_the_command(jobs, match, by):
+    chosen = bulk_jobs.JobSelection(match=match)
+    await asyncio.sleep(0.002)  # An act leaves what has died in the millisecond of its preview.
+    scope = (await bulk_jobs.preview(jobs, "requeue", chosen)).scope
+    return await bulk_jobs.requeue(jobs, chosen, scope, Requeue(), by=Actor(by=by))
+
+
+@pytest.mark.parametrize("is_command", [False, True], ids=["call", "command"])
+async def test_a_filter_leaves_cancelled_jobs_unless_it_names_their_reason(store, is_command):
+    async with Jobs(job_store(store, create_schema=True) if isinstance(store, str) else store) as jobs:
+        endpoint = Endpoint(jobs)
+        deliver = endpoint.deliver
+        await endpoint.fail({})
+        unwanted, purged = await jobs.enqueue_many(map(deliver.options(delay=3600).call, (1, 2)))
+        followers = [await deliver.options(after=[each]).enqueue(3) for each in (unwanted, purged)]
+        await unwanted.cancel()
+        await purged.cancel()
+        async with jobs.work("default"):
+            for each in followers:
+                await each.wait()
+        await jobs.dead.purge([purged.id], by="amy")
+        requeue = partial(requeue_as_the_command, jobs) if is_command else jobs.dead.requeue_matching
+
+        acted = await requeue(JobFilter(task="deliver"), by="amy")
+        assert (acted.affected, acted.skipped) == (1, {"cancelled": 2, "dependency": 1})
+        assert (await requeue(JobFilter(reason=DeadReason.CANCELLED), by="amy")).sample == (unwanted.id,)

@@ -9,7 +9,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from acemq.jobs.formats.step_failures import in_step
-from acemq.jobs.values import Bury, JobOutcome, Retry
+from acemq.jobs.values import Bury, FailureText, JobOutcome, Retry
 from acemq.jobs.worker.settling.failures import GivenUp, with_failed_steps
 
 
@@ -24,6 +24,8 @@ class WorkflowFindings:
     """The steps whose failures are final, if the handler has failed."""
     raised_in: str | None = None
     """The step whose error has ended the handler."""
+    replaced_error: FailureText | None = None
+    """The error of that step, if the handler has raised another one in its place."""
     problem = ""
     """Why the suspended job cannot continue until a person acts."""
     taken_signals: set[str] | None = None
@@ -42,7 +44,7 @@ class WorkflowFindings:
         # A final failure has a note in the timeline already.
         is_unrecorded = self.raised_in not in self.failed_steps
         if self.raised_in and is_unrecorded and isinstance(outcome, Retry | Bury) and outcome.failure:
-            outcome = replace(outcome, failure=in_step(outcome.failure, self.raised_in))
+            outcome = replace(outcome, failure=in_step(outcome.failure, self.raised_in, self.replaced_error))
         if self.failed_steps and isinstance(outcome, Bury):
             return with_failed_steps(outcome, self.failed_steps)
         return outcome

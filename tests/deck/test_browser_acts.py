@@ -1,0 +1,116 @@
+"""Operators in Chromium: ticks, two tabs with one form, the stop of a replay, and the end of a session."""
+
+from datetime import timedelta
+
+import pytest
+from axe_playwright_python.async_playwright import Axe
+from playwright.async_api import expect
+
+from acemq.deck import Operator
+from acemq.deck.acts import bulk
+from acemq.deck.token_gate import TokenGate
+from acemq.jobs import Place
+from tests.deck.browsing import browser as browser
+from tests.deck.browsing import chromium as chromium
+from tests.deck.browsing import new_page
+from tests.deck.serving import FIND_PROBLEMS, serving
+from tests.deck.test_bound_acts import bodies_left, fail, until_dead
+
+TOKEN = "a-token-with-thirty-two-characters"
+PRESS_STOP = """addEventListener("load", () => setTimeout(() => {
+    [...document.links].find((each) => each.textContent === "Stop here")?.click();
+}))"""
+"""These pages last for a moment only, which a click from outside could miss."""
+
+pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
+
+
+@pytest.fixture
+async def site(calm_shop):
+    gate = TokenGate(TOKEN, Operator("amy", "purge"), asks=True)
+    async with serving(gate.around(calm_shop.deck(authorize=gate.operator_of))) as address:
+        yield address
+
+
+async def sign_in(page, name):
+    await page.get_by_label("Your name").fill(name)
+    await page.get_by_label("Token").fill(TOKEN)
+    await page.get_by_role("button", name="Sign in").click()
+    await expect(page.get_by_text(f"{name}, role purge")).to_be_visible()
+
+
+async def open_as(browser, address, name="amy"):
+    page = await new_page(browser, viewport={"width": 1280, "height": 900})
+    await page.goto(address)
+    await sign_in(page, name)
+    return page
+
+
+async def confirm(page, words):
+    await page.get_by_label(f"Type {words} to confirm").fill(words)
+    await page.keyboard.press("Enter")
+
+
+async def test_one_of_two_is_purged_and_an_old_form_is_refused(calm_shop, site, browser, tmp_path):
+    await fail(calm_shop, "original", "duplicate")
+    page = await open_as(browser, f"{site}dead?source=orders.dlq&where=error~bank")
+    await expect(page.get_by_role("columnheader", name="Error")).to_be_visible()
+    await page.screenshot(path=tmp_path / "rows.png")
+    await page.get_by_role("checkbox").nth(1).check()
+    await page.get_by_role("button", name="Purge…").click()
+    await page.get_by_role("link", name="Back").click()
+    await expect(page.get_by_label("Where")).to_have_value("error~bank")
+    await page.get_by_role("checkbox").nth(1).check()
+    await page.get_by_role("button", name="Purge…").click()
+    await confirm(page, "purge 1")
+    await expect(page.locator(".verdict")).to_have_text("1 purged")
+    assert await bodies_left(calm_shop) == ["original"]
+
+    form = f"{site}acts/correct-message?source=orders.dlq&id=pay-1"
+    await page.goto(form)
+    colleague = await open_as(browser, form, "ben")
+    for each, body in ((colleague, '"price 555"'), (page, '"new street"')):
+        await until_dead(calm_shop, 1)
+        await each.get_by_label("Body").fill(body)
+        async with each.expect_navigation():
+            await each.get_by_role("button", name="Correct and replay").click()
+    await expect(page.get_by_role("group", name="Present value")).to_have_text('"price 555"')
+    await page.screenshot(path=tmp_path / "conflict.png")
+    await page.evaluate(Axe().axe_script)
+    assert await page.evaluate(FIND_PROBLEMS) == []
+    await page.get_by_label("Replace the present value").check()
+    await page.get_by_role("button", name="Correct and replay").click()
+    await expect(page.get_by_role("status")).to_contain_text("is corrected")
+    await until_dead(calm_shop, 1)
+    assert await bodies_left(calm_shop) == ["new street"]
+
+
+async def test_a_requeue_of_all_leaves_a_cancelled_job_and_has_the_name_of_the_next_operator(calm_shop, site, browser):
+    jobs = calm_shop.jobs
+    await (await calm_shop.send.enqueue("unwanted")).cancel()
+    (failed,) = await calm_shop.kill_jobs(1)
+    page = await open_as(browser, site)
+    cookies = await page.context.cookies()
+    await page.get_by_role("button", name="Sign out").click()
+    await expect(page.get_by_role("heading", name="Sign in")).to_be_visible()
+    await page.context.add_cookies(cookies)
+    await page.goto(f"{site}jobs?place=dead")
+    await sign_in(page, "ben")
+    await page.get_by_role("link", name="Requeue all").click()
+    await confirm(page, "requeue 2")
+    await expect(page.get_by_role("status")).to_contain_text("1 skipped: it was cancelled")
+    assert [(each.id, each.requeued_by) for each in (await jobs.read.page(Place.ACTIVE)).rows] == [(failed, "ben")]
+
+
+@pytest.mark.parametrize("slice_seconds", [3600, 0.5], ids=["in the first slice", "between slices"])
+async def test_a_stopped_replay_shows_its_final_count(calm_shop, site, browser, monkeypatch, slice_seconds):
+    monkeypatch.setattr(bulk, "SLICE", timedelta(seconds=slice_seconds))
+    await calm_shop.dead_letter(500)
+    calm_shop.is_failing = False
+    page = await open_as(browser, f"{site}acts/replay-messages?source=orders.dlq&all=1")
+    await page.get_by_label("Messages per second").fill("1")
+    await page.add_init_script(PRESS_STOP)
+    await confirm(page, "replay 500")
+    await expect(page.get_by_role("link", name="See what is left")).to_be_visible()
+    replayed = 500 - await calm_shop.depth()
+    await expect(page.locator(".verdict")).to_have_text(f"{replayed} of 500 replayed")
