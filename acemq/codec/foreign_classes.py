@@ -7,7 +7,9 @@ import dataclasses
 import gc
 import re
 import sys
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Generator, Iterator, Mapping
+from contextlib import contextmanager
+from contextvars import ContextVar
 from functools import cached_property, lru_cache
 from math import isfinite
 from pathlib import PurePath
@@ -29,6 +31,7 @@ SECRET_MASK = b"**********"
 _CONTAINERS = (dict, *COLLECTIONS)
 _NOT_FINITE = re.compile(rb"\xcb[\x7f\xff][\xf0-\xff]")
 """Finds infinity and NaN in MessagePack. In rare cases, other bytes match, too."""
+_WRITES_PATHS = ContextVar("acemq_writes_paths", default=False)
 
 
 _MAY_BE_EMPTY = (inspect.ListType, inspect.SetType, inspect.FrozenSetType, inspect.VarTupleType, inspect.DictType)
@@ -79,6 +82,16 @@ def _is_path(kind: object) -> bool:
     return isinstance(kind, type) and issubclass(kind, PurePath)
 
 
+@contextmanager
+def writing_paths() -> Generator[None]:
+    """Let each codec write a path as its text. Only for a caller that checks that it is read as a path again."""
+    token = _WRITES_PATHS.set(True)
+    try:
+        yield
+    finally:
+        _WRITES_PATHS.reset(token)
+
+
 def _has_mapped_fields(row: Any) -> bool:
     """Whether a dataclass has fields of the type `Mapped[…]`, as a `MappedAsDataclass` of SQLAlchemy has."""
     return any(
@@ -119,7 +132,7 @@ def encoding_hook(*, has_marks: bool, exclude_unset: bool) -> Callable[[Any], An
 def encode_single(value: Any) -> Any:
     """Convert a value that has no fields, such as a URL of pydantic."""
     kind: Any = value.__class__
-    if _is_path(kind):
+    if _is_path(kind) and _WRITES_PATHS.get():
         return str(value)
     if issubclass(kind, (str, int, float)) or not is_pydantic_type(kind):
         return to_builtin(value)

@@ -16,6 +16,7 @@ from acemq._util.annotations import Annotations
 from acemq._util.inspection import signature_of
 from acemq.codec import Codecs, Reader
 from acemq.codec.changes import TEXT_ADVICE, find_changes, warn_of_changes
+from acemq.codec.foreign_classes import writing_paths
 from acemq.core.message import callable_name
 from acemq.engine.consuming import wrapper_of
 from acemq.engine.dependencies import Injection, dependencies_among, is_success
@@ -92,6 +93,7 @@ class Arguments:
         bound.apply_defaults()
         return bound.arguments
 
+    @writing_paths()
     def encode(self, arguments: Mapping[str, object]) -> tuple[str, str]:
         """Return the encoded arguments and their content type. Refuses or warns of those that would change."""
         try:
@@ -131,6 +133,7 @@ class Arguments:
         reader = _reader_of([self._signature.parameters[name]], Codecs.default())
         return getattr(reader.read(msgspec.json.encode({name: msgspec.Raw(text)}), "application/json"), name)
 
+    @writing_paths()
     def rewrite(self, payload: str, content_type: str) -> tuple[str, str]:
         """Encode stored arguments as this build reads them, without removed parameters and default arguments."""
         parameters = self._signature.parameters

@@ -18,6 +18,7 @@ from acemq._util.inspection import is_union, return_annotation, without_alias
 from acemq.codec import Codecs, Reader
 from acemq.codec.changes import are_equal, find_changes, warn_of_changes, warn_of_lost_zone
 from acemq.codec.class_parts import is_record
+from acemq.codec.foreign_classes import writing_paths
 from acemq.core.ack import Ack
 from acemq.errors import DecodeError, EncodeError, FatalError, HandlerTypeError, UnreadableResultError
 from acemq.jobs.formats.notes import Stamp
@@ -143,6 +144,7 @@ class ResultCodec:
         warn_of_changes(what, changes)
         return None
 
+    @writing_paths()
     def _write(self, fields: dict[str, object], what: str, stamp: Stamp | None) -> EncodedResult:
         if stamp is not None and _passes_over_stamps(self._codecs):
             with suppress(FatalError):  # A result of nearly the largest size goes without its stamp.

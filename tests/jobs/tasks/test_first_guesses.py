@@ -113,6 +113,21 @@ def test_a_path_that_would_arrive_as_text_is_refused():
             task.call(value)
 
 
+class Upload(pydantic.BaseModel):
+    file: Path
+
+
+class UploadRow(pydantic.BaseModel):
+    file: str
+
+
+@pytest.mark.parametrize("kind", [object, dict, UploadRow])
+def test_a_path_within_a_model_passes_for_another_annotation(kind):
+    def keep(upload: kind) -> None: ...
+
+    assert '{"file":"b"}' in Jobs("memory://").task("keep")(keep).call(Upload(file="b")).payload
+
+
 def test_a_model_decides_itself_how_it_writes_a_path():
     class Note(pydantic.BaseModel):
         details: dict
