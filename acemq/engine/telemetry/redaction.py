@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import base64
 import re
 from collections.abc import Collection, Iterator
+from contextlib import suppress
 from typing import Any, cast
 from urllib.parse import quote, quote_plus
 
@@ -19,10 +21,14 @@ MAX_LINKED_ERRORS = 50
 _WORD = re.compile(r'[^\s"]+')
 _QUERY_VALUE = re.compile(r"=[^&]+")
 _CLOSING_MARKS = "')]>,.;:"
+_SHORTENED_INPUT = re.compile(r"(?<=input_value=).{1,25}\.\.\..{1,25}(?=, input_type=)")
+"""pydantic quotes only the two ends of a long value, in which no hidden text would be found."""
 
 
 def redacted_text(text: str, hidden: Collection[str] = ()) -> str:
     """Remove the logins of URLs, the values of their queries, and the `hidden` texts."""
+    if hidden:
+        text = _SHORTENED_INPUT.sub(REDACTED, text)
     # A longer text may contain a shorter one.
     for each in sorted((each for each in hidden if each in text), key=len, reverse=True):
         text = text.replace(each, REDACTED)
@@ -54,11 +60,19 @@ def _texts_in(value: object) -> Iterator[str]:
     while left:
         each = left.pop()
         if issubclass(each.__class__, dict):
-            left += each.values()
+            left += (*each, *each.values())
         elif issubclass(each.__class__, list | tuple):
             left += each
+        elif isinstance(each, bytes):
+            yield from _texts_of_bytes(each)
         elif each is not None and not isinstance(each, bool):
-            yield str(each)
+            yield (text := str(each))
+            with suppress(ValueError):  # JSON has bytes as base64.
+                yield from _texts_of_bytes(base64.b64decode(text, validate=True))
+
+
+def _texts_of_bytes(data: bytes) -> tuple[str, ...]:
+    return (repr(data)[2:-1], data.decode(errors="replace")) if len(data) >= MIN_REDACTED_CHARS else ()
 
 
 def redacted_error(error: BaseException, hidden: Collection[str] = ()) -> BaseException:

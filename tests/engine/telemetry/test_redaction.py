@@ -31,7 +31,7 @@ def test_a_text_loses_logins_and_the_values_of_queries(text, shown):
 def test_a_hidden_value_is_found_in_each_spelling_unless_it_is_short():
     hidden = spellings_of([{"user": "amy b@x", "pins": [4711, 50, True, None]}, "a\nb\\c"])
     text = "503: True None user 4711 /u/amy%20b%40x amy+b%40x " + repr("a\nb\\c")
-    assert redacted_text(text, hidden) == "503: True None user ••• /u/••• ••• '•••'"
+    assert redacted_text(text, hidden) == "503: True None ••• ••• /u/••• ••• '•••'"
 
 
 def test_an_error_without_a_secret_stays_the_same_object():

@@ -3,10 +3,12 @@
 import logging
 from contextlib import suppress
 
+import pydantic
 import pytest
 
 from acemq import Ack, RetryPolicy, Saga
-from acemq.jobs import JobContext
+from acemq.codec import MsgpackCodec
+from acemq.jobs import JobContext, Jobs
 from acemq.testing import JobsHarness
 from tests.engine.telemetry.recorded import spans as spans
 from tests.jobs import child_tasks
@@ -69,6 +71,29 @@ async def test_no_way_to_fail_shows_them(spans, jobs, places):
         shown = await places(*handles) + repr(dead)
     assert CODE not in shown
     assert KEY not in shown
+
+
+@pytest.mark.parametrize("options", [{}, {"codec": MsgpackCodec()}])
+async def test_bytes_a_key_and_a_shortened_value_are_hidden(options):
+    jobs = Jobs("memory://", retry=ONCE, **options)
+
+    @jobs.task("signs", redact=["raw", "text"])
+    async def signs(raw: bytes, text: bytes) -> None:
+        raise OSError(f"{raw} {text.decode()}")
+
+    @jobs.task("finds", redact=["codes"])
+    async def finds(codes: dict[str, int]) -> None:
+        raise KeyError(*codes)
+
+    @jobs.task("validates", redact=["code"])
+    async def validates(code: str) -> None:
+        pydantic.TypeAdapter(int).validate_python(code)
+
+    calls = [signs.call(b"\xff" + KEY.encode(), f"ä{CODE}".encode()), finds.call({CODE: 1}), validates.call(CODE * 9)]
+    async with JobsHarness(jobs) as harness:
+        first, second, third = [(await harness.run(each)).last_error for each in await jobs.enqueue_many(calls)]
+    assert (first, second) == ("b'•••' •••", "'•••'")
+    assert "input_value=•••, input_type=str" in third
 
 
 async def test_the_timeline_shows_a_caught_error_without_them(jobs):
