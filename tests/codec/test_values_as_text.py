@@ -1,9 +1,11 @@
 """A number, bytes or a key that would arrive as text is refused, by one rule for messages, arguments and results."""
 
 import enum
+from contextlib import nullcontext
 from dataclasses import dataclass, make_dataclass
 from datetime import date, datetime
 from decimal import Decimal
+from pathlib import Path
 from typing import Annotated, Any, NamedTuple, NotRequired, TypedDict
 from uuid import uuid4
 from zoneinfo import ZoneInfo
@@ -138,6 +140,46 @@ async def test_the_result_of_a_step_is_unfit():
         (dead,) = await harness.dead()
     assert not totals
     assert "`result[…]` is Decimal, and would arrive as text" in dead.last_error
+
+
+async def test_a_path_in_a_message_is_refused_whoever_receives_it():
+    with pytest.raises(EncodeError, match="Path is not supported"):
+        await send_as_field(dict, {"file": Path("a")})
+    app = App("memory://")
+    app.declare(Topology().queue("files"))
+    async with app.lifespan():
+        with pytest.raises(EncodeError, match="Path is not supported"):
+            await app.mq.send("files", {"file": Path("a")})
+
+
+@pytest.mark.parametrize(
+    ("kind", "value", "is_refused"),
+    [
+        (dict, {"price": PRICE}, True),
+        (dict[str, Any], {"sold": {17: 3}}, True),
+        (list, [b"\xff"], True),
+        (Any, PRICE, True),
+        (dict, {"price": "9.90"}, False),
+        (dict[int, Any], {17: 3}, False),
+        (dict[int, Decimal], {17: PRICE}, False),
+        (dict[str, Invoice], {"first": Invoice(details={})}, False),
+        (Line, Line(PRICE), False),
+    ],
+)
+async def test_a_signal_is_refused_for_a_wait_that_would_get_text(kind, value, is_refused):
+    jobs, arrived = Jobs(MemoryJobStore()), []
+
+    @jobs.task("bill")
+    async def bill(job: JobContext) -> None:
+        arrived.append(await job.wait_for("paid", kind))
+
+    async with JobsHarness(jobs) as harness:
+        handle = await bill.enqueue()
+        await harness.advance(1)
+        with pytest.raises(JobRefusedError, match="would arrive as text") if is_refused else nullcontext():
+            await jobs.signal(handle.id, "paid", value)
+        await harness.advance(1)
+    assert arrived == ([] if is_refused else [value])
 
 
 async def test_only_a_sender_that_knows_the_class_of_the_receiver_refuses():

@@ -282,7 +282,14 @@ def _types_of_namesake(signal: Signal, steps: Entries) -> list[SignalType]:
     raise NotWaitingError(signal.job_id, signal.name, why)
 
 
+def _is_loose(kind: SignalType) -> bool:
+    """Whether it says nothing about the contents. An empty schema does not tell, as a class may have none."""
+    return kind.name == "Any" or kind.schema in ({"type": "object"}, {"type": "array"})
+
+
 def _check_type(signal: Signal, types: list[SignalType]) -> None:
+    if signal.as_text is not None and types and all(map(_is_loose, types)):
+        raise JobRefusedError("signal", signal.name, f"does not fit a wait for {types[0].name}: {signal.as_text}")
     if signal.plain is msgspec.UNSET:
         return
     misfits = [find_misfit(signal.plain, each.schema) for each in types]

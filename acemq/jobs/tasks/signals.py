@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Container, Sequence
 from datetime import datetime
-from typing import cast
+from typing import Any, cast
 
 import msgspec
 
 from acemq.codec import Codecs
-from acemq.errors import CapabilityError, EncodeError, FatalError, JobRefusedError
+from acemq.codec.changes import TEXT_ADVICE, find_changes
+from acemq.errors import CapabilityError, DecodeError, EncodeError, FatalError, JobRefusedError
 from acemq.jobs.formats.notes import end_of_wait, name_of_wait
 from acemq.jobs.limits import KEY_LIMIT, actor_of, check_id, check_text
 from acemq.jobs.stores import JobStore, TransactionalSignals
@@ -24,10 +25,11 @@ from acemq.jobs.stores.signals import (
     name_and_number,
     receipt_of,
 )
+from acemq.jobs.tasks.arguments import read_untyped
 from acemq.jobs.tasks.context import check_wait_name
 from acemq.jobs.tasks.results import with_class, write_fields
 from acemq.jobs.tasks.runtime import JobRuntime
-from acemq.jobs.values import Actor, AttemptRecord, Signal
+from acemq.jobs.values import Actor, AttemptRecord, EncodedResult, Signal
 
 STALLED = "has recorded the wait"
 """Is in the note of a run whose recorded waits do not fit the code."""
@@ -126,7 +128,18 @@ def new_signal(
     except FatalError as error:
         raise JobRefusedError("signal", name, str(error)) from error
     actor = None if by is None else actor_of(by)
-    return Signal(job_id=job_id, name=name, value=encoded, plain=_in_json_types(value), actor=actor, id=id)
+    plain, as_text = _in_json_types(value), _part_as_text(name, value, encoded, runtime.codecs)
+    return Signal(job_id=job_id, name=name, value=encoded, plain=plain, as_text=as_text, actor=actor, id=id)
+
+
+def _part_as_text(name: str, value: object, encoded: EncodedResult, codecs: Codecs) -> str | None:
+    """The outermost keys pass, because a stored wait does not tell `dict` from `dict[int, Any]`."""
+    try:
+        read = read_untyped(codecs, encoded.payload, encoded.content_type)["result"]
+    except DecodeError:  # A sender's codec may be unable to decode.
+        return None
+    changes = find_changes("value", value, read, name, dict[str, Any] if isinstance(read, dict) else Any)
+    return next((f"{change.text}; {TEXT_ADVICE}" for change in changes if change.kind == "text"), None)
 
 
 def _in_json_types(value: object) -> object:

@@ -182,6 +182,8 @@ class Signal(msgspec.Struct, frozen=True, kw_only=True):
     value: EncodedResult
     plain: object = None
     """The value in JSON types, for the check of its type. It is not stored."""
+    as_text: str | None = None
+    """Names a number, bytes or a key that a wait without a type for its contents would get as text. Not stored."""
     seen: int = 0
     """A timeout says here how many signals of this name its worker has read."""
     actor: Actor | None = None
