@@ -147,7 +147,7 @@ async def resets_on_loop(code):
     resets.func(code)
 
 @task
-def counts(quantities, names: dict[str, int]): ...
+def counts(quantities, names: dict[str, int], quoted: 'dict[str, int] | None' = None): ...
 
 @task
 def tomorrow():
@@ -226,7 +226,7 @@ def test_neither_django_nor_acemq_logs_the_secrets_of_an_error(work, tmp_path):
 @pytest.mark.full
 def test_a_key_that_would_arrive_as_text_is_refused(work, tmp_path):
     program = (
-        "counts.enqueue({'17': (1, 2)}, {17: 3})\n"
+        "counts.enqueue({'17': (1, 2)}, {17: 3}, {17: 3})\n"
         "try: counts.enqueue({17: 3}, {})\n"
         "except TypeError as error: Note.objects.create(id='refusal', text=str(error))"
     )

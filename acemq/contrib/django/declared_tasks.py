@@ -13,6 +13,7 @@ import msgspec
 from django.apps import apps
 from django.utils import timezone
 
+from acemq._util.annotations import Annotations
 from acemq._util.checks import check_kind
 from acemq._util.inspection import check_plain_function, is_async, signature_of
 from acemq.codec.changes import find_changes
@@ -58,8 +59,9 @@ class Declared(msgspec.Struct, frozen=True):
             return
         context = (None,) * self.task.takes_context
         sent, arrived = (self.signature.bind(*context, *each[0], **each[1]).arguments for each in (given, stored))
+        annotations = Annotations(self.task.func)
         for name, value in sent.items():
-            annotation = self.signature.parameters[name].annotation
+            annotation, _ = annotations.resolve(self.signature.parameters[name].annotation)
             for change in find_changes(name, value, arrived[name], self.task.module_path, annotation):
                 if change.kind == "text":
                     raise TypeError(
