@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import copy
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
-from contextlib import AbstractContextManager
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Mapping, Sequence
+from contextlib import AbstractContextManager, asynccontextmanager, suppress
 from contextvars import ContextVar
 from datetime import datetime
 from graphlib import CycleError, TopologicalSorter
@@ -98,7 +98,7 @@ class JobHandle(Generic[R_co]):
         Within a job, it raises `FatalError` for an unfinished job that the same worker could run, because waiting jobs
         could leave that worker no room for it. Use `JobContext.wait_for_jobs` there.
         """
-        async with asyncio.timeout(None if timeout is None else check_duration("timeout", timeout).total_seconds()):
+        async with self._waiting(timeout):
             return await self._poll(self._read_if_ended)
 
     async def result(self, timeout: Duration | None = None) -> R_co:
@@ -119,8 +119,8 @@ class JobHandle(Generic[R_co]):
             raise UnknownTaskError(self.task)
         if task.result_codec is None:
             raise ConfigurationError(f"task {self.task!r} keeps no result; give it keep_result=, or use wait()")
-        async with asyncio.timeout(None if timeout is None else check_duration("timeout", timeout).total_seconds()):
-            record = await self.wait()
+        async with self._waiting(timeout):
+            record = await self._poll(self._read_if_ended)
             if tasks.get(record.task) is not task:
                 raise LookupError(f"job {self.id} belongs to task {record.task!r}, not to {self.task!r}")
             if record.state is JobState.DEAD and record.reason is not None:
@@ -132,6 +132,16 @@ class JobHandle(Generic[R_co]):
                 "is over, or the run kept none"
             )
         return cast("R_co", task.result_codec.decode(found[self.id].value, f"the result of job {self.id}"))
+
+    @asynccontextmanager
+    async def _waiting(self, timeout: Duration | None) -> AsyncGenerator[None]:
+        """Within a job, one read comes before the timeout, so that a slow store cannot hide a forbidden wait."""
+        seconds = None if timeout is None else check_duration("timeout", timeout).total_seconds()
+        if seconds is not None and CURRENT_JOB.get() is not None:
+            with suppress(StoreUnavailableError):  # The next read tells whether that lasts.
+                await self._read_if_ended(await self._runtime.opened())
+        async with asyncio.timeout(seconds):
+            yield
 
     async def _poll(self, read: Callable[[JobStore], Awaitable[T | None]]) -> T:
         """Repeat a read until it returns a value, also while the store is away."""
@@ -205,12 +215,17 @@ class Enqueuer:
     async def enqueue(self, call: Call) -> JobHandle:
         return (await self.enqueue_all((call,)))[0]
 
-    def enqueue_sync(self, call: Call) -> JobHandle:
-        if is_in_a_loop() and transaction_on(self.runtime.store_loop) is None:
+    def check_may_block(self) -> None:
+        """Raise `LoopError` in an event loop. The transaction of `once` cannot be used from another thread."""
+        joined = transaction_on(self.runtime.store_loop)
+        if is_in_a_loop() and (joined is None or joined.is_async):
+            other_way = "" if joined else ", or call this function in a thread: `await asyncio.to_thread(…)`"
             raise LoopError(
-                "enqueue_sync() would block the event loop that runs in this thread; write `await task.enqueue(…)`, "
-                "or call this function in a thread: `await asyncio.to_thread(…)`"
+                "enqueue_sync() would block the event loop that runs in this thread; "
+                f"write `await task.enqueue(…)`{other_way}"
             )
+
+    def enqueue_sync(self, call: Call) -> JobHandle:
         enqueuer = self.with_context_read()
         return self.runtime.write_from_thread(lambda: enqueuer.enqueue(call))
 

@@ -303,6 +303,7 @@ class ConfiguredTask(Generic[P, R_co]):
 
         A task of Django's `get_jobs()` joins `transaction.atomic()`. Raises `LoopError` in a running event loop.
         """
+        self._enqueuer.check_may_block()
         if (of_framework := self._enqueuer.runtime.enqueue_of_framework) is not None:
             return of_framework(self, *args, **kwargs)
         return self._enqueuer.enqueue_sync(self.call(*args, **kwargs))

@@ -136,18 +136,22 @@ class OtherSessions:
         if not can_join:
             _warn_once(f"{reason}. Give the job a dedupe key")
             return
-        self._refuse_call(f"{reason}. Use enqueue_in(session, …), or a dedupe key for a job in another database")
+        self._refuse_call(
+            f"{reason}. Use enqueue_in(session, …), in a plain function enqueue_in_sync(session, …), or a dedupe key "
+            "for a job in another database"
+        )
 
     def before_signal(self, *, can_join: bool, has_id: bool) -> None:
         if not self._is_handler_running:
             return
         reason = self._outlasts_rollback("signals")
+        advice = "Use signal_in(session, …), in a plain function signal_in_sync(session, …)"
         if not can_join:
             _warn_once(f"{reason}. {_AFTER_COMMIT}")
         elif has_id:
-            _warn_once(f"{reason}. Use signal_in(session, …) for a job in the same database")
+            _warn_once(f"{reason}. {advice}, for a job in the same database")
         else:
-            self._refuse_call(f"{reason}. Use signal_in(session, …), or id= for a job in another database")
+            self._refuse_call(f"{reason}. {advice}, or id= for a job in another database")
 
     def before_cancel(self) -> None:
         if self._is_handler_running:

@@ -10,7 +10,7 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 
-from acemq import Ack, Depends, RetryPolicy, TopologyError, UnitOfWork
+from acemq import Ack, Depends, LoopError, RetryPolicy, TopologyError, UnitOfWork
 from acemq.jobs import BlockingJobs, JobContext, Jobs
 from acemq.testing import JobsHarness, MessageHarness
 from tests.jobs.databases import execute
@@ -53,6 +53,21 @@ async def test_rows_messages_jobs_and_signals_of_a_failed_attempt_are_undone(sho
     assert await shop.handle.result() == "A"
     assert (shop.entries(), shop.count("acemq_outbox"), shop.count("acemq_jobs")) == (["a"], 1, 3)
     assert [*shop.calls, await shop.jobs.signal(waiting.id, "paid")] == [True, True, False]
+
+
+@on_each_database
+async def test_enqueue_sync_in_a_coroutine_advises_no_thread(shop):
+    child = shop.jobs.task("child", queue="later")(lambda: None)
+
+    @shop.jobs.task("book", keep_result=60)
+    @shop.app.once()
+    async def book(label: str, unit: UnitOfWork = Depends()) -> str:
+        with pytest.raises(LoopError) as refused:
+            child.enqueue_sync()
+        return str(refused.value)
+
+    await shop.run(book, "a")
+    assert (await shop.handle.result()).endswith("write `await task.enqueue(…)`")
 
 
 @pytest.mark.short(1)

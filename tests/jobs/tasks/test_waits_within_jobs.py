@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from acemq import RetryPolicy
 from acemq.jobs import BlockingJobs, JobContext, Jobs
 from acemq.testing import JobsHarness
 from tests.jobs import child_tasks
@@ -43,6 +44,23 @@ async def test_parents_that_fill_their_worker_are_refused_and_their_children_run
             record = await child.get()
             await jobs.edit(child.id, revision=record.revision, by="test", run_at=record.created_at)
         assert [await each.result() for each in children] == [1] * 3
+
+
+@pytest.mark.parametrize("method", ["wait", "result"])
+async def test_a_timeout_that_is_shorter_than_a_read_does_not_hide_the_refusal(jobs, price, method, monkeypatch):
+    read = jobs.store.get
+
+    async def read_slowly(*args, **kwargs):
+        await asyncio.sleep(0.05)
+        return await read(*args, **kwargs)
+
+    @jobs.task("parent", retry=RetryPolicy.none())
+    async def parent() -> None:
+        await getattr(await price.options(delay=3600).enqueue(1), method)(0.001)
+
+    monkeypatch.setattr(jobs.store, "get", read_slowly)
+    async with jobs.work("default"):
+        assert is_refused(await (await parent.enqueue()).wait())
 
 
 async def test_a_job_may_wait_for_another_worker_another_store_and_an_ended_job(jobs, price):

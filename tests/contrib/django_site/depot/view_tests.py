@@ -9,7 +9,7 @@ from asgiref.sync import sync_to_async
 from django.db import connection, transaction
 from django.test import TestCase, TransactionTestCase
 
-from acemq import ConfigurationError
+from acemq import ConfigurationError, LoopError
 from acemq.contrib.django import (
     call_jobs,
     cancel,
@@ -56,6 +56,10 @@ class WithoutHarness(TestCase):
         assert (get_job(lost), get_job(kept).arguments) == (None, {"label": "kept"})
         with pytest.raises(ConfigurationError, match="enqueue_sync"):
             count.enqueue("dropped")
+
+    async def test_enqueue_sync_in_a_coroutine_names_the_other_form(self):
+        with pytest.raises(LoopError, match="await task"):
+            count.enqueue_sync("blocks")
 
     def test_a_debounced_job_is_cancelled_in_the_same_transaction(self):
         debounced = with_options(later, dedupe=Dedupe("k", until=Until.STARTED, replace=True))
