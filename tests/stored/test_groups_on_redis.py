@@ -46,6 +46,6 @@ async def test_no_job_is_stranded_and_no_key_is_left_after_random_steps_of_both(
         await bench.succeed(*(each.job for each in jobs))
 
     await bench.forward(999 * DAY)
-    await store.purge_expired(Retention(), 1_000)
+    await store.purge_expired(Retention(dead=30 * DAY), 1_000)
     left = {key.removeprefix("{acemq:jobs}:") for key in redis_server.execute("KEYS", "*")}
     assert left == {"store:layout", "store:counts", "queues", "queue:q", "task:t", "task:u"}

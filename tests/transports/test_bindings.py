@@ -182,7 +182,7 @@ async def test_the_plan_names_an_undeclared_binding_and_nothing_else_changes(url
     (advice,) = plan.advice
     assert "A newer build may need the binding" in advice
     assert f"`acemq topology unbind {orders}.shipping {orders} 'order.#'`" in advice
-    assert f"Topology().bind('{orders}.shipping', '{orders}', 'order.#')" in advice
+    assert f"add .bind('{orders}.shipping', '{orders}', 'order.#')" in advice
 
 
 async def test_a_plan_sees_a_binding_that_is_younger_than_its_connection(url, orders):

@@ -28,7 +28,7 @@ from acemq.ops.explain.tree import TreeBranch, branch_of, joined
 OUT_OF_SIGHT_TEXT = (
     "Out of sight: other services, the sends of jobs and batches, and sends without the outbox that have not failed."
 )
-OWN_ID_TEXT = "A handled message of another service is found only by its own id, or with the --app of both."
+OWN_ID_TEXT = "A handled message of another service is found only by its own id, or in a search of both services."
 
 
 def claim_keys_of(text: str, rows: Sequence[MessageRow], receivers: Receivers) -> set[str]:

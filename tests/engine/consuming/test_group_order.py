@@ -68,7 +68,7 @@ async def test_messages_without_a_key_are_one_group_only_in_a_fifo_queue(mq, clo
     async def handle(message):
         await asyncio.Event().wait()
 
-    await mq.send_many(queue, "wxyz")
+    await mq.send_many(queue, list("wxyz"))
     consumer = await mq.consume(queue, str, handle)
     await clock.advance(SECOND)
     running = consumer.in_flight

@@ -173,7 +173,7 @@ async def test_a_delay_that_has_ended_before_its_commit_is_found(mq, engine, las
 @pytest.mark.parametrize("most_listed", [100, 1])
 async def test_messages_that_another_process_requeues_come_first(url, mq, last_look, monkeypatch, most_listed):
     monkeypatch.setattr(floors, "MAX_LISTED_ROWS", most_listed)
-    await mq.send_many("q", "abc")
+    await mq.send_many("q", list("abc"))
     async with acemq.connect(url) as other:
         assert len(await other.pull_many("q", str, most=3)) == 3
         await last_look(mq)
@@ -255,7 +255,7 @@ async def test_only_a_complete_look_reads_the_dead_rows_and_finds_what_a_person_
 async def test_no_floor_outlasts_a_restore(mq, engine, last_look):
     await last_look(mq)
     await execute(engine, "TRUNCATE acemq_message RESTART IDENTITY")
-    await mq.send_many("q", "abcdefgh")
+    await mq.send_many("q", list("abcdefgh"))
     assert await taken(mq) == list("abcdefgh")
 
 
@@ -264,7 +264,7 @@ async def test_no_floor_outlasts_a_lost_connection(mq, engine, last_look):
     await last_look(mq)
     await execute(engine, "ALTER TABLE acemq_message ALTER seq RESTART")
     parts_of(mq).reconnector.report_loss("on purpose")
-    await mq.send_many("q", "abcdefgh")
+    await mq.send_many("q", list("abcdefgh"))
     assert await taken(mq) == list("abcdefgh")
 
 
