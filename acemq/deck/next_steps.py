@@ -20,11 +20,11 @@ def step_of(entry: Entry) -> StepLink:
     subject = entry.subject
     match entry.source, entry.what:
         case "outbox", _ if "--table" in step.options:
-            return _command_for_one_store(step)
+            return _command_with_app(step)
         case "job store", _ if step.command == "overview":
-            return _command_for_one_store(step)
+            return _command_with_app(step)
         case _, "no answer":
-            return StepLink(f"acemq {step.command}", None)
+            return _command_with_app(step)
         case _, "blocked":
             return StepLink("See the queues", "#queues")
         case "outbox", what:
@@ -63,8 +63,8 @@ def step_of(entry: Entry) -> StepLink:
             return StepLink("See the queue", address("queues", "broker" if source == "broker" else "jobs", subject))
 
 
-def _command_for_one_store(step: NextStep) -> StepLink:
-    """The pages show only the first of several outboxes or job stores."""
+def _command_with_app(step: NextStep) -> StepLink:
+    """No page helps with a silent source, or with any but the first of several outboxes or job stores."""
     options = {**step.options, "--app": step.options.get("--app", "MODULE:NAME")}
     words = [word for option in options.items() for word in option if word is not None]
     return StepLink(f"acemq {step.command} {shlex.join(words)}", None)

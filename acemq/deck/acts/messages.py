@@ -30,7 +30,7 @@ from acemq.ops.messages.bulk_messages import MessageSelection
 from acemq.ops.messages.dead_letters import DeadLetter
 from acemq.ops.messages.references import fingerprint_in, id_in
 
-_UNCHECKED = "This Deck does not have the handler, so it cannot check the fields."
+_UNCHECKED = "This Deck does not have the handler, so it cannot check the fields. That of the handler's service can."
 _UNREAD = (
     "A preview counts up to 10,000 messages that no other process is reading. Those behind them stay, and may match"
 )

@@ -41,7 +41,8 @@ def heading_of(parts: Sequence[TreePart], unsearched: Collection[str], missing: 
     elif level == "done" and len(reached) > 1:
         text = "Handled"
     elif level == "unknown" and has_done:
-        text, link = f"Done, except that no end is recorded for {_unknown_among(parts)}", "and"
+        start = "No end" if doubt else "Done, except that no end"
+        text, link = f"{start} is recorded for {_unknown_among(parts)}", "and"
     elif latest.state == "delayed" and has_done and not doubt and all(each.level != "unknown" for each in reached):
         text = f"Done so far, with {counted(len(worst), 'part')} due later"
     if doubt:

@@ -97,7 +97,8 @@ async def test_a_run_without_a_slip_in_any_row_has_the_later_steps_of_the_app(se
         await (service.send("run.charge", 1, "r-1") if through_outbox else run.send(1, message_id="r-1"))
         await until(lambda: failed)
         found = await service.until("r-1", "run", "  charge: handled", "  label: handled", "  ship: no record")
-    assert found.heading.text.startswith("Done, except that no end is recorded for ship")
+    start = "Done, except that no end" if through_outbox else "No end"
+    assert found.heading.text.startswith(f"{start} is recorded for ship")
     assert not found.is_done
 
 
