@@ -33,15 +33,22 @@ def is_text(body: bytes) -> bool:
 
 
 def _values(fields: Any, depth: int) -> Iterator[object]:
-    """A text may happen to be valid Protobuf. If it were split, the end of another address could count as a field."""
     for data in (each.data for each in fields):
         if isinstance(data, int | bytes):
             yield data
-            nested = None if isinstance(data, int) or is_text(data) else _split(data)
+            nested = None if isinstance(data, int) or _begins_with_word(data) else _split(data)
         else:
             nested = data  # a group of proto2
         if nested is not None and depth < MAX_DEPTH:
             yield from _values(nested, depth + 1)
+
+
+def _begins_with_word(data: bytes) -> bool:
+    """A text may happen to be valid Protobuf. If it were split, the end of another address could count as a field.
+
+    A nested message may happen to be text, too. The tag of its field 1 is a line break.
+    """
+    return is_text(data) and data.decode()[:1].isalnum()
 
 
 def _split(message: bytes) -> Any:
