@@ -37,7 +37,7 @@ class Repairs:
             if (part.service, outcome.next_step) in offered:
                 continue
             offered.append((part.service, outcome.next_step))
-            repairs = self._by_part[id(part)] = list(self._repairs(part, outcome, outcome.next_step))
+            repairs = self._by_part[id(part)] = list(self._repairs(outcome, outcome.next_step))
             if repairs and repairs[0].kind != "link" and not has_main:
                 repairs[0] = repairs[0]._replace(is_main=True)
                 has_main = True
@@ -45,21 +45,22 @@ class Repairs:
     def of(self, part: TreePart) -> list[Repair]:
         return self._by_part.get(id(part), [])
 
-    def _repairs(self, part: TreePart, outcome: PartOutcome, step: NextStep) -> Iterator[Repair]:
+    def _repairs(self, outcome: PartOutcome, step: NextStep) -> Iterator[Repair]:
         page = link_of(step)
         if self._operator.may("operate") and page is not None:
-            yield from self._acts(part, outcome, step)
+            yield from self._acts(outcome, step)
         if page is not None and page.to is not None:
             yield Repair(page.text, page.to, "link")
 
-    def _acts(self, part: TreePart, outcome: PartOutcome, step: NextStep) -> Iterator[Repair]:
+    def _acts(self, outcome: PartOutcome, step: NextStep) -> Iterator[Repair]:
         """A parked message would be parked again, and only the page of a dead job knows which repair fits."""
 
         def act(name: str, **target: object) -> str:
             return address("acts", name, **target, explain=packed(self._id))
 
         if outcome.state == "dead letter":
-            yield Repair("Replay…", act("replay-messages", source=step.arguments[0], id=packed(part.id)), "preview")
+            source, letter = step.arguments
+            yield Repair("Replay…", act("replay-messages", source=source, id=packed(letter)), "preview")
         elif outcome.state == "retired":
             yield Repair("Release…", act("release-records", id=packed(step.arguments[0])), "preview")
         elif (stop := outcome.stop) is not None:

@@ -49,7 +49,7 @@ async def test_only_a_whole_tree_has_a_tick_and_the_id_for_another_service_is_wh
     assert TICK in (await amy.open("shop/explain/order-1")).html
     await both.shop.execute("DELETE FROM acemq_outbox")
     page = await amy.open("shop/explain/order-1")
-    assert (TICK in page.html, "No outbox record begins this tree" in page.text) == (False, True)
+    assert (TICK in page.html, "No outbox record is known to begin this tree" in page.text) == (False, True)
 
 
 @pytest.mark.full

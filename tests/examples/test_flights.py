@@ -60,7 +60,9 @@ def test_without_a_server_nothing_is_lost_and_the_printed_commands_open_the_run(
         ["sh", "-ec", "\n".join(script)], cwd=ROOT, env=environment(), capture_output=True, text=True, check=False
     )
     assert (shown.returncode, shown.stderr) == (0, ""), shown.stdout
-    assert shown.stdout.startswith("Handled.\nN730MQ has 7 parts: 7 handled.\n")
+    assert shown.stdout.startswith(
+        "No open part was found, but parts may be missing.\nN730MQ has 7 parts: 7 handled.\n"
+    )
     assert demo.endswith("acemq deck --demo")
     assert deck.endswith("acemq deck --app examples.flights.service:app")
 

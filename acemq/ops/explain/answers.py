@@ -17,6 +17,7 @@ from acemq.ops.explain.missing_parts import (
     deleted_sends,
     lacks_beginning,
     other_subscribers,
+    unlinked_sends,
     unread_halts,
 )
 from acemq.ops.explain.outcomes import Evidence
@@ -63,7 +64,7 @@ def explanation_of(
             missing += [NO_BEGINNING_TEXT] if parts else []
         else:
             missing += deleted_sends(of_id, rows, evidence)
-        missing += other_subscribers(rows, evidence.receivers)
+        missing += [*unlinked_sends(of_id, evidence.receivers), *other_subscribers(rows, evidence.receivers)]
         gaps += [OUT_OF_SIGHT_TEXT] if parts else [OWN_ID_TEXT, OUT_OF_SIGHT_TEXT]
         heading = heading_of(of_id, unsearched, missing)
     larger = (each.correlation_id for each in branches if id in each.ids and each.correlation_id != id)

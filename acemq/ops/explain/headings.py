@@ -32,7 +32,7 @@ def heading_of(parts: Sequence[TreePart], unsearched: Collection[str], missing: 
         more = f", and stopped in {counted(others, 'other part')}" if others else ""
         return Standing("stopped", latest.summary + more, latest.at)
     doubt = _doubt(level, unsearched, missing)
-    text, link = latest.summary, "but"
+    text, link = latest.summary, "and" if ", but " in latest.summary else "but"
     has_done = any(each.level == "done" for each in reached)
     if level == "done" and len(parts) == 1 and parts[0].kind == "job" and parts[0].outcome:
         text = parts[0].outcome.summary

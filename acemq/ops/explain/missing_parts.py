@@ -15,23 +15,41 @@ from acemq.ops.explain.receivers import Receivers
 from acemq.ops.explain.tree import TreeBranch
 
 NO_BEGINNING_TEXT = (
-    "No outbox record begins this tree, so parts may be missing. An outbox deletes a published record after a time."
+    "No outbox record is known to begin this tree, so parts may be missing. "
+    "An outbox deletes a published record after a time."
 )
+JOB_SENDS_TEXT = "A job passes no id to the messages that it sends, so these may be missing."
+BATCH_SENDS_TEXT = "A batch handler passes no id to the messages that it sends, so these may be missing."
 
 
 def lacks_beginning(
     text: str, roots: Sequence[TreePart], branches: Sequence[TreeBranch], rows: Sequence[MessageRow]
 ) -> bool:
-    """Whether a root that has the text as its id or correlation id is not known to be the first of its work."""
+    """Whether the tree may have had earlier parts.
+
+    Only a record with the text as its own id is known to be the first. Any send may use a correlation id or key again.
+    """
     recorded = {each.id for each in rows if each.source == "outbox"}
     root_ids = {each.id for each in roots}
-    for branch in branches:
-        if branch.part.id not in root_ids or not branch.names(text):
-            continue
-        is_first = text in branch.ids or not branch.causes or branch.causes[0] is None
-        if not (is_first and branch.part.id in recorded):
+    named = [each for each in branches if each.part.id in root_ids and each.names(text)]
+    if not any(text in each.ids for each in named):
+        return True
+    for branch in named:
+        has_lost_cause = text not in branch.ids and any(branch.causes[:1])
+        if has_lost_cause or branch.part.id not in recorded:
             return True
     return False
+
+
+def unlinked_sends(roots: Sequence[TreePart], receivers: Receivers) -> Iterator[str]:
+    """Name the work whose messages have no cause. Until it is done, it keeps the tree open by itself."""
+    for part in all_parts(roots):
+        if part.outcome is None or part.outcome.level != "done":
+            continue
+        if part.kind == "job":
+            yield JOB_SENDS_TEXT
+        elif (handler := receivers.handler_of(part.name, None)) is not None and handler.takes_batches:
+            yield BATCH_SENDS_TEXT
 
 
 def deleted_sends(roots: Sequence[TreePart], rows: Sequence[MessageRow], evidence: Evidence) -> Iterator[str]:

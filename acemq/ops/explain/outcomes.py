@@ -102,12 +102,16 @@ class Evidence(msgspec.Struct, frozen=True):
     def _proven(self, visit: QueueVisit) -> PartOutcome | None:
         """Return the outcome that a row of this visit shows. `None`: it has none, or is only published."""
         claim = self._claim_of(visit)
-        if kept := [each for each in visit.rows if each.source != "outbox"]:
-            # A held key is what stops the work now, even if the same id has a dead letter from an earlier skip.
-            outcome = max(kept, key=lambda each: each.source == "ordered queue").outcome
+        if (failed := visit.failed_row) is not None:
+            outcome = failed.outcome
+            kept = [each for each in visit.rows if each.source != "outbox"]
             is_other_work = any((doubt := doubt_of(each.headers)) and doubt.kind == OTHER_BODY for each in kept)
             if claim is not None and claim.state == "handled" and outcome.level == "stopped" and not is_other_work:
-                return replace(outcome, note="a run with this id has committed, so a repeat is skipped")
+                outcome = replace(outcome, note="a run with this id has committed, so a repeat is skipped")
+            # Several services may have read the same letter.
+            letters = [each for each in kept if each.source == "dead letter" and each.service == failed.service]
+            if more := sum(each is not failed for each in letters):
+                return replace(outcome, note="; ".join(filter(None, (outcome.note, f"and {more} more with this id"))))
             return outcome
         record = _latest_record(visit)
         claimed = None if claim is None else self._by_claim(visit, claim, record)

@@ -36,6 +36,12 @@ class QueueVisit(msgspec.Struct, kw_only=True, eq=False):
     def type(self) -> str | None:
         return next((each.type for each in self.rows if each.type), None)
 
+    @property
+    def failed_row(self) -> MessageRow | None:
+        """The row whose failure is shown. A held key stops the work now, even if an earlier skip has left a letter."""
+        failed = (each for each in self.rows if each.source != "outbox")
+        return max(failed, key=lambda each: each.source == "ordered queue", default=None)
+
 
 class SentMessage(msgspec.Struct, kw_only=True, eq=False):
     """One send, and its visits."""

@@ -78,8 +78,8 @@ def _with_headers(rows: Iterable[MessageRow]) -> MessageRow | None:
 
 def _part(kind: _Kind, visit: QueueVisit, outcome: PartOutcome) -> TreePart:
     """Show the body of the row that has failed, which may differ from that in the outbox."""
-    with_body = [each for each in visit.rows if each.body is not None]
-    shown = max(reversed(with_body), key=lambda each: each.source != "outbox", default=None)
+    records = (each for each in reversed(visit.rows) if each.source == "outbox")
+    shown = next((each for each in (visit.failed_row, *records) if each and each.body is not None), None)
     times = (each.written_at for each in visit.rows) if kind == "step" else map(_sent_at, visit.rows)
     part = TreePart(
         kind=kind,

@@ -4,7 +4,7 @@ import pytest
 
 from acemq import FatalError, RetryPolicy, Topology, UnitOfWork
 from acemq.jobs import JobContext
-from acemq.ops.explain.missing_parts import NO_BEGINNING_TEXT
+from acemq.ops.explain.missing_parts import BATCH_SENDS_TEXT, JOB_SENDS_TEXT, NO_BEGINNING_TEXT
 from tests.ops.explain.order_shop import Order, OrderShop, outline, part_named, tree_of_order
 from tests.waiting import NEVER, until
 
@@ -68,13 +68,72 @@ async def test_an_order_whose_records_are_gone_is_not_called_handled_but_its_job
         job = part_named(await shop.order(ship="handled"), "invoice.send").id
         await delete_records(shop)
         found = await shop.until("order-42", "orders: handled", "  invoice.send: succeeded")
-        assert (found.heading.level, found.is_done, found.unsearched) == ("unknown", False, (NO_BEGINNING_TEXT,))
+        assert (found.heading.level, found.is_done) == ("unknown", False)
+        assert found.unsearched == (NO_BEGINNING_TEXT, JOB_SENDS_TEXT)
         assert found.heading.text == "No open part was found, but parts may be missing"
         await shop.execute("DELETE FROM acemq_idempotency")
         found = await shop.until("order-42", "invoice.send: succeeded")
         assert found.heading.text == "Job invoice.send: succeeded, but parts may be missing"
         of_job = await shop.explain(job)
         assert (of_job.heading.level, of_job.is_done) == ("ended", True)
+
+
+@pytest.mark.parametrize("link", ["correlation_id", "key"])
+async def test_a_later_message_without_a_cause_is_not_taken_for_the_beginning(service, link):
+    service.app.declare(Topology().queue("payments").queue("reminders"))
+    take_orders(service, "payments")
+
+    @service.app.consume("reminders", int)
+    @service.app.once()
+    async def remind(number: int, unit: UnitOfWork) -> None: ...
+
+    async with service.running():
+        await service.send("orders", 1, **{link: "order-1"})
+        await service.until("order-1", "orders: handled", "  payments: published")
+        await delete_records(service)
+        await service.send("reminders", 1, **{link: "order-1"})
+        found = await service.until("order-1", "reminders: handled")
+    assert (found.heading.text, found.is_done) == ("No open part was found, but parts may be missing", False)
+
+
+async def test_an_order_is_not_called_handled_while_the_send_of_its_job_is_a_dead_letter(service):
+    service.app.declare(Topology().queue("orders").queue("payments"))
+    declined = []
+
+    @service.app.jobs().task("invoice")
+    async def invoice() -> None:
+        await service.send("payments", 1)
+
+    @service.app.consume("orders", int)
+    @service.app.once()
+    async def take(number: int, unit: UnitOfWork) -> None:
+        await invoice.enqueue_in(unit.session)
+
+    @service.app.consume("payments", int)
+    async def pay(number: int) -> None:
+        declined.append(number)
+        raise FatalError("declined")
+
+    async with service.running():
+        await service.send("orders", 1, "order-1")
+        await until(lambda: declined)
+        found = await service.until("order-1", "orders: handled", "  invoice: succeeded")
+        of_job = await service.explain(part_named(found, "invoice").id)
+    assert (found.heading.level, found.is_done, found.unsearched) == ("unknown", False, (JOB_SENDS_TEXT,))
+    assert of_job.heading.level == "ended"
+
+
+async def test_an_order_is_not_called_handled_if_a_batch_may_have_sent_more(service):
+    service.app.declare(Topology().queue("orders"))
+
+    @service.app.consume_batches("orders", int)
+    @service.app.once()
+    async def take(numbers: list[int], unit: UnitOfWork) -> None: ...
+
+    async with service.running():
+        await service.send("orders", 1, "order-1")
+        found = await service.until("order-1", "orders: handled")
+    assert (found.heading.level, found.is_done, found.unsearched) == ("unknown", False, (BATCH_SENDS_TEXT,))
 
 
 @pytest.mark.parametrize("through_outbox", [False, True])

@@ -49,7 +49,7 @@ async def sources():
 @pytest.mark.parametrize("prefix", ["m", "order", "account"])
 async def test_id_correlation_id_and_key_lead_to_the_latest_state(sources, prefix):
     assert [(await explain(sources, f"{prefix}-{number}")).heading.text for number in (0, 2, 3, 4)] == [
-        f"Published from outbox {sources.outbox.name}",
+        f"Published from outbox {sources.outbox.name}" + ("" if prefix == "m" else ", but parts may be missing"),
         "Dead-lettered in orders.dlq",
         "Job invoice is dead: fatal",
         "No record of this id",
@@ -125,5 +125,7 @@ async def test_a_published_key_shows_the_halt_of_its_partition_by_another_key():
             sources = Sources(broker=broker, outbox=outbox.store)
             assert "partition 0" not in str(await explain(sources, elsewhere))
             found = await explain(sources, behind)
-    assert found.heading.text == "Published, but may wait behind the halt in ledger, partition 0"
+    assert found.heading.text == (
+        "Published, but may wait behind the halt in ledger, partition 0, and a part was not searched"
+    )
     assert any(each.detail.endswith(": KeyError: 'bogus'") for each in found.events)

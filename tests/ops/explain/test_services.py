@@ -68,9 +68,9 @@ async def test_an_order_is_followed_there_and_back_and_a_part_has_its_own_effect
 
 async def test_effects_with_another_correlation_id_are_followed_into_the_other_outbox(both):
     await both.order({"order-1": "paid"}, correlation_id="checkout")
-    for id in ("order-1", "checkout"):
+    for id, heading in (("order-1", "Handled"), ("checkout", "No open part was found, but parts may be missing")):
         found = await both.explain(id)
-        assert (outline(found.parts), found.heading.text) == (tree_of("paid"), "Handled")
+        assert (outline(found.parts), found.heading.text) == (tree_of("paid"), heading)
 
 
 async def test_a_service_that_keeps_its_records_for_less_time_is_named(both):

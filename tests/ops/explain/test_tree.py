@@ -22,6 +22,7 @@ from acemq.jobs import JobContext
 from acemq.ops.base.sources import Sources
 from acemq.ops.explain import explain, outbox_search
 from acemq.ops.explain.headings import heading_of
+from acemq.ops.explain.missing_parts import NO_BEGINNING_TEXT
 from acemq.ops.explain.parts import all_parts
 from acemq.stores import OutboxRecord
 from acemq.stores.memory import MemoryOutboxStore
@@ -51,7 +52,7 @@ async def test_an_order_stops_at_its_third_step_and_is_handled_after_the_replay(
     shop.has_courier = True
     await shop.app.mq.replay("review.ship.dlq").run()
     found = await shop.until("order-42", *tree_of_order("handled"))
-    assert found.heading.text == "Done, except that no end is recorded for mails"
+    assert found.heading.text == "Done, except that no end is recorded for mails, and parts may be missing"
     assert heading_of(found.parts, ["a source"]).text.endswith("for mails, and a part was not searched")
     assert {"written", "published", "handled", "succeeded"} <= {each.kind for each in found.events}
 
@@ -77,7 +78,8 @@ async def test_a_message_that_was_sent_without_the_outbox_is_found_by_its_claim(
 @on_each_database
 async def test_a_key_has_its_messages_in_order_and_shows_where_it_is_held(shop):
     await shop.send(shop.ledger, Order(1, 1, "ä-1"))
-    assert (await shop.until("ä-1", "ledger: handled")).heading.text == "Handled in ledger"
+    found = await shop.until("ä-1", "ledger: handled")
+    assert found.heading.text == "No open part was found, but parts may be missing"
     shop.closed_accounts.add("ä-1")
     await shop.send(shop.ledger, Order(2, 1, "ä-1"), "second")
     await shop.until("ä-1", "ledger: handled", "ledger: held")
@@ -355,5 +357,5 @@ async def test_of_a_key_with_many_messages_the_halted_one_and_the_newest_are_sho
             await service.outbox.bind(session).send_many(ledger, range(25), key="amy")
         found = await service.until("amy", "ledger: halted", *["ledger: held up"] * 20)
     assert [each.payload for each in found.parts] == [str(number) for number in (0, *range(5, 25))]
-    assert found.unsearched == ("Only 20 of the records in outbox acemq_outbox were followed.",)
+    assert found.unsearched == ("Only 20 of the records in outbox acemq_outbox were followed.", NO_BEGINNING_TEXT)
     assert found.parts[0].body == "0"
