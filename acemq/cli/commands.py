@@ -250,7 +250,10 @@ def replay(
     if code or missed or result.missing_targets or result.needs_force or result.stopped is ReplayStopReason.HELD:
         raise typer.Exit(ExitCode.PARTLY)
     if request.names_an_id and result.looked_at and not result.replayed:
-        output.hint("id= takes a whole id, which `acemq dlq show --wide` prints. For a part of one, write id~TEXT.")
+        output.hint(
+            "id= takes a whole id, which `acemq dlq show --wide` prints. For a part of one, write id~TEXT. "
+            "reference= takes ID@FINGERPRINT, which changes when the message fails again."
+        )
         raise typer.Exit(ExitCode.ATTENTION)
 
 

@@ -93,7 +93,7 @@ Where = Annotated[
         "--where",
         metavar="FILTER",
         help="FIELD=VALUE, FIELD!=VALUE or FIELD~TEXT; several must all hold. "
-        "Fields: id, type, correlation, attempt, replays, fault, error, how, error-type, "
+        "Fields: id, reference, type, correlation, attempt, replays, fault, error, how, error-type, "
         "queue, by, body, header.NAME.",
     ),
 ]

@@ -9,7 +9,7 @@ from uuid import UUID
 import pytest
 from fastapi import FastAPI
 
-from acemq import FatalError, RetryPolicy
+from acemq import Envelope, FatalError, RetryPolicy
 from acemq.deck.acts import bulk
 from acemq.jobs import Actor, JobContext, Jobs, Place
 from acemq.ops.messages import bulk_messages, dead_letters
@@ -92,6 +92,66 @@ async def test_an_old_form_shows_the_present_body_and_replaces_it_only_with_the_
     await amy.press(form, "Correct and replay", body='"new street"', id=boxes(form)[0])
     await until_dead(calm_shop, 1)
     assert await bodies_left(calm_shop) == ["new street"]
+
+
+@pytest.mark.parametrize("twin", ["another send", "replayed send", "duplicate", "replayed duplicate"])
+async def test_an_old_form_does_not_move_on_to_another_message_with_its_id(calm_shop, amy, twin):
+    mq = calm_shop.app.mq
+    await fail(calm_shop, "shown")
+    (shown,) = await dead_letters.peek(mq, DEAD)
+    if twin.endswith("send"):
+        await fail(calm_shop, "twin")
+    else:
+        envelope = Envelope(id="pay-1", type="orders", correlation_id="pay-1", first_seen=shown.first_seen)
+        await mq.send("orders", "twin", envelope=envelope)
+        await until_dead(calm_shop, 2)
+
+    async def replay_twin():
+        await confirm(amy, await amy.open("acts/replay-messages", source=DEAD, where="body~twin"), "replay 1")
+        await until_dead(calm_shop, 2)
+        await asyncio.sleep(1)
+
+    if twin == "replayed duplicate":
+        await replay_twin()
+    form = await amy.press(await amy.open(f"dead/{DEAD}/{shown.reference}"), "Correct…")
+    if twin == "replayed send":
+        await replay_twin()
+    await confirm(amy, await amy.open("acts/purge-messages", source=DEAD, id=shown.reference), "purge 1")
+    refused = await amy.press(form, "Correct and replay", body='"new street"')
+    assert (f"has left {DEAD}" in refused.text, "twin" in refused.text) == (True, False)
+    assert await bodies_left(calm_shop) == ["twin"]
+
+
+async def test_the_tree_shows_and_replays_one_of_two_messages_with_its_id(calm_shop, amy):
+    for body in ("original", "duplicate"):
+        calm_shop.raises = f"no credit for the {body}"
+        await fail(calm_shop, body)
+    tree = await amy.open("explain/pay-1")
+    part = tree.text.partition("Where the Deck has looked")[0]
+    assert all(each in part for each in ('"original"', "no credit for the original", "nd 1 more with this id"))
+    assert "duplicate" not in part
+    assert "duplicate" not in (await amy.press(tree, "See the message")).text
+    calm_shop.is_failing = False
+    await confirm(amy, await amy.press(tree, "Replay…"), "replay 1")
+    assert await bodies_left(calm_shop) == ["duplicate"]
+
+
+async def test_a_filter_takes_the_reference_of_one_message(calm_shop, amy):
+    await fail(calm_shop, "original", "duplicate")
+    _, second = await dead_letters.peek(calm_shop.app.mq, DEAD)
+    preview = await amy.open("acts/purge-messages", source=DEAD, where=f"reference={second.reference}")
+    await confirm(amy, preview, "purge 1")
+    assert await bodies_left(calm_shop) == ["original"]
+
+
+async def test_a_trigger_that_is_sent_again_enqueues_one_job(shop, amy):
+    async def send(form):
+        assert "is enqueued" in (await amy.press(form, "Trigger", force="1")).text
+        return sum(each.triggered_by is not None for each in (await shop.jobs.schedules.occurrences("hourly")).rows)
+
+    form = await amy.open("acts/trigger-schedule", schedule="hourly")
+    assert [await send(form), await send(form), await send(await amy.open(form.response.url))] == [1, 1, 1]
+    assert await send(await amy.open("acts/trigger-schedule", schedule="hourly")) == 2
 
 
 async def test_the_form_of_a_job_keeps_its_revision_through_an_error(shop, amy):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from datetime import timedelta
 from functools import partial
-from hashlib import blake2b
 from urllib.parse import unquote
 
 from starlette.exceptions import HTTPException
@@ -12,7 +11,7 @@ from starlette.responses import Response
 
 from acemq.deck.acts.bulk import REASONS, BulkAct
 from acemq.deck.acts.conflicts import PresentValue
-from acemq.deck.acts.single import ActForm, FormInput, SingleAct
+from acemq.deck.acts.single import ActForm, FormInput, SingleAct, request_id_of
 from acemq.deck.addresses import address, packed
 from acemq.deck.fields import FILTER_FIELDS, FormFields, WrongField, blaming
 from acemq.deck.formats import as_json
@@ -96,20 +95,13 @@ async def _enqueue(visit: Visit) -> Response:
             delay=wait,
             group=group,
             like=like,
-            request_id=_request_id(fields),
+            request_id=request_id_of(fields),
         )
     if not job.was_new:
         return visit.done(
             address("jobs", job.id), "This form was sent before, and this is its job. No other is enqueued."
         )
     return visit.done(address("jobs", job.id), f"The job is enqueued in {job.queue}.")
-
-
-def _request_id(fields: FormFields) -> str | None:
-    """An operator who goes back to a form and changes it wants another job."""
-    if not fields.text("form"):
-        return None
-    return f"deck-{blake2b(ascii(sorted(fields.given.items())).encode(), digest_size=16).hexdigest()}"
 
 
 async def _edit_form(visit: Visit) -> ActForm:

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from starlette.exceptions import HTTPException
 from starlette.responses import Response
 
+from acemq.core.envelope import replayed_at
 from acemq.deck.acts.bulk import FORCE, BulkAct
 from acemq.deck.acts.conflicts import PresentValue
 from acemq.deck.acts.single import ActForm, FormInput, SingleAct
@@ -20,6 +21,7 @@ from acemq.deck.formats import cut, cut_error, sentence
 from acemq.deck.kept_looks import kept_looks, known_depth
 from acemq.deck.views.dead import check_answer
 from acemq.deck.visit import Visit
+from acemq.engine.connection import runtime_of
 from acemq.errors import ConfigurationError
 from acemq.ops.base.bulk import BulkResult, BulkScope, Pace, Preview
 from acemq.ops.corrections import Correction
@@ -90,8 +92,17 @@ async def _correction(visit: Visit) -> Correction:
         except ConfigurationError:
             if visit.request.method == "POST" and fingerprint_in(name):
                 with suppress(ConfigurationError):
-                    return await find(id_in(name))
+                    if _is_successor((other := await find(id_in(name))).message, visit.fields):
+                        return other
             raise
+
+
+def _is_successor(message: DeadLetter, fields: FormFields) -> bool:
+    """Another message can have the same id. That of the form keeps its time of sending, and was replayed since."""
+    opened, replayed = fields.time("opened"), replayed_at(message.headers)
+    if opened is None or replayed is None or message.first_seen != fields.time("sent"):
+        return False
+    return replayed >= opened.replace(microsecond=0)  # The header may have whole seconds only.
 
 
 async def _present_body(visit: Visit, correction: Correction) -> PresentValue:
@@ -117,12 +128,14 @@ async def _correct_form(visit: Visit) -> ActForm:
                 inputs.append(FormInput("unknown", "Keep the fields that the handler does not have", "tick"))
     if message.needs_force:
         inputs.append(FORCE)
+    opened = visit.fields.time("opened") or runtime_of(await visit.mq()).clock.now()
+    sent = message.first_seen and message.first_seen.isoformat()
     return ActForm(
         heading=f"Correct {cut(message.id, 60)}",
         lead="The message returns to the queue that it failed in, with its id and headers. Its present body is "
         f"deleted for good. The error was: {cut_error(message.error, 400) or 'not recorded'}",
         button="Correct and replay",
-        to=address("acts", "correct-message", source=source),
+        to=address("acts", "correct-message", source=source, opened=opened.isoformat(), sent=sent),
         back=address("dead", source, message.reference),
         inputs=inputs,
         warning=message.force_warning,

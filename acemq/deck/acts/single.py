@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from hashlib import blake2b
 from typing import Literal
 
 import msgspec
@@ -13,7 +14,7 @@ from acemq.control.messages import HaltStatus
 from acemq.deck.access import Role
 from acemq.deck.acts.conflicts import PresentValue
 from acemq.deck.addresses import with_query
-from acemq.deck.fields import WrongField
+from acemq.deck.fields import FormFields, WrongField
 from acemq.deck.problems import Trouble, trouble_of
 from acemq.deck.responses import redirect
 from acemq.deck.visit import Visit
@@ -63,6 +64,13 @@ class SingleAct(msgspec.Struct, frozen=True):
     """Whether it may pass many other messages before it reaches its own."""
     creates: bool = False
     """Whether its form has an id in the field `form`, by which the act knows a form that is sent again."""
+
+
+def request_id_of(fields: FormFields) -> str | None:
+    """An operator who goes back to a form and changes it wants another job."""
+    if not fields.text("form"):
+        return None
+    return f"deck-{blake2b(ascii(sorted(fields.given.items())).encode(), digest_size=16).hexdigest()}"
 
 
 async def ask(act: SingleAct, visit: Visit, trouble: Trouble | None = None) -> Response:

@@ -164,6 +164,7 @@ class Schedules:
         node: str | None = None,
         unchecked: bool = False,
         scheduled_for: datetime | None = None,
+        request_id: str | None = None,
     ) -> JobHandle:
         """Enqueue a job of the schedule now, even if it is disabled.
 
@@ -172,9 +173,13 @@ class Schedules:
 
         `scheduled_for` makes up for a missed occurrence: the job gets this time, which must be a past due time.
         If the history has a job for it, the call raises `ScheduleBusyError`, unless `force`.
+
+        A second call with one `request_id` enqueues nothing, as long as the history has the first.
         """
         check_switch("unchecked", unchecked)
         check_kind("force", force, bool)
+        if request_id is not None:
+            check_text("request_id", request_id, KEY_LIMIT)
         target = self._declared.node if node is None else check_job_name("node", node, NODE_LIMIT)
         actor = actor_of(by)
         record = await self._stored(name)
@@ -190,7 +195,9 @@ class Schedules:
         if scheduled_for is not None:
             check_past_due(record, check_instant("scheduled_for", scheduled_for), now)
             scheduled_for = scheduled_for.astimezone(UTC)
-        run = plan_manual_run(self._declared.with_task_options(record), target, now, actor.by, scheduled_for)
+        run = plan_manual_run(
+            self._declared.with_task_options(record), target, now, actor.by, scheduled_for, request_id
+        )
         job = run.job
         overlap = Overlap.ALLOW if force else record.overlap
         assert job is not None

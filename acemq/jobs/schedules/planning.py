@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 from functools import lru_cache
 from itertools import islice
+from uuid import NAMESPACE_URL, uuid5
 
 from msgspec.structs import asdict, replace
 
@@ -76,9 +77,16 @@ def occurrence_id(name: str, at: datetime, scope: str) -> str:
 
 
 def plan_manual_run(
-    record: ScheduleRecord, node: str, now: datetime, by: str, scheduled_for: datetime | None = None
+    record: ScheduleRecord,
+    node: str,
+    now: datetime,
+    by: str,
+    scheduled_for: datetime | None = None,
+    request_id: str | None = None,
 ) -> NewOccurrence:
     job = replace(_job(record, node), created_by=by)
+    if request_id is not None:
+        job = replace(job, id=str(uuid5(NAMESPACE_URL, f"acemq:{record.name} {node} {request_id}")))
     occurrence = _occurrence(record, node, scheduled_for or now, now)
     return NewOccurrence(replace(occurrence, id=f"{record.name}:manual:{job.id}", job_id=job.id, triggered_by=by), job)
 

@@ -63,7 +63,14 @@ async def history(jobs: Jobs, name: str, most: int) -> Page[Occurrence]:
 
 
 async def trigger(
-    jobs: Jobs, name: str, *, by: Actor, force: bool, node: str | None, scheduled_for: datetime | None = None
+    jobs: Jobs,
+    name: str,
+    *,
+    by: Actor,
+    force: bool,
+    node: str | None,
+    scheduled_for: datetime | None = None,
+    request_id: str | None = None,
 ) -> JobHandle:
     """Enqueue a job of the schedule, also if this program lacks its task. A time without an offset is in its zone."""
     record = await jobs.schedules.get(name)
@@ -72,7 +79,7 @@ async def trigger(
     if node is None and record.scope is Scope.NODE:
         raise ConfigurationError(f"schedule {name!r} runs per node; name one with --node")
     return await jobs.schedules.trigger(
-        name, by=by, force=force, node=node, unchecked=True, scheduled_for=scheduled_for
+        name, by=by, force=force, node=node, unchecked=True, scheduled_for=scheduled_for, request_id=request_id
     )
 
 

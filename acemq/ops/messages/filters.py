@@ -13,6 +13,7 @@ from acemq.core.faults import check_fault_id
 from acemq.core.headers import Headers
 from acemq.core.message import NO_FAILURE, Message
 from acemq.errors import ConfigurationError
+from acemq.ops.messages.references import reference_to
 from acemq.patterns.replay import replay_count
 from acemq.patterns.replay.copies import has_moved_since
 from acemq.patterns.replay.faults import fault_of, has_fault
@@ -21,6 +22,7 @@ MessageFilter = Callable[[Message[bytes]], bool]
 
 FIELDS: dict[str, Callable[[Message[bytes]], object]] = {
     "id": lambda message: message.id,
+    "reference": reference_to,
     "type": lambda message: message.type,
     "correlation": lambda message: message.correlation_id,
     "attempt": lambda message: message.attempt,

@@ -69,7 +69,7 @@ class ReplayRequest(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def names_an_id(self) -> bool:
         """Whether it asks for one message, so that finding none is a mistake."""
-        return any(text.partition("=")[0].strip() == "id" for text in self.where)
+        return any(text.partition("=")[0].strip() in ("id", "reference") for text in self.where)
 
     def replay(self, mq: AceMQ) -> Replay:
         replay = replace(mq.replay(self.source), hold=MAX_SEARCHED_MESSAGES, force=self.force).in_batches(self.batch)
