@@ -17,9 +17,7 @@ from acemq.ops.processes import control
 from tests.control.ledger import PARTITION, Ledger
 from tests.deck.confirming import confirm
 from tests.deck.shop import Page, Visitor, by_header
-from tests.waiting import until_async
-
-DEAD = "orders.dlq"
+from tests.deck.twins import DEAD, bodies_left, fail, until_dead
 
 
 @pytest.fixture
@@ -34,25 +32,6 @@ def amy(calm_shop):
 
 def boxes(page):
     return [given["value"] for tag, given in page.tags if tag == "input" and given.get("type") == "checkbox"]
-
-
-async def until_dead(shop, count):
-    async def have_failed():
-        return await shop.depth() == count
-
-    await until_async(have_failed)
-    await asyncio.sleep(0.002)
-
-
-async def fail(shop, *bodies):
-    for body in bodies:
-        depth = await shop.depth()
-        await shop.app.mq.send("orders", body, message_id="pay-1")
-        await until_dead(shop, depth + 1)
-
-
-async def bodies_left(shop):
-    return [each.excerpt.strip('"') for each in await dead_letters.peek(shop.app.mq, DEAD)]
 
 
 async def test_the_second_row_of_one_id_opens_and_purges_the_second_message(calm_shop, amy):

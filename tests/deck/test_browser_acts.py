@@ -14,7 +14,7 @@ from tests.deck.browsing import browser as browser
 from tests.deck.browsing import chromium as chromium
 from tests.deck.browsing import new_page
 from tests.deck.serving import FIND_PROBLEMS, serving
-from tests.deck.test_bound_acts import bodies_left, fail, until_dead
+from tests.deck.twins import bodies_left, fail, until_dead
 
 TOKEN = "a-token-with-thirty-two-characters"
 PRESS_STOP = """addEventListener("load", () => setTimeout(() => {

@@ -27,6 +27,7 @@ from acemq.core.identity import Claimant, Ending, OnceRefusal
 from acemq.core.transport import Outgoing
 from acemq.engine.connection import runtime_of
 from acemq.ops.corrections import correct_dead_letter
+from acemq.ops.messages import dead_letters
 from acemq.stores.sql.refusals import StoredRefusal
 from tests.jobs.databases import execute
 from tests.stores.shop import note, on_all, running
@@ -332,6 +333,7 @@ async def test_a_second_correction_runs_although_it_takes_the_refused_duplicate(
         await desk.send(h, "card", first, Ack.reject())
         await desk.later(h, "copy", first)
         for card, desk.outcome in (("wrong card", Ack.reject()), ("right card", None)):
-            await correct_dead_letter(h.mq, "pay.dlq", "m-1", card, by="amy")
+            oldest, _ = await dead_letters.peek(h.mq, "pay.dlq")
+            await correct_dead_letter(h.mq, "pay.dlq", oldest.reference, card, by="amy")
             await h.run_until_idle()
     assert (desk.calls, shop.notes()) == (["wrong card", "right card"], ["right card"])

@@ -52,7 +52,7 @@ async def test_an_order_stops_at_its_third_step_and_is_handled_after_the_replay(
     shop.has_courier = True
     await shop.app.mq.replay("review.ship.dlq").run()
     found = await shop.until("order-42", *tree_of_order("handled"))
-    assert found.heading.text == "Done, except that no end is recorded for mails, and parts may be missing"
+    assert found.heading.text == "No end is recorded for mails, and parts may be missing"
     assert heading_of(found.parts, ["a source"]).text.endswith("for mails, and a part was not searched")
     assert {"written", "published", "handled", "succeeded"} <= {each.kind for each in found.events}
 
