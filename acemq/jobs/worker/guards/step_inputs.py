@@ -8,7 +8,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Any, cast
 
-from acemq._guards.object_parts import attributes_of, parts_of
+from acemq._guards.object_parts import attributes_of, is_constant, parts_of
 from acemq._guards.resources import is_connection, is_mysql_connection
 from acemq.jobs.tasks.context import JobContext
 from acemq.jobs.worker.guards.snapshots import MAX_PARTS, keeps_no_work
@@ -29,11 +29,11 @@ def given_to(call: Callable[[], object]) -> list[object]:
 
 
 def passed_to(call: Callable[[], object]) -> list[object]:
-    """Return the arguments of the call, and the object whose method it calls."""
+    """Return the arguments of the call, and the object whose method it calls, unless they are constants."""
     if not isinstance(call, partial):
         return []
     passed: list[Any] = [*call.args, *call.keywords.values(), getattr(call.func, "__self__", None)]
-    return [each.connection if _is_psycopg2_cursor(each) else each for each in passed]
+    return [each.connection if _is_psycopg2_cursor(each) else each for each in passed if not is_constant(each)]
 
 
 def _is_psycopg2_cursor(value: object) -> bool:
