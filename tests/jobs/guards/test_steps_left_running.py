@@ -450,10 +450,11 @@ def end_loop_during(handler, store, has_begun):
 def test_the_end_of_the_event_loop_gives_no_job_back_whose_step_runs_in_a_thread(returns, found):
     has_begun, go_on = threading.Event(), threading.Event()
 
-    def charge(job: JobContext) -> None:
+    def charge(job: JobContext) -> str:
         has_begun.set()
         while not go_on.wait(0.01) and not (returns and job.cancelled):
             pass
+        return "charged"
 
     async def handler(job: JobContext):
         await job.step("a", charge, job)
