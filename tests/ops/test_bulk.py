@@ -80,7 +80,7 @@ each_store = pytest.mark.parametrize(
 @each_verb
 async def test_of_40_previewed_jobs_5_are_gone_and_25_are_new_so_35_are_changed(program, verb):
     seen, others = await program.add(40, verb), await program.add(2, verb, program.other)
-    preview = await bulk_jobs.preview(program.jobs, verb, MAILS)
+    preview = await bulk_jobs.preview(program.jobs, verb, CANCELLED_MAILS if verb == "requeue" else MAILS)
     assert (preview.words, len(preview.examples), preview.more) == (f"{verb} 40", 10, False)
     for id in seen[:5]:
         await program.jobs.cancel(id, by="bob")
@@ -141,6 +141,11 @@ async def test_a_filter_leaves_running_and_younger_jobs(program):
         counts = [(await bulk_jobs.preview(program.jobs, "cancel", each)).scope.most for each in selections]
         finish.set()
     assert counts == [2, 0]
+
+
+async def test_the_preview_of_a_requeue_shows_no_cancelled_job_that_it_will_skip(program):
+    await program.add(2, "requeue")
+    assert (await bulk_jobs.preview(program.jobs, "requeue", MAILS)).examples == []
 
 
 async def test_a_cancelled_act_counts_the_call_that_was_under_way(program):

@@ -70,7 +70,7 @@ class JobSelection(msgspec.Struct, frozen=True, kw_only=True):
 
 
 async def preview(jobs: Jobs, verb: JobVerb, selection: JobSelection) -> Preview[JobRecord]:
-    """Count the jobs as of now, by the store's clock. The examples are the newest."""
+    """Count the jobs as of now, by the store's clock. The examples are the newest that the act will not skip."""
     store = await opened_store(jobs)
     now = await store.now()
     place, match = selection.search(verb, now)
@@ -84,7 +84,9 @@ async def preview(jobs: Jobs, verb: JobVerb, selection: JobSelection) -> Preview
     if verb == "requeue" and not count.exact:
         scope = await _first_to_die(store, selection, now)
     page = await list_jobs(jobs, *selection.search(verb, scope.before), MAX_EXAMPLES)
-    return Preview(verb=verb, scope=scope, examples=page.rows, more=not count.exact)
+    skipped = await cancelled_among(store, match, page.rows) if verb == "requeue" else set[str]()
+    examples = [job for job in page.rows if job.id not in skipped]
+    return Preview(verb=verb, scope=scope, examples=examples, more=not count.exact)
 
 
 async def _first_to_die(store: JobStore, selection: JobSelection, now: datetime) -> BulkScope:
