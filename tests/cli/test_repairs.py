@@ -47,7 +47,8 @@ async def test_a_failed_step_is_shown_and_repeated_after_a_confirmation(run, job
     first, second = await jobs.enqueue_many([fulfil.call("visa"), fulfil.call("amex")])
     await jobs.run("default", until_idle=True)
     shown = words(await run("jobs", "show", first.id))
-    rows = ('step validate done 1 "•••"', "step ship it failed 1 IndexError: pop from empty list", "step alert done")
+    rows = ('step validate done 1 "•••"', "step ship it failed 1 IndexError", "step alert done")
+    assert "failed 1 IndexError:" not in shown  # The recorded text may quote the redacted argument.
     assert sorted(rows, key=shown.index) == list(rows)
     assert f"acemq jobs requeue {first.id} '--repeat-step=ship it'" in shown
     assert (await run("jobs", "show", first.id, "--reveal", "--json")).json["timeline"][0]["result"] == "VISA"
