@@ -103,7 +103,7 @@ class Explanation(msgspec.Struct, frozen=True):
     gaps: tuple[str, ...]
     results: tuple[SourceResult, ...]
     statuses: Mapping[str | None, tuple[SourceStatus, ...]]
-    """Those of the sources of each service. A single service has no name."""
+    """This has the statuses of the sources by service. The key of a single service is `None`."""
 
     @property
     def sources(self) -> tuple[SourceStatus, ...]:
