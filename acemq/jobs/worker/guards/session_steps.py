@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Container, Generator, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Container, Generator, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
 from types import coroutine
@@ -26,9 +26,12 @@ _RUNNING: dict[StartedWork, SessionStep] = {}
 class SessionStep:
     """One attempt of a step. The writes of its task do not count, as a retry makes them again."""
 
-    def __init__(self, sessions: Sequence[Session], *, is_test: bool) -> None:
+    def __init__(self, guard_sessions: Callable[[], list[Session]], *, is_test: bool) -> None:
+        self.guard_sessions = guard_sessions
+        """Returns the sessions that the step shares with its task by now, and has their statements reported."""
         self._is_test = is_test
-        self._earlier = {each: changes for each in sessions if (changes := _changes_in(each)) is not None}
+        self._first = guard_sessions()
+        self._earlier = {each: changes for each in self._first if (changes := _changes_in(each)) is not None}
         self._marks: dict[CommitCalls, Callable[[], None]] = {}
         """For each transaction, a call that stays among its calls for as long as it has a write of the step."""
 
@@ -59,9 +62,15 @@ class SessionStep:
         """`given` has the ids of the step's inputs, if another branch may have changed any other object."""
         return any(
             given is None or id(session) in given or id(state.object) in given
-            for session in self._earlier
+            for session in self._sessions()
             for state in self._own_changes(session)
         )
+
+    def _sessions(self) -> list[Session]:
+        """Return those to compare. A scoped or lazy one may be newer than the step, and then had no changes before."""
+        new = (each for each in self.guard_sessions() if each not in self._first)
+        self._earlier = {each: {} for each in new} | self._earlier
+        return list(self._earlier)
 
     def _own_changes(self, session: Session) -> list[InstanceState[Any]]:
         earlier = self._earlier[session]
@@ -89,11 +98,18 @@ class SessionStep:
 
     @contextmanager
     def _excusing_changes(self) -> Generator[None]:
-        own = {session: set(self._own_changes(session)) for session in self._earlier}
+        own = {session: set(self._own_changes(session)) for session in self._sessions()}
         yield
-        for session, states in own.items():
-            changes = _changes_in(session) or {}
+        for session in self._sessions():
+            changes, states = _changes_in(session) or {}, own.get(session, ())
             self._earlier[session] = {state: values for state, values in changes.items() if state not in states}
+
+
+def note_begin(session: Session, transaction: object, connection: Connection) -> None:
+    """The session may be one that the step has just opened for its task."""
+    if _RUNNING:
+        for step in _steps_of_caller():
+            step.guard_sessions()
 
 
 def note_statement(connection: Connection, statement: str) -> None:

@@ -10,6 +10,7 @@ from typing import Any, cast
 
 from acemq._guards.object_parts import attributes_of, is_constant, parts_of
 from acemq._guards.resources import is_connection, is_mysql_connection
+from acemq._util.inspection import class_names_of
 from acemq.jobs.tasks.context import JobContext
 from acemq.jobs.worker.guards.snapshots import MAX_PARTS, keeps_no_work
 
@@ -19,6 +20,7 @@ _ATTRIBUTE_DEPTH = 4
 """This leads from a service through its unit of work and a repository to the session."""
 _MAX_ITEMS = 10
 """A longer collection among the arguments of a step is data, and has no connection."""
+_SCOPED_SESSIONS = {"sqlalchemy.async_scoped_session", "sqlalchemy.scoped_session"}
 
 
 def given_to(call: Callable[[], object]) -> list[object]:
@@ -54,7 +56,17 @@ def connections_in(level: Sequence[object]) -> list[object]:
     found: dict[int, object] = {}
     for _ in range(_ATTRIBUTE_DEPTH):
         level = [each for each in level if isinstance(cast("object", type(each)), Hashable)]  # For the caches.
+        level = [*map(_without_scope, level)]
         found |= {id(each): each for each in level if is_connection(each) or is_mysql_connection(each)}
         owners = [each for each in level if not (id(each) in found or keeps_no_work(each))]
         level = [each for owner in owners for each in attributes_of(owner)][:MAX_PARTS]
     return list(found.values())
+
+
+def _without_scope(value: Any) -> object:
+    """Return the caller's session in place of a scoped session, and `None` while the caller has none."""
+    if _SCOPED_SESSIONS.isdisjoint(class_names_of(value)):
+        return value
+    with suppress(RuntimeError):  # There is no scope, as outside of Flask's context.
+        return value() if value.registry.has() else None
+    return None
