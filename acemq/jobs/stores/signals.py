@@ -98,6 +98,8 @@ class SignalReceipt(msgspec.Struct, frozen=True):
     at: datetime = datetime.min.replace(tzinfo=UTC)
     position: int = 0
     id: str | None = None
+    needs_type: bool = False
+    """A part of the value would arrive as text at a wait that does not name the contents."""
 
 
 class _NotedEntry(msgspec.Struct, frozen=True):
@@ -182,7 +184,7 @@ def accept(signal: Signal, state: JobState | None, steps: Entries, now: datetime
     """
     if (entry := entry_for(signal, state, steps, now)) is None:
         return None
-    receipt = SignalReceipt(now, _count_signals(steps) + 1, signal.id)
+    receipt = SignalReceipt(now, _count_signals(steps) + 1, signal.id, needs_type=signal.as_text is not None)
     counts = is_first(signal, entry) or _is_queued(signal, steps)
     return AcceptedSignal(entry, _receipt_entry(entry), as_entry(receipt), counts)
 
@@ -282,13 +284,13 @@ def _types_of_namesake(signal: Signal, steps: Entries) -> list[SignalType]:
     raise NotWaitingError(signal.job_id, signal.name, why)
 
 
-def _is_loose(kind: SignalType) -> bool:
+def is_loose(kind: SignalType) -> bool:
     """Whether it says nothing about the contents. An empty schema does not tell, as a class may have none."""
     return kind.name == "Any" or kind.schema in ({"type": "object"}, {"type": "array"})
 
 
 def _check_type(signal: Signal, types: list[SignalType]) -> None:
-    if signal.as_text is not None and types and all(map(_is_loose, types)):
+    if signal.as_text is not None and types and all(map(is_loose, types)):
         raise JobRefusedError("signal", signal.name, f"does not fit a wait for {types[0].name}: {signal.as_text}")
     if signal.plain is msgspec.UNSET:
         return

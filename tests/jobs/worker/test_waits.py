@@ -330,6 +330,23 @@ async def test_the_worker_passes_over_signals_that_the_sender_could_not_check(jo
     assert ((await harness.run(handle, MINUTE)).attempt, calls) == (1, ["reserve", Approval("amy")])
 
 
+async def test_an_early_signal_does_not_arrive_as_text(jobs, harness, calls):
+    deployed = [dict]
+
+    @jobs.task("order")
+    async def order(job: JobContext) -> None:
+        calls.append(await job.wait_for("paid", deployed[-1]))
+
+    handle = await order.enqueue()
+    assert await jobs.signal(handle.id, "paid", {"amount": Decimal("12.50")})
+    job = await harness.run(handle, HOUR)
+    assert (job.state, job.attempt, calls) == ("dead", 1, [])
+    assert "would arrive as text at a wait for dict; name the contents" in job.last_error
+    deployed.append(dict[str, Decimal])
+    await jobs.dead.requeue(handle.id, by="operator")
+    assert ((await harness.run(handle, HOUR)).state, calls) == ("succeeded", [{"amount": Decimal("12.50")}])
+
+
 async def test_a_signal_needs_an_unfinished_job_and_a_name(jobs, harness, calls):
     await harness.run(ended := await ordering(jobs, calls).enqueue(timeout=0))
     for job_id, name, kind, text in (

@@ -35,8 +35,15 @@ class Duplicate:
         for entry in unread_signals(entries):
             name, _ = name_and_number(entry)
             self._seen[name] = len(signals_for(name, entries))
-            id = receipt_of(entry, entries).id
-            signal = Signal(job_id=str(self._original), name=name, value=entries[entry], plain=msgspec.UNSET, id=id)
+            receipt = receipt_of(entry, entries)
+            signal = Signal(
+                job_id=str(self._original),
+                name=name,
+                value=entries[entry],
+                plain=msgspec.UNSET,
+                as_text="a part of it would arrive as text" if receipt.needs_type else None,
+                id=receipt.id,
+            )
             try:
                 await cast("SignalReceiver", self._store).signal(signal)
             except (NotWaitingError, JobRefusedError) as error:
