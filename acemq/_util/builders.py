@@ -65,12 +65,12 @@ def needs_await(in_plain_code: str) -> Callable[[F], F]:
             f"{method.__name__}() was not awaited, so this statement has done nothing; "
             f"write `await` before it, or in a function without `async`, call {in_plain_code}"
         )
-        return cast("F", _CheckedCoroutineMethod(method, _checked(method, problem, ())))
+        return cast("F", CheckedCoroutineMethod(method, _checked(method, problem, ())))
 
     return decorate
 
 
-class _CheckedCoroutineMethod:
+class CheckedCoroutineMethod:
     """Stands for an `async def` in `inspect` and `mock`. Python 3.11 cannot mark a plain function as one."""
 
     __class__ = FunctionType  # type: ignore[assignment]  # pyright: ignore[reportAssignmentType, reportIncompatibleMethodOverride]

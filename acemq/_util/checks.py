@@ -7,6 +7,7 @@ from difflib import get_close_matches
 from functools import cache, wraps
 from typing import Any, TypeVar, cast
 
+from acemq._util.builders import CheckedCoroutineMethod
 from acemq._util.inspection import check_plain_function, is_async, signature_of
 from acemq.errors import ConfigurationError
 
@@ -53,10 +54,11 @@ def check_option_names(
 ) -> None:
     """Raise the `TypeError` that Python raises for an unknown keyword, with its `advice` or the known keywords."""
     if unknown := given.keys() - known:
-        name = min(unknown)
+        name, *others = sorted(unknown)
         problem = f"{call}() got an unexpected keyword argument {name!r}"
         if advice and name in advice:
-            raise TypeError(f"{problem}; {advice[name]}")
+            further = dict.fromkeys(advice[each] for each in others if advice.get(each, advice[name]) != advice[name])
+            raise TypeError(f"{problem}; {'. Also, '.join([advice[name], *further])}")
         nearest = "".join(f". Did you mean {each!r}?" for each in get_close_matches(name, known, n=1, cutoff=0.7))
         raise TypeError(f"{problem}; known: {', '.join(sorted(known))}{nearest}")
 
@@ -73,11 +75,7 @@ def checks_option_names(advice: Mapping[str, str]) -> Callable[[F], F]:
             check_option_names(call, options, known, advice)
             return method(*args, **options)
 
-        @wraps(method)
-        async def checked_async(*args: object, **options: object) -> object:
-            return await checked(*args, **options)
-
-        return cast("F", checked_async if is_async(method) else checked)
+        return cast("F", CheckedCoroutineMethod(method, checked) if is_async(method) else checked)
 
     return decorate
 

@@ -37,6 +37,11 @@ FOR_CALL = _by_word({
     "retry retries max_retries": "retries belong to the task: @jobs.task(…, retry=acemq.RetryPolicy.fixed(4, 60))",
 })  # fmt: skip
 
+TO_ENQUEUE = (
+    "write `await task.enqueue(…)`, or without `async`, task.enqueue_sync(…); "
+    "for a delay in seconds, put task.options(delay=60) in place of the task"
+)
+
 FOR_SCHEDULE = _by_word({
     "timezone tz": "write zone='Europe/Paris'",
     "args kwargs": "give the arguments to the call: task.call(…)",
@@ -45,7 +50,7 @@ FOR_SCHEDULE = _by_word({
 
 _IN_HARNESS = (
     "write `from acemq.testing import JobsHarness`, and within `async with JobsHarness(jobs) as h`, "
-    "run a job with `await h.run(handle)`"
+    "write `handle = await task.enqueue(…)`, `await h.run(handle)` and `await handle.result()`"
 )
 _READ_RESULT = "write `await task.handle(id).result()`, or without `async`, BlockingJobs(jobs).result(task.handle(id))"
 
@@ -59,7 +64,12 @@ FOR_JOBS_OF_APP = _by_word({
     "concurrency drain queues": "that is an option of a worker: app.work(jobs, 'default', concurrency=1)",
 })  # fmt: skip
 
-FOR_GET = {"timeout": "get() reads the job's record; to wait for its return value, write handle.result(timeout=…)"}
+FOR_GET = {
+    "timeout": (
+        "get() reads the job's record; to wait for its return value, write `await handle.result(timeout=…)`, or "
+        "without `async`, acemq.jobs.BlockingJobs(jobs).result(handle, timeout=…)"
+    )
+}
 
 JOBS_METHODS: dict[tuple[str, ...], str] = {
     ("conf",): (
@@ -69,12 +79,12 @@ JOBS_METHODS: dict[tuple[str, ...], str] = {
     ("periodic_task", "add_periodic_task"): "write jobs.schedule('name', '@every 30s', task.call(…)), or give a CRON",
     ("control", "revoke"): "to cancel a job, write `await handle.cancel()`, or `await jobs.cancel(id, by='name')`",
     ("AsyncResult", "result"): _READ_RESULT,
-    ("enqueue", "send_task"): "write `await task.enqueue(…)`, or without `async`, task.enqueue_sync(…)",
+    ("enqueue", "send_task"): TO_ENQUEUE,
     ("actor",): "write @jobs.task('name')",
 }
 
 TASK_METHODS: dict[tuple[str, ...], str] = {
-    ("delay", "send", "defer", "aenqueue"): "write `await task.enqueue(…)`, or without `async`, task.enqueue_sync(…)",
+    ("delay", "send", "defer", "aenqueue"): TO_ENQUEUE,
     ("apply_async", "send_with_options", "schedule", "using"): (
         "write `await task.options(delay=60).enqueue(…)`, or without `async`, enqueue_sync(…)"
     ),

@@ -169,9 +169,10 @@ class JobHandle(Generic[R_co]):
         if caller is not None and run_of(caller).shares_worker_with(record) and await store.get(caller.id) is not None:
             raise FatalError(
                 f"a job of {caller.task!r} must not wait for one of {record.task!r}, because waiting jobs could fill "
-                f"each worker of queue {record.queue!r}; enqueue it in a step and call job.wait_for_jobs(name, "
-                "handles), continue "
-                f"in a job with after=[handle], or give {record.task!r} a queue and a worker of its own"
+                f"each worker of queue {record.queue!r}; give the function a first parameter `job: "
+                "acemq.jobs.JobContext`, and write `handles = await job.step('start', jobs.enqueue_many, "
+                "[task.call(…), …])` and `results = await job.wait_for_jobs('parts', handles)`. Or continue in a job "
+                f"with after=[handle], or give {record.task!r} a queue and a worker of its own"
             )
         return None
 

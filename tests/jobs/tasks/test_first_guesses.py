@@ -31,6 +31,8 @@ def add(a: int, b: int) -> int:
         ("jobs.control", "handle.cancel()"),
         ("jobs.task('a', retries=3)", "retry=acemq.RetryPolicy"),
         ("jobs.task('a', autoretry_for=[OSError])", "classify="),
+        ("jobs.task('a', autoretry_for=[OSError], max_retries=3)", "FATAL. Also, for three retries, write retry="),
+        ("jobs.task(print)", "task.options(delay=60)"),
         ("jobs.task('a', rate_limit='2/s')", "rate=acemq.jobs.Rate"),
         ("jobs.task('a', concurrency=1)", "options(lock="),
         ("jobs.task('a', unique=True)", "options(dedupe="),
@@ -59,6 +61,12 @@ async def test_a_wrong_word_gets_the_right_one(jobs, guess, answer):
 
     with pytest.raises((TypeError, AttributeError, acemq.AcemqError), match=re.escape(answer)):
         await attempt()
+
+
+async def test_a_caller_that_awaits_no_result_is_answered_at_the_call(jobs):
+    handle = await jobs.task("add")(add).enqueue(1, 2)
+    with pytest.raises(TypeError, match=re.escape("acemq.jobs.BlockingJobs(jobs).result(handle, timeout=…)")):
+        handle.get(timeout=10)
 
 
 @pytest.mark.parametrize("word", ["retries", "autoretry_for", "throws", "rate_limit", "acks_late"])
