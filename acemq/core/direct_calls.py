@@ -16,8 +16,7 @@ class DirectCallWatcher(Protocol):
     def before_send_to(self, queue: str, options: Mapping[str, Any]) -> None:
         """Is also told of a send through an outbox, as either may have the id of the handled message."""
 
-    def before_enqueue(self, task: str, *, can_join: bool) -> None:
-        """`can_join`: whether the job store has `enqueue_in`."""
+    def before_enqueue(self, task: str) -> None: ...
 
     def before_signal(self, *, can_join: bool, has_id: bool) -> None: ...
 

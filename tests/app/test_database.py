@@ -15,6 +15,7 @@ from acemq import (
     DbIdempotencyStore,
     DbOutboxStore,
     Depends,
+    MemoryJobStore,
     RetryPolicy,
     Topology,
     TopologyError,
@@ -22,6 +23,7 @@ from acemq import (
 )
 from acemq.app import program_of
 from acemq.errors import StoreUnavailableError
+from acemq.jobs import Dedupe, Jobs, Until
 from acemq.testing import JobsHarness, MessageHarness
 from acemq.transports.memory import Profile
 from tests.stores.places import DATABASES, engine_away, url_for
@@ -283,3 +285,28 @@ async def test_once_refuses_or_logs_a_signal_or_cancel_outside_of_its_transactio
         await h.run_until_idle()
     assert passed == ([] if call in ("signal", "signal with session=") else [call])
     assert "a job outside of the transaction of once()" in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("dedupe", "jobs_made", "error"),
+    [(None, 0, "a dedupe key for a job in Redis"), (Dedupe("order-7", until=Until.DONE), 1, "no stock")],
+)
+async def test_once_needs_a_dedupe_key_for_a_job_store_without_transactions(engine, dedupe, jobs_made, error):
+    app, job_ids = App(database=engine), set()
+    app.declare(Topology().queue("orders", dead_letter=True))
+    jobs = Jobs(MemoryJobStore())
+    ship = jobs.task("ship")(lambda: None).options(dedupe=dedupe)
+
+    @app.consume("orders", int, retry=RetryPolicy.fixed(2, 0.01))
+    @app.once()
+    async def confirm(order: int, unit: UnitOfWork) -> None:
+        job_ids.add((await ship.enqueue()).id)
+        raise RuntimeError("no stock")
+
+    await app.create_tables()
+    async with jobs, MessageHarness(app) as h:
+        await app.mq.send("orders", 7)
+        await h.run_until_idle()
+        (dead,) = await h.dead_letters("orders", int)
+    assert len(job_ids) == jobs_made
+    assert error in dead.envelope.error

@@ -252,7 +252,7 @@ class Enqueuer:
         if watcher is not None and (joined := transaction_on(self.runtime.store_loop)) is None:
             for call in calls:
                 if call.options.dedupe is None:
-                    watcher.before_enqueue(call.task, can_join=self.runtime.store.capabilities.transactional)
+                    watcher.before_enqueue(call.task)
         with self._span(calls[0]):
             jobs = self._jobs(calls)
             ordered = sorted(jobs, key=attrgetter("id"))  # differs if a call waits for a later one

@@ -126,20 +126,13 @@ class OtherSessions:
             "database=. Write to any further database in a task"
         )
 
-    def before_enqueue(self, task: str, *, can_join: bool) -> None:
-        if not self._is_handler_running:
-            return
-        reason = (
-            f"handler {self._handler!r} enqueues {task!r} outside of the transaction of once(), so each attempt "
-            "would add a job"
-        )
-        if not can_join:
-            _warn_once(f"{reason}. Give the job a dedupe key")
-            return
-        self._refuse_call(
-            f"{reason}. Use enqueue_in(session, …), in a plain function enqueue_in_sync(session, …), or a dedupe key "
-            "for a job in another database"
-        )
+    def before_enqueue(self, task: str) -> None:
+        if self._is_handler_running:
+            self._refuse_call(
+                f"handler {self._handler!r} enqueues {task!r} outside of the transaction of once(), so each attempt "
+                "would add a job. Use enqueue_in(session, …), in a plain function enqueue_in_sync(session, …), or a "
+                "dedupe key for a job in Redis or another database"
+            )
 
     def before_signal(self, *, can_join: bool, has_id: bool) -> None:
         if not self._is_handler_running:
