@@ -158,8 +158,8 @@ class CallerTransactions:
         if not self._has_warned and may_lose_savepoint(connection):
             self._has_warned = True
             warnings.warn(
-                "this SQLite driver begins transactions by itself, and late: a savepoint that is rolled back may leave "
-                "its records. acemq.with_savepoints(engine) prevents that",
+                "this SQLite driver begins transactions by itself, and late: the writes of a savepoint can survive "
+                "the rollback of their transaction. acemq.with_savepoints(engine) prevents that",
                 stacklevel=2,
             )
 
