@@ -218,7 +218,8 @@ class SqlTopology:
             else:
                 routes, gap = await self._read_topology()
                 self._update_routes(routes, gap=gap)
-        self._wake_ups.notify_topology_changed()
+        if any(finding.verdict == "created" for finding in findings):  # Each consumer of each process then fetches.
+            self._wake_ups.notify_topology_changed()
         return findings
 
     async def _declare(
