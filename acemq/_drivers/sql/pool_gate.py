@@ -1,4 +1,4 @@
-"""Decides how many calls use one of acemq's own pools at once, and so how many connections that opens."""
+"""Decides how many of acemq's calls use a pool at once, and so how many connections that opens."""
 
 from __future__ import annotations
 
@@ -36,8 +36,11 @@ class PoolGate:
     It adds no turns for a while after the server has refused a connection.
     """
 
-    def __init__(self, close_surplus: Callable[[], Awaitable[None]], *, few: int = 1) -> None:
-        """`close_surplus` is awaited before the first call that finds a grown pool quiet again."""
+    def __init__(self, close_surplus: Callable[[], Awaitable[None]] | None = None, *, few: int = 1) -> None:
+        """`close_surplus` is awaited before the first call that finds a grown pool quiet again.
+
+        `None`: the pool belongs to the program, and keeps its connections.
+        """
         self._close_surplus = close_surplus
         self._turns = self._few = few
         self._crowded_at = deque([_LONG_AGO], maxlen=LOAD_CALLS)
@@ -129,7 +132,8 @@ class PoolGate:
         self._admit(loop)
         with suppress(Exception):  # The call itself reports a server that is away.
             async with asyncio.timeout(CLOSE_SECONDS):
-                await self._close_surplus()
+                if self._close_surplus is not None:
+                    await self._close_surplus()
             # An interrupted pool still counts the connections that it has closed, so only success ends the attempts.
             self._has_grown = self._turns > self._few
 

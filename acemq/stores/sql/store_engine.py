@@ -52,8 +52,11 @@ agree."""
 class StoreEngine:
     """Runs the statements of a store on a SQLAlchemy engine, asynchronous or not."""
 
-    def __init__(self, engine: AsyncEngine | Engine, part: str) -> None:
-        """`part`: the store's name in `acemq tables create --only`."""
+    def __init__(self, engine: AsyncEngine | Engine, part: str, *, takes_turns: bool = False) -> None:
+        """`part`: the store's name in `acemq tables create --only`.
+
+        `takes_turns`: its own transactions share one connection while they are few, also in the engine's pool.
+        """
         ways = (
             f"`acemq tables create --only {part} --app module:app` (or --database URL), table(metadata) for Alembic, "
             "or await create()"
@@ -77,7 +80,7 @@ class StoreEngine:
         self.engine = self._given = engine
         self._file = PooledFile(engine) if self.kind == "sqlite" else None
         self._own_file: PooledFile | None = None
-        self._gate: PoolGate | None = None
+        self._gate = self._gate_of_given = PoolGate() if takes_turns and not self._file else None
         self._kept: KeptConnection | None = None
         self._spare = engine
         self._spare_users = 0
@@ -101,7 +104,7 @@ class StoreEngine:
     async def close_own_pool(self) -> None:
         if (own := self.engine) is not self._given:
             self.engine = self._given
-            self._gate = None
+            self._gate = self._gate_of_given
             if (kept := self._kept) is not None:
                 self._kept = None
                 await kept.close()

@@ -145,7 +145,7 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
     def _set_up(self) -> None:
         source, table = self._source, self.name
         schema = source.options["schema"]
-        self._engine = database = StoreEngine(source.engine, "outbox")
+        self._engine = database = StoreEngine(source.engine, "outbox", takes_turns=True)
         self._metadata = store_metadata(schema)
         self._table = outbox_table(table, self._metadata, database.kind)
         self.location = TableLocation(source.engine.url, schema, table, source.engine)
