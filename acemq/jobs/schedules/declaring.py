@@ -90,18 +90,17 @@ class DeclaredSchedules:
         for pause in self.pauses:
             pause.end()
 
-    async def apply(self, declared: ScheduleRecord) -> None:
-        """Store a declaration, unless the store has this version or a higher one."""
-        while change := await self.change_for(declared):
-            if await self._runtime.store.save_schedule(change):
-                return
+    async def apply(self, declared: ScheduleRecord, change: ScheduleChange | None) -> None:
+        """Save the change for a declaration. If another program was faster, compare with what that has stored."""
+        store = self._runtime.store
+        while change is not None and not await store.save_schedule(change):
+            change = await self.change_for(declared, await store.schedule(declared.name))
 
-    async def change_for(self, declared: ScheduleRecord) -> ScheduleChange | None:
+    async def change_for(self, declared: ScheduleRecord, stored: ScheduleRecord | None) -> ScheduleChange | None:
         """Return the change that stores a declaration, if it needs one. Refuses a declaration that cannot be stored."""
         name = declared.name
         if not self._has_scope(declared):
             raise NodeIdRequiredError(name)
-        stored = await self._runtime.store.schedule(name)
         if stored is None:
             return await creation_of(declared, self._runtime.store)
         if stored.version < declared.version:

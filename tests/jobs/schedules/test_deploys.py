@@ -1,13 +1,17 @@
 """Stored schedules that another build has left behind."""
 
+import asyncio
+
 import pytest
 from msgspec.structs import replace
 
 from acemq import RetryPolicy, ScheduleConflictError
 from acemq.jobs import Scope
 from acemq.jobs.schedules.declaring import change_of
+from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.ops.attention.schedules import check_schedule
 from acemq.testing import JobsHarness
+from tests.waiting import until
 
 NOT_DECLARED = "no running worker declares it; import its module in a worker's program, or remove it"
 
@@ -76,6 +80,27 @@ async def test_a_build_that_cannot_start_stores_none_of_its_schedules(sim):
     with pytest.raises(ScheduleConflictError, match="'c'"):
         await new.work("default")
     assert [(each.name, each.version) for each in await new.schedules.all()] == [("b", 1), ("c", 1)]
+
+
+async def test_a_start_reads_the_schedules_by_pages_and_writes_only_those_that_differ(sim):
+    names = [f"s{number}" for number in range(PAGE_LIMIT + 1)]
+    await deploy_and_stop(build(sim, *names))
+    await deploy_and_stop(same := build(sim, *names))
+    await deploy_and_stop(more := build(sim, *names, "new"))
+    counted = ("schedule", "schedules", "save_schedule")
+    assert [same.store.calls[each] for each in counted] == [0, 2, 0]
+    assert [more.store.calls[each] for each in counted] == [0, 4, 1]
+
+
+async def test_a_declaration_is_compared_with_one_that_another_program_has_just_stored(sim):
+    late = build(sim, "s", version=2)
+    late.store.slow.add("schedules")
+    starting = asyncio.create_task(deploy_and_stop(late))
+    await until(lambda: late.store.calls["schedules"])
+    await deploy_and_stop(build(sim, "s"))
+    late.store.responds.set()
+    await starting
+    assert [(each.version, each.revision) for each in await late.schedules.all()] == [(2, 2)]
 
 
 async def test_a_conflict_after_the_start_stops_no_other_declaration(sim):

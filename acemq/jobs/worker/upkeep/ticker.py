@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable
+from collections.abc import Generator
+from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from math import inf
 
@@ -18,7 +19,7 @@ from acemq.core.clock import InterruptibleSleep
 from acemq.errors import ConfigurationError, StoreError
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.schedules.planning import NO_WORKER_DECLARES, next_tick, overdue_since, plan_tick, unserved_text
-from acemq.jobs.values.schedules import ScheduleRecord
+from acemq.jobs.values.schedules import ScheduleChange, ScheduleRecord
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.settling.reporter import JobReporter
 from acemq.jobs.worker.upkeep.heartbeats import Heartbeats
@@ -74,8 +75,9 @@ class Ticker:
         """Apply the program's new declarations, and read the schedules."""
         declared = self._declared
         changes = self._declared.changes
-        await self._apply_new()
         found = await declared.read_all()
+        if await self._apply_new(found):
+            found = await declared.read_all()
         is_starting = self._changes_seen < 0
         if await self._restore_lost(found) or await declared.store_task_options(found, is_starting=is_starting):
             found = await declared.read_all()
@@ -101,17 +103,30 @@ class Ticker:
             elif self._note_stall(record, NO_WORKER_DECLARES):
                 self._reporter.schedule_stands_still(record, NO_WORKER_DECLARES)
 
-    async def _apply_new(self) -> None:
-        """Check all declarations before any is stored: a build that cannot start must not change the running one."""
-        new = sorted(self._declared.records.keys() - self._applied)
-        for name in [name for name in new if await self._with_declaration(name, self._declared.change_for)]:
-            await self._with_declaration(name, self._declared.apply)
+    async def _apply_new(self, found: list[ScheduleRecord]) -> bool:
+        """Store the new declarations that differ from `found`. Returns whether there were any.
+
+        All are checked before any is stored: a build that cannot start must not change the running one.
+        """
+        declared = self._declared
+        stored = {record.name: record for record in found}
+        new = sorted(declared.records.keys() - self._applied)
+        changes: dict[str, ScheduleChange] = {}
+        for name in new:
+            with self._dropping_if_refused(name):
+                if change := await declared.change_for(declared.records[name], stored.get(name)):
+                    changes[name] = change
+        for name, change in changes.items():
+            with self._dropping_if_refused(name):
+                await declared.apply(declared.records[name], change)
         self._applied.update(new)
         self._stored.update(new)
+        return bool(changes)
 
-    async def _with_declaration(self, name: str, call: Callable[[ScheduleRecord], Awaitable[object]]) -> object:
+    @contextmanager
+    def _dropping_if_refused(self, name: str) -> Generator[None]:
         try:
-            return await call(self._declared.records[name])
+            yield
         except ConfigurationError:
             self._applied.add(name)  # a worker that runs already goes on with the others
             raise
@@ -124,7 +139,8 @@ class Ticker:
             if await self._declared.was_removed(name):
                 self._stored.discard(name)
             else:
-                await self._declared.apply(self._declared.records[name])
+                own = self._declared.records[name]
+                await self._declared.apply(own, await self._declared.change_for(own, await self._store.schedule(name)))
                 restored += 1
         if restored:
             log.warning("the job store has lost %d schedules of this program; they were stored again", restored)
