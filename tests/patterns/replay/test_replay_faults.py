@@ -139,7 +139,7 @@ async def test_the_class_in_a_filter_needs_no_module():
     assert [filters.parse(f"error-type{each}")(letter) for each in tests] == [True, True, False, False, False]
 
 
-async def test_a_run_keeps_no_contents_of_the_messages_that_it_has_passed(tmp_path):
+async def test_a_run_keeps_no_contents_of_the_messages_that_it_has_passed(tmp_path, monkeypatch):
     alive, counts = weakref.WeakSet(), []
 
     def refuse(message):
@@ -147,13 +147,15 @@ async def test_a_run_keeps_no_contents_of_the_messages_that_it_has_passed(tmp_pa
         counts.append(len(alive))
         return False
 
+    monkeypatch.setattr(run, "_SEARCH_BATCH_SIZE", 1)
     async with failed(10, url=f"sqlite:///{tmp_path}/mq.db") as mq:
         await mq.replay("orders.dlq").run(where=refuse)
         assert max(counts) <= 2
         assert sorted(each.payload for each in await mq.pull_many("orders.dlq", int, most=10)) == [*range(10)]
 
 
-async def test_a_run_pulls_ahead_among_refused_messages_and_keeps_its_limit(monkeypatch):
+@pytest.fixture
+def pulls(monkeypatch):
     pulls = []
 
     async def counted(*arguments, pull=run.pull_with_low_counts):
@@ -161,11 +163,26 @@ async def test_a_run_pulls_ahead_among_refused_messages_and_keeps_its_limit(monk
         return await pull(*arguments)
 
     monkeypatch.setattr(run, "pull_with_low_counts", counted)
+    return pulls
+
+
+async def test_a_run_pulls_ahead_although_it_selects_a_message_now_and_then(pulls):
+    async with acemq.connect("memory://") as mq:
+        await mq.declare(Topology().queue("orders", dead_letter=True))
+        await mq.send_many("orders.dlq", range(400))
+        await mq.replay("orders.dlq").run(where=lambda message: int(message.body) % 20 == 0)
+        assert len(pulls) < 15
+        replayed, left = [await mq.pull_many(queue, int, most=400) for queue in ("orders", "orders.dlq")]
+        assert [each.payload for each in replayed] == [*range(0, 400, 20)]
+        assert [each.payload for each in left] == [number for number in range(400) if number % 20]
+
+
+async def test_a_run_pulls_ahead_among_refused_messages_and_keeps_its_limit(pulls):
     async with acemq.connect("memory://") as mq:
         await mq.declare(Topology().queue("orders", dead_letter=True))
         await mq.send_many("orders.dlq", range(300))
         result = await mq.replay("orders.dlq").run(1, where=lambda message: int(message.body) >= 250)
-        assert (result.replayed, result.looked_at, len(pulls)) == (1, 251, 102)
+        assert (result.replayed, result.looked_at, len(pulls)) == (1, 251, 10)
         left = await mq.pull_many("orders.dlq", int, most=300)
         assert [each.payload for each in left] == [*range(250), *range(251, 300)]
 
