@@ -14,6 +14,7 @@ from secrets import token_hex
 from typing import Any
 
 from acemq._drivers.redis import Argument, ForeignKeyFound, LuaScript
+from acemq._util.aio import side_by_side
 from acemq.core.topology import Binding, Finding, Topology, check_drift, without, without_binding
 from acemq.core.transport import AccessDenied, ApplyMode, ExchangeMissing, Kind, QueueMissing, TransportError
 from acemq.transports.base.topology import as_created, check_bindings, find_differences, is_private, private_part
@@ -26,6 +27,9 @@ from .markers import RedisMarker
 from .reconnector import RedisReconnector
 
 log = logging.getLogger("acemq.redis")
+
+MAX_CONCURRENT_QUEUES = 50
+"""Queues whose keys a declaration checks or creates at once."""
 
 
 class RedisTopology:
@@ -237,21 +241,21 @@ class RedisTopology:
         """Create what `stored` lacks. Returns False if another client has changed one of the objects meanwhile."""
         version = token_hex(8)
         count = self._declarations + 1
-        for queue in topology.queues:
-            if queue.name not in stored.queues:
-                new = RedisQueue(self._prefix, queue, version)
-                await self._server.run(scripts.CREATE_QUEUE, new.keys, (*new.arguments, "check"))
+        new = [RedisQueue(self._prefix, queue, version) for queue in topology.queues if queue.name not in stored.queues]
+        await side_by_side(self._check_keys, new, most=MAX_CONCURRENT_QUEUES)
         changes = stored.changes_for(topology, self.client_id, version)
         if is_written := await self._marker.run(scripts.DECLARE, version, count, *changes):
             self._declarations = count
         await self._load()
         if not is_written:
             return False
-        for queue in topology.queues:
-            declared = self.stored.queues.get(queue.name)
-            if declared is None or not await self._create_keys(declared):
-                return False
-        return self._declarations == count
+        declared = [self.stored.queues[queue.name] for queue in topology.queues if queue.name in self.stored.queues]
+        have_keys = await side_by_side(self._create_keys, declared, most=MAX_CONCURRENT_QUEUES)
+        return sum(have_keys) == len(topology.queues) and self._declarations == count
+
+    async def _check_keys(self, queue: RedisQueue) -> None:
+        """Raise if another program uses the keys of a new queue."""
+        await self._server.run(scripts.CREATE_QUEUE, queue.keys, (*queue.arguments, "check"))
 
     async def _create_keys(self, queue: RedisQueue) -> bool:
         """Return False if the queue was being deleted, and complete that."""

@@ -2,11 +2,13 @@
 
 import asyncio
 import time
+from collections import Counter
 from statistics import median, quantiles
 
 import pytest
 
 from acemq.core.transport import Verb
+from acemq.transports.redis.reconnector import RedisReconnector
 from tests.transports.redis.client import (
     IS_FULL_SCALE,
     SECOND,
@@ -51,6 +53,23 @@ async def test_distant_server_costs_few_round_trips(remote, proxy, redis_server)
     assert await requests_of(asyncio.gather(*map(remote.send, numbered(1000)))) < 37
     assert await requests_of(consume()) < 50
     assert await requests_of(remote.send(b"x")) <= 2
+
+
+async def test_a_declaration_checks_and_creates_many_queues_at_once(client, monkeypatch):
+    running, most_at_once = Counter(), Counter()
+    run = RedisReconnector.run
+
+    async def counted(server, script, keys, arguments):
+        running[step := arguments[-1]] += 1
+        most_at_once[step] = max(most_at_once[step], running[step])
+        try:
+            return await run(server, script, keys, arguments)
+        finally:
+            running[step] -= 1
+
+    monkeypatch.setattr(RedisReconnector, "run", counted)
+    await client.fan_out("a", "b", "c")
+    assert (most_at_once["check"], most_at_once["create"]) == (3, 3)
 
 
 async def test_slow_consumer_holds_only_its_prefetch(client):
