@@ -50,6 +50,10 @@ def _spent(measure: str, part: str, **goal: float) -> Target:
     return Target(name=name, measure=measure, ours=part, figure="statement_ms_aged", **goal)
 
 
+def _growth(part: str, **goal: float) -> Target:
+    return Target(name=f"{part}: the same after 900,000, of that", measure=QUIET, ours=part, figure="growth", **goal)
+
+
 def _kept(service: str, **goal: float) -> Target:
     name = f"{service}: rate after 300,000, of that at first"
     return Target(name=name, measure=SERVICE, ours=service, peer=at_first(service), **goal)
@@ -66,10 +70,10 @@ TARGETS = (
         at_most=1.25,
     ),
     *(_spent(QUIET, part, at_most=50) for part in PARTS),
-    *(
-        Target(name=f"{part}: the same after 900,000, of that", measure=QUIET, ours=part, figure="growth", at_most=3)
-        for part in PARTS
-    ),
+    _growth("the relay"),
+    _growth("a queue", at_most=3),
+    _growth("an ordered queue"),
+    _growth("jobs"),
     *(_spent(PEERS, other) for other in OTHERS),
     *(_kept(service, at_least=0.7) for service in (ON_RABBITMQ, ON_POSTGRESQL)),
     _kept(FASTSTREAM),

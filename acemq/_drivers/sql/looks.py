@@ -48,7 +48,8 @@ def pause_after(look_seconds: float) -> float:
 def table_version(table: str) -> str:
     """Return SQL for a number that changes with a restart, a failover, or a restore that creates or empties the table.
 
-    After each of these, rows below a floor may be back, and their numbers may be given again.
+    After each of these, rows below a floor may be back, and their numbers may be given again. The number stays when the
+    server recovers from the crash of one backend. The floors are then dropped only because their connection fails.
     """
     started = "CAST(1000000 * extract(epoch FROM pg_postmaster_start_time()) AS bigint)"
     return f"({started} + coalesce(CAST(pg_relation_filenode('{table}') AS bigint), 0))"
