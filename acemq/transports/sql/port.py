@@ -280,7 +280,7 @@ class SqlTransport(LifeCycle[SqlParts]):
             note_worker(engine)
         if lease is not None:
             lease = check_lease("lease", lease)
-        await parts.topology.refresh()
+        await parts.topology.find_queue(queue)
         length = self._lease(parts, queue, lease)
         subscription = Subscription(parts, queue, sink, prefetch=prefetch, lease=length, exclusive=exclusive)
         parts.subscriptions.add(subscription)

@@ -114,7 +114,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
 
     async def start(self) -> None:
         """Begin to fetch. Raises `QueueMissing` if there is no such queue."""
-        self.queue_id = await self._parts.topology.find_queue(self.queue)
+        self.queue_id = self._parts.topology.queue_id_of(self.queue)
         self._parts.wake_ups.add_waiter(self.queue_id, self.wake_up)
         self._generation = 1
         if self.exclusive is not None:
