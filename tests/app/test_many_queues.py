@@ -6,10 +6,18 @@ import aiormq
 import pytest
 
 import acemq
-from acemq import App, DriftError, Topology, TopologyError
+from acemq import App, DriftError, RetryPolicy, Topology, TopologyError
+from acemq.engine.connection import runtime_of
+from acemq.engine.connection.topology import BrokerTopology
+
+SLOW_RETRY = RetryPolicy.fixed(2, 600)
 
 
 async def ignore(number: int) -> None: ...
+
+
+async def answer(number: int) -> int:
+    return number
 
 
 def app_with(url, queues):
@@ -112,3 +120,49 @@ async def test_a_consumer_that_opens_after_the_start_asks_the_broker_again(name)
         assert await other.delete("later.dlq")
         async with app.mq.consume("later", int, ignore):
             assert (await other.depth("later.dlq")).ready == 0
+
+
+async def test_the_helper_queues_of_all_consumers_are_declared_in_one_call(monkeypatch):
+    app, applied = App("memory://", retry=SLOW_RETRY), []
+    for queue in ("a", "b", "c"):
+        app.declare(Topology().queue(queue))
+        app.consume(queue, int)(ignore)
+    apply = BrokerTopology.apply
+
+    async def noted(self, topology, mode):
+        applied.append([each.name for each in topology.queues if each.name.endswith(".parked")])
+        return await apply(self, topology, mode)
+
+    monkeypatch.setattr(BrokerTopology, "apply", noted)
+    async with app.lifespan():
+        assert [each for each in applied if each] == [["a.parked", "b.parked", "c.parked"]]
+
+
+async def test_a_start_declares_no_helper_queue_that_its_consumer_would_not_declare(name):
+    app = App(url := f"memory://{name}", retry=SLOW_RETRY)
+    app.declare(Topology().queue("a").queue("b").queue("bare").queue("questions"))
+    app.consume("a", int)(ignore)
+    app.consume("b", int)(ignore)
+    app.consume("bare", int, declare=False)(ignore)
+    app.respond("questions", int)(answer)
+    app.consume("mistyped", int)(ignore)
+    async with acemq.connect(url) as mq:
+        with pytest.raises(TopologyError, match="mistyped"):
+            async with app.lifespan():
+                pass
+        exists = runtime_of(mq).topology.exists
+        wanted, unwanted = ("a.retry.10m", "questions.dlq"), ("bare.dlq", "questions.retry.10m", "mistyped.dlq")
+        assert [queue for queue in (*wanted, *unwanted) if await exists(queue)] == [*wanted]
+
+
+async def test_a_helper_queue_that_differs_gives_the_error_of_its_own_consumer(name):
+    app = App(url := f"memory://{name}")
+    for queue in ("a", "b", "c"):
+        app.declare(Topology().queue(queue))
+        app.consume(queue, int)(ignore)
+    async with acemq.connect(url) as mq:
+        await mq.declare(Topology().queue("b.dlq", type="classic", max_length=5))
+        with pytest.raises(DriftError) as raised:
+            async with app.lifespan():
+                pass
+    assert {each.name for each in raised.value.plan.findings if each.kind == "queue"} == {"b.dlq", "b.parked"}

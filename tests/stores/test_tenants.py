@@ -1,5 +1,6 @@
 """A service with tenants or replicas: its claims, records, jobs and messages reach the tables that acemq reads."""
 
+import asyncio
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack
 from typing import Annotated
@@ -9,11 +10,23 @@ from sqlalchemy import Delete, Insert, Update, create_engine, event, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
 
-from acemq import App, DbIdempotencyStore, DbJobStore, DbOutboxStore, Depends, Message, Topology, UnitOfWork
+from acemq import (
+    App,
+    DbIdempotencyStore,
+    DbJobStore,
+    DbOutboxStore,
+    Depends,
+    Message,
+    Topology,
+    TopologyError,
+    UnitOfWork,
+)
+from acemq._drivers.sql import pool_gate
 from acemq.jobs import Jobs
+from acemq.patterns.outbox import relay
 from acemq.stores.outbox_names import outbox_names
 from tests.stores.relaying import SERVERS, record
-from tests.waiting import until
+from tests.waiting import NEVER, until
 
 ON_POSTGRESQL = pytest.mark.parametrize("place", ["postgresql"], indirect=True)
 
@@ -184,6 +197,74 @@ async def test_a_database_for_each_tenant_of_which_one_is_away_at_the_start(plac
         assert [health[f"outbox {each}.acemq_outbox"] for each in (sick, healthy)] == ["down", "up"]
         await administer(f"ALTER DATABASE {sick} ALLOW_CONNECTIONS true")
         await until(lambda: len(effects) == 82)
+
+
+async def test_a_start_waits_for_the_databases_of_all_tenants_at_once_and_for_none_twice(tmp_path, monkeypatch):
+    monkeypatch.setattr(relay, "START_CHECK_SECONDS", 0.05)
+    app, waiting, waiting_at_timeout = App("memory://", close_timeout=0.01), set(), []
+
+    class Silent(DbOutboxStore):
+        async def check(self):
+            waiting.add(self)
+            try:
+                await asyncio.Event().wait()
+            finally:
+                waiting_at_timeout.append(len(waiting))
+
+    for number in range(3):
+        app.outbox(Silent(f"sqlite:///{tmp_path}/tenant{number}.db"))
+    async with app.lifespan():
+        assert waiting_at_timeout == [3, 3, 3]
+
+
+async def test_a_tenant_without_its_table_refuses_the_start(tmp_path):
+    app = App("memory://")
+    stores = [DbOutboxStore(f"sqlite:///{tmp_path}/{tenant}.db") for tenant in ("acme", "zenith")]
+    async with AsyncExitStack() as stack:
+        for store in stores:
+            stack.push_async_callback(store.close)
+            app.outbox(store)
+        await stores[0].create()
+        with pytest.raises(TopologyError, match="there is no table 'acemq_outbox'"):
+            await stack.enter_async_context(app.lifespan())
+
+
+@pytest.mark.full
+@ON_POSTGRESQL
+async def test_the_calls_of_an_outbox_share_one_connection_of_the_tenants_pool(place, monkeypatch):
+    monkeypatch.setattr(pool_gate, "GROW_AFTER_SECONDS", NEVER.total_seconds())
+    store = DbOutboxStore(place.engine)
+    await store.create()
+    await place.engine.dispose()
+    await asyncio.gather(store.claim(10), store.purge(), store.status())
+    assert place.engine.pool.checkedin() == 1
+
+
+async def test_a_relay_makes_its_first_purge_after_its_first_fetch(tmp_path):
+    app, calls = App("memory://"), []
+
+    class Noting(DbOutboxStore):
+        async def claim(self, most):
+            batch = await super().claim(most)
+            calls.append("fetched")
+            return batch
+
+        async def release_due(self, now, most):
+            await super().release_due(now, most)
+            return 0  # The relay of an empty outbox would make no fetch.
+
+        async def purge(self, **options):
+            calls.append("purges")
+            return 0
+
+    store = Noting(f"sqlite:///{tmp_path}/acme.db")
+    async with AsyncExitStack() as stack:
+        stack.push_async_callback(store.close)
+        await store.create()
+        app.outbox(store)
+        async with app.lifespan():
+            await until(lambda: "purges" in calls)
+    assert calls[0] == "fetched"
 
 
 def test_outboxes_are_named_by_what_tells_them_apart():
