@@ -50,8 +50,9 @@ def _spent(measure: str, part: str, **goal: float) -> Target:
     return Target(name=name, measure=measure, ours=part, figure="statement_ms_aged", **goal)
 
 
-def _growth(part: str, **goal: float) -> Target:
-    return Target(name=f"{part}: the same after 900,000, of that", measure=QUIET, ours=part, figure="growth", **goal)
+def _growth(part: str, *, at_most: float | None = None) -> Target:
+    name = f"{part}: the same after 900,000, of that"
+    return Target(name=name, measure=QUIET, ours=part, figure="growth", at_most=at_most)
 
 
 def _kept(service: str, **goal: float) -> Target:

@@ -9,6 +9,7 @@ import acemq
 from acemq import App, DriftError, RetryPolicy, Topology, TopologyError
 from acemq.engine.connection import runtime_of
 from acemq.engine.connection.topology import BrokerTopology
+from acemq.transports.memory import MemoryBroker, Profile
 
 SLOW_RETRY = RetryPolicy.fixed(2, 600)
 
@@ -123,7 +124,7 @@ async def test_a_consumer_that_opens_after_the_start_asks_the_broker_again(name)
 
 
 async def test_the_helper_queues_of_all_consumers_are_declared_in_one_call(monkeypatch):
-    app, applied = App("memory://", retry=SLOW_RETRY), []
+    app, applied = App("memory://"), []
     for queue in ("a", "b", "c"):
         app.declare(Topology().queue(queue))
         app.consume(queue, int)(ignore)
@@ -139,6 +140,7 @@ async def test_the_helper_queues_of_all_consumers_are_declared_in_one_call(monke
 
 
 async def test_a_start_declares_no_helper_queue_that_its_consumer_would_not_declare(name):
+    _broker = MemoryBroker.named(name, profile=Profile.RABBITMQ)  # It has retry queues.
     app = App(url := f"memory://{name}", retry=SLOW_RETRY)
     app.declare(Topology().queue("a").queue("b").queue("bare").queue("questions"))
     app.consume("a", int)(ignore)
@@ -151,7 +153,8 @@ async def test_a_start_declares_no_helper_queue_that_its_consumer_would_not_decl
             async with app.lifespan():
                 pass
         exists = runtime_of(mq).topology.exists
-        wanted, unwanted = ("a.retry.10m", "questions.dlq"), ("bare.dlq", "questions.retry.10m", "mistyped.dlq")
+        wanted = ("a.retry.10m.quorum", "questions.dlq")
+        unwanted = ("bare.dlq", "questions.retry.10m.quorum", "mistyped.dlq")
         assert [queue for queue in (*wanted, *unwanted) if await exists(queue)] == [*wanted]
 
 
