@@ -45,6 +45,12 @@ _DEFAULT_FRAME_BYTES = 128 * 1024
 class _AiormqConnection(aiormq.Connection):
     """aiormq's connection. Its text shows no user."""
 
+    FRAME_BUFFER_SIZE = 0
+    """No limit. With a full queue of outgoing frames, aiormq drops its answer to the broker's close of a channel.
+
+    The queue stays short, because publishes bypass it, and a channel has one call under way at a time.
+    """
+
     endpoint = ""
     protocol: AmqpProtocol
 

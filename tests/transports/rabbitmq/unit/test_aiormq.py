@@ -25,6 +25,8 @@ from acemq.core.topology import Declaration
 from acemq.core.transport import NotConnected, TransportError
 from acemq.transports.rabbitmq import methods
 from acemq.transports.rabbitmq.connection import call_aiormq
+from tests.transports.rabbitmq.fake_broker import FakeBroker
+from tests.waiting import LIMIT, until
 
 FOLDER = Path(inspect.getfile(acemq.transports.rabbitmq)).parent
 
@@ -171,6 +173,16 @@ async def test_a_task_that_was_cancelled_earlier_gets_the_error_of_a_call_in_its
             await asyncio.sleep(60)
         with pytest.raises(TransportError, match="no queue"):
             await call_aiormq(fail())
+
+
+async def test_each_channel_that_the_broker_closes_gets_its_answer() -> None:
+    """Otherwise the broker keeps the channel, and closes the connection when its number is used again."""
+    async with FakeBroker() as broker:
+        transport = acemq.transports.rabbitmq.transport(broker.url)
+        await transport.open(within=LIMIT)
+        assert not any(await asyncio.gather(*(transport.exists(f"missing-{number}") for number in range(64))))
+        await until(lambda: broker.asked["Channel.CloseOk"] == 64)
+        await transport.close()
 
 
 def test_the_heartbeat_that_it_is_fed_is_one_to_its_parser() -> None:
