@@ -71,17 +71,17 @@ async def look_up(
 
 
 async def count_on_own_channel(connection: AmqpConnection, queue: str) -> spec.Queue.DeclareOk:
-    """`look_up` on a temporary channel."""
-    channel = await connection.open_channel()
-    is_silent = False
+    """`look_up` on a channel that no other call uses meanwhile."""
+    channel = await connection.reuse_channel()
     try:
-        return await look_up(connection, channel, queue)
+        found = await look_up(connection, channel, queue)
     except SilentQueue:
-        is_silent = True
         raise
-    finally:
-        if not is_silent:
-            await close_channel(channel)
+    except BaseException:
+        await close_channel(channel)
+        raise
+    await connection.hand_on(channel)
+    return found
 
 
 async def is_orphaned(publisher: AmqpPublisher, queue: str) -> bool | None:

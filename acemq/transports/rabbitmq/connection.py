@@ -40,6 +40,7 @@ ANSWER_TIMEOUT_SECONDS = 10.0
 """Time limit of one call to the broker."""
 _DEFAULT_FRAME_BYTES = 128 * 1024
 """Used when the broker sets no limit."""
+MAX_IDLE_CHANNELS = 8
 
 
 class _AiormqConnection(aiormq.Connection):
@@ -87,6 +88,7 @@ class AmqpConnection:
         self._driver = driver
         self._heartbeat = heartbeat
         self._last_channel_number = 0
+        self._idle_channels: list[aiormq.Channel] = []
         self._loop_delay = 0.0
         self._heartbeat_timer = self._schedule_heartbeat_check()
         protocol.max_frame_bytes = driver.connection_tune.frame_max or frames.MAX_RECEIVED_BODY_BYTES
@@ -163,6 +165,21 @@ class AmqpConnection:
         try:
             yield channel
         finally:
+            await close_channel(channel)
+
+    async def reuse_channel(self) -> aiormq.Channel:
+        """Return a channel that `hand_on` has kept, or a new one."""
+        while self._idle_channels:
+            channel = self._idle_channels.pop()
+            if not channel.is_closed:
+                return channel
+        return await self.open_channel()
+
+    async def hand_on(self, channel: aiormq.Channel) -> None:
+        """Keep a channel whose calls were all answered, so that a check that repeats opens no new one."""
+        if len(self._idle_channels) < MAX_IDLE_CHANNELS:
+            self._idle_channels.append(channel)
+        else:
             await close_channel(channel)
 
     async def close(self, within: float) -> None:

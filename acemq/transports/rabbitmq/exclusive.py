@@ -12,11 +12,14 @@ A quorum queue keeps counting a consumer whose node has crashed. So the active c
 The lock alone does not keep the order: the deliveries of the previous consumer may not be back in the queue yet. So the
 holder of the lock consumes only once the broker reports no other consumer, or the only other one is dead.
 
+RabbitMQ logs each refusal of the lock as an error. So a standby consumer that was refused looks at the node marker
+instead, and asks for the lock again only when the marker has no consumer.
+
 An example for the quorum queue `orders`. The active consumer A uses node 1, and the standby consumer B uses node 2:
 
-    1. A has `acemq.owner.orders` and the node marker. B tries to declare the lock about every 2 s, and is refused.
-    2. Node 1 crashes. B still cannot declare the lock, but the broker now also refuses a publish to it. That proves
-       that the lock is *orphaned*: its node is down.
+    1. A has `acemq.owner.orders` and the node marker. B is refused the lock, and looks at the marker about every 2 s.
+    2. Node 1 crashes, and the marker is unavailable. B still cannot declare the lock, but the broker now also refuses a
+       publish to it. That proves that the lock is *orphaned*: its node is down.
     3. B declares the spare lock, and checks again that the usual lock has no live holder.
     4. `orders` still reports one consumer, and the node marker is unavailable. B waits 5 s (65 s from RabbitMQ 4.3),
        so that A's deliveries are back in the queue. Then B consumes.
@@ -34,10 +37,12 @@ import logging
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
 from contextlib import asynccontextmanager, suppress
 from hashlib import sha256
+from math import inf
 from typing import Literal
 
 import aiormq
 
+from acemq._util.aio import Pauses
 from acemq.core.topology import MAX_NAME_BYTES, Declaration
 from acemq.core.transport import QueueMissing, QueueUnavailable, StreamLock, TimedOut, TransportError
 
@@ -64,6 +69,8 @@ LEAVE_SPARE_SECONDS = 1.0
 """Pause between two attempts to exchange the spare lock for the usual one."""
 MARK_AFTER_SECONDS = (0.5, 5.0)
 """Pause before the node marker is declared, which spares short runs a durable queue, and between two attempts."""
+MISSING_MARKER_SECONDS = (1.0, 60.0)
+"""Shortest and longest time for which a missing node marker is not looked for. RabbitMQ logs that as an error, too."""
 DEAD_CONSUMER_SECONDS = 5.0
 """A consumer counts as dead only after this time. One that is being closed has left by then."""
 DEAD_CONSUMER_SECONDS_FROM_4_3 = 65.0
@@ -116,6 +123,36 @@ def _keeps_orphans(connection: AmqpConnection) -> bool:
     return connection.version >= (4,)
 
 
+class MarkerWatch:
+    """Tells by the node marker that a lock is still held, which causes no error in the broker's log."""
+
+    def __init__(self, queue: str) -> None:
+        self._marker = _marker_name(queue)
+        self._pauses = Pauses(*MISSING_MARKER_SECONDS)
+        self._look_from = inf
+
+    async def is_held(self, connection: AmqpConnection, ask: Callable[[], Awaitable[bool]]) -> bool:
+        """Whether another consumer has the queue. `ask` decides, unless a holder that it has found has its marker."""
+        if asyncio.get_running_loop().time() >= self._look_from and await self._has_consumer(connection):
+            return True
+        is_held = await ask()
+        if not is_held:
+            self._look_from = inf
+            self._pauses.reset()
+        elif self._look_from == inf:
+            self._look_from = -inf
+        return is_held
+
+    async def _has_consumer(self, connection: AmqpConnection) -> bool:
+        with suppress(TransportError):  # its node may be down, or the user may lack the right to look
+            found = await _look_for(connection, self._marker)
+            if found is not None and found.consumer_count:
+                self._pauses.reset()
+                return True
+        self._look_from = asyncio.get_running_loop().time() + self._pauses.next()
+        return False
+
+
 class ExclusiveLock:
     """The lock of one exclusive subscription. It must be acquired again on each connection."""
 
@@ -147,6 +184,7 @@ class ExclusiveLock:
         self._crash_seen_at: float | None = None
         """The time since which the only other consumer seems to be on a node that is down."""
         self._marking: asyncio.Task[None] | None = None
+        self._marker_watch = MarkerWatch(queue)
         self._changing = asyncio.Lock()
 
     @property
@@ -190,15 +228,19 @@ class ExclusiveLock:
             self._held_on = connection
             is_held = False
             self._crash_seen_at = None
+
+            async def is_refused() -> bool:
+                return not await self._take_either(connection)
+
             try:
-                is_held = await self._take_either(connection)
+                await self._delete_all()  # a failed attempt may have left queues
+                is_held = not await self._marker_watch.is_held(connection, is_refused)
             finally:
                 if not is_held:
                     self._held_on = None
             return is_held
 
     async def _take_either(self, connection: AmqpConnection) -> bool:
-        await self._delete_all()  # a failed attempt may have left queues
         if await self._declare(connection, self.name):
             own = self.name
             other = self._spare
@@ -277,6 +319,10 @@ class ExclusiveLock:
                     _warn_if_silent(self.name, error)
         connection.protocol.abort(f"another consumer holds {self.name} again, so this one gives up {self._spare}")
 
+    def _start_marking(self, connection: AmqpConnection) -> None:
+        if connection.version and self._marking is None:
+            self._marking = self._topology.run_background(self._mark_node(connection))
+
     async def _mark_node(self, connection: AmqpConnection) -> None:
         """Declare the node marker on the node of this connection, as soon as that of a crashed node can be deleted."""
         await asyncio.sleep(MARK_AFTER_SECONDS[0])
@@ -312,9 +358,12 @@ class ExclusiveLock:
     async def _delete(self, name: str) -> None:
         connection = self._declared_on.pop(name, None)
         consuming = self._channels.pop(name, None)
-        if connection is not None and connection.is_alive:
-            async with _temporary_channel(connection) as channel:
-                await connection.call(methods.delete(channel, "queue", name))
+        try:
+            if connection is not None and connection.is_alive:
+                async with _temporary_channel(connection) as channel:
+                    await connection.call(methods.delete(channel, "queue", name))
+        finally:
+            # A marker that kept its consumer would keep the standby consumers from asking for the lock.
             if consuming is not None:
                 await close_channel(consuming)
 
@@ -330,8 +379,8 @@ class ExclusiveLock:
             consumers = 0
             self._sole_consumer_on = connection
         self._crash_seen_at = None
-        if not consumers and connection.version and self._marking is None:
-            self._marking = self._topology.run_background(self._mark_node(connection))
+        if not consumers:
+            self._start_marking(connection)
         return not consumers
 
     @property
@@ -389,6 +438,7 @@ class ReaderLock(ExclusiveLock):
         if offset is not None:
             seek(offset)
         self._sole_consumer_on = connection
+        self._start_marking(connection)
         return self.is_held_on(connection)
 
     async def count_consumers(self, connection: AmqpConnection) -> int:
@@ -397,12 +447,20 @@ class ReaderLock(ExclusiveLock):
 
 
 async def is_in_use(
-    connection: AmqpConnection, queue: str, locks: Mapping[str, ExclusiveLock], is_orphaned: IsOrphaned
+    connection: AmqpConnection,
+    queue: str,
+    locks: Mapping[str, ExclusiveLock],
+    watch: MarkerWatch,
+    is_orphaned: IsOrphaned,
 ) -> bool:
     """Whether the queue has a consumer or its lock is taken."""
     lock = locks.get(queue)
     if lock is not None and lock.is_held_on(connection):
         return True
+    return await watch.is_held(connection, lambda: _has_consumer_or_holder(connection, queue, is_orphaned))
+
+
+async def _has_consumer_or_holder(connection: AmqpConnection, queue: str, is_orphaned: IsOrphaned) -> bool:
     # First the calls that cause no error in the broker's log.
     consumers = await _count_consumers(connection, queue)
     if consumers > 1 or (consumers and not await _has_node_failed(connection, queue, is_orphaned)):

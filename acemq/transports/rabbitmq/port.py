@@ -53,7 +53,7 @@ from .address import BrokerAddress
 from .authentication import Authenticator
 from .availability import is_orphaned
 from .connection import ANSWER_TIMEOUT_SECONDS
-from .exclusive import ExclusiveLock, ReaderLock, is_in_use
+from .exclusive import ExclusiveLock, MarkerWatch, ReaderLock, is_in_use
 from .publisher import AmqpPublisher
 from .pull import PullerPool
 from .reconnector import Reconnector
@@ -86,6 +86,8 @@ class _OpenTransport:
         self.is_orphaned = partial(is_orphaned, self.publisher)
         self.subscriptions: set[Subscription] = set()
         self.exclusive_locks: dict[str, ExclusiveLock] = {}
+        self.marker_watches: dict[str, MarkerWatch] = {}
+        """Those of `is_claimed`, by queue."""
         self.unseen = UnseenDeliveries(self.publisher, self.reconnectors[-1], clock, capabilities_of)
         self.pullers = PullerPool(self.reconnectors[-1], self.topology, self.unseen)
         self.publisher_task: asyncio.Task[None] | None = None
@@ -394,8 +396,9 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
         reconnector = parts.reconnectors[-1]
         if reconnector.connection is None:
             raise NotConnected(f"no connection to check {queue!r} on: {reconnector.last_error}")
+        watch = parts.marker_watches.setdefault(queue, MarkerWatch(queue))
         return await parts.run_shielded(
-            is_in_use(reconnector.connection, queue, parts.exclusive_locks, parts.is_orphaned)
+            is_in_use(reconnector.connection, queue, parts.exclusive_locks, watch, parts.is_orphaned)
         )
 
     async def delete(self, name: str, kind: Kind = "queue", *, only_if_empty: bool = False) -> bool:
