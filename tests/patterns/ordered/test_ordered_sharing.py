@@ -103,6 +103,21 @@ async def test_a_halted_partition_moves_unless_it_waits_for_an_operator(connect,
     await until(lambda: set(handled.values()) == {"123"})
 
 
+@pytest.mark.parametrize(("at_most", "expected"), [(None, 16), (5, 5)])
+async def test_a_start_takes_its_share_side_by_side(connect, monkeypatch, at_most, expected):
+    async def subscribe_together(queue, *arguments, **options):
+        if queue in ledger.queues:
+            await all_have_begun.wait()
+        return await subscribe(queue, *arguments, **options)
+
+    ledger = await described(mq := await connect(), 16).sharing(at_most).declare()
+    subscribe, all_have_begun = runtime_of(mq).transport.subscribe, asyncio.Barrier(expected)
+    monkeypatch.setattr(runtime_of(mq).transport, "subscribe", subscribe_together)
+    async with asyncio.timeout(60):
+        await ledger.consume(ignore)
+    assert len(ledger.owned_partitions) == expected
+
+
 async def test_the_partitions_of_a_process_that_stops_are_taken_side_by_side(connect, monkeypatch):
     async def subscribe_slowly(*arguments, **options):
         await asyncio.sleep(3)
