@@ -72,6 +72,8 @@ class SqlTopology:
         self._lock = asyncio.Lock()
         """Held while the topology is read or changed, so that an older version never replaces a newer one."""
         self._refresh_task: asyncio.Task[None] | None = None
+        self._refresh_began_at = -inf
+        """When the last successful `refresh` began to read, by the event loop's clock."""
         self._restored_by = float("-inf")
         """When a backup that is being restored is surely complete, by the event loop's clock."""
         self.counting: Coalescer[str, topology.DepthCounts | None] = Coalescer(
@@ -117,11 +119,16 @@ class SqlTopology:
             self._refresh_task = self._reconnector.track(self.refresh())
 
     async def refresh(self) -> None:
-        """Load the current topology."""
-        await self._reconnector.wait_connected(self._loop.time() + ANSWER_TIMEOUT_SECONDS)
+        """Load the current topology. The callers that wait for the lock together share one load."""
+        called_at = self._loop.time()
+        await self._reconnector.wait_connected(called_at + ANSWER_TIMEOUT_SECONDS)
         async with self._lock:
+            if self._refresh_began_at > called_at:
+                return
+            began_at = self._loop.time()
             routes, gap = await self._read_topology()
             self._update_routes(routes, gap=gap)
+            self._refresh_began_at = began_at
 
     async def _read_topology(self) -> tuple[RoutingTable, bool]:
         """Load the topology, and declare again what the database has lost. Also returns whether it had lost

@@ -15,6 +15,9 @@ from acemq._drivers.sql.idle_limit import with_idle_limit
 from acemq._drivers.sql.statements import Statements, decode_text
 from acemq._util.aio import shielded
 from acemq.core.transport import TransportError
+from acemq.transports.base.coalescer import Coalescer
+
+from .reconnector import ANSWER_TIMEOUT_SECONDS, Reconnector
 
 if TYPE_CHECKING:
     from .parts import SqlParts
@@ -23,6 +26,7 @@ if TYPE_CHECKING:
 EXCLUSIVE_LEASE_SECONDS = 15.0
 """How long the standby consumers wait for an active consumer that has stopped renewing."""
 EXCLUSIVE_RENEW_SECONDS = EXCLUSIVE_LEASE_SECONDS / 3
+MAX_LEASES_PER_STATEMENT = 500
 
 
 def acquire_lease(
@@ -69,10 +73,29 @@ def acquire_lease(
     return token + 1
 
 
-def lease_holder(connection: sa.Connection, now: int, statements: Statements, queue: int) -> str | None:
-    """The consumer that has the lease now. It waits for no lock."""
-    holder = connection.scalar(statements["exclusive_holder"], {"queue": queue, "now": now})
-    return None if holder is None else decode_text(holder)
+class LeaseHolders:
+    """Tells which consumer has the lease of a queue. Concurrent calls share one statement, which waits for no lock."""
+
+    def __init__(self, reconnector: Reconnector) -> None:
+        self._reconnector = reconnector
+        self.batches: Coalescer[int, str | None] = Coalescer(
+            self._read, max_concurrent=1, max_items=MAX_LEASES_PER_STATEMENT, may_send=lambda: True
+        )
+
+    async def holder_of(self, queue: int) -> str | None:
+        (holder,) = await self.batches.submit([queue], inf).future
+        return holder
+
+    async def _read(self, queues: list[int]) -> list[str | None]:
+        database = self._reconnector.database
+
+        def read(connection: sa.Connection) -> dict[int, str]:
+            parameters = {"queues": queues, "now": database.now()}
+            rows = connection.execute(database.statements["exclusive_holders"], parameters)
+            return {int(queue): decode_text(holder) for queue, holder in rows}
+
+        holders = await self._reconnector.run(read, within=ANSWER_TIMEOUT_SECONDS, autocommit=True, read_only=True)
+        return [holders.get(queue) for queue in queues]
 
 
 async def keep_queues_apart(parts: SqlParts, since: float) -> list[str]:
@@ -151,10 +174,6 @@ class ExclusiveLease:
         began = parts.loop.time()
         ends_at = parts.options.clock.monotonic() + EXCLUSIVE_LEASE_SECONDS
 
-        def is_taken(connection: sa.Connection) -> bool:
-            holder = lease_holder(connection, parts.database.now(), parts.statements, queue)
-            return holder not in (None, self.consumer_id)
-
         def acquire(connection: sa.Connection) -> int | None:
             now = parts.database.now()
             statements = parts.statements
@@ -162,7 +181,7 @@ class ExclusiveLease:
             return acquire_lease(connection, now, statements, queue, self.consumer_id, lease, self._revoked, is_standby)
 
         # A standby that locked the row would delay the fetches of the active consumer.
-        if is_standby and await parts.reconnector.run_now(is_taken, autocommit=True, read_only=True):
+        if is_standby and await parts.lease_holders.holder_of(queue) not in (None, self.consumer_id):
             self._may_be_held = False
             return
         self._may_be_held = True

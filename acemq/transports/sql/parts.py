@@ -18,6 +18,7 @@ from acemq.transports.base.leases import PulledDeliveries
 from .cleanup import SqlCleaner
 from .database import Database, FileDatabase
 from .declarations import SqlTopology
+from .exclusive import LeaseHolders
 from .fetch import SqlFetcher
 from .publish import SqlPublisher
 from .reconnector import Reconnector
@@ -62,6 +63,7 @@ class SqlParts:
             self.reconnector, lambda queue_ids: self.fetcher.note_requeued(queue_ids), max_concurrent=writers
         )
         self.fetcher: SqlFetcher = SqlFetcher(self.reconnector, self.topology, self.wake_ups, self.settler)
+        self.lease_holders = LeaseHolders(self.reconnector)
         self.cleaner: SqlCleaner = SqlCleaner(self.reconnector, self.topology, self.wake_ups, self.next_id())
 
     def next_id(self) -> str:
@@ -121,6 +123,7 @@ class SqlParts:
         self.publisher.batches.close()
         self.settler.batches.close()
         self.topology.counting.close()
+        self.lease_holders.batches.close()
 
     def kill(self) -> None:
         """End like a killed process, for tests. Closing afterwards has nothing left to do."""

@@ -49,7 +49,7 @@ from acemq.transports.base.topology import check_supported, with_dead_letter_que
 from . import topology as tables
 from .database import Database, database_of
 from .deliveries import to_deliveries
-from .exclusive import keep_queues_apart, lease_holder
+from .exclusive import keep_queues_apart
 from .message_tables import MessageTables
 from .options import MAX_MESSAGE_BYTES, DatabaseOptions
 from .parts import SqlParts
@@ -200,13 +200,7 @@ class SqlTransport(LifeCycle[SqlParts]):
     async def is_claimed(self, queue: str) -> bool:
         parts = self._require_open()
         queue_id = await parts.topology.find_queue(queue)
-        holder = await parts.reconnector.run(
-            lambda connection: lease_holder(connection, parts.database.now(), parts.statements, queue_id),
-            within=ANSWER_TIMEOUT_SECONDS,
-            autocommit=True,
-            read_only=True,
-        )
-        return holder is not None
+        return await parts.lease_holders.holder_of(queue_id) is not None
 
     async def delete(self, name: str, kind: Kind = "queue", *, only_if_empty: bool = False) -> bool:
         parts = self._require_open()

@@ -284,7 +284,10 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         """Seconds until a consumer that fetches nothing checks again; `None`: until a wake-up."""
         if self.exclusive is None or not self._needs_exclusivity:
             return None
-        return self.exclusive.seconds_to_renewal() if self.exclusive.is_held else STANDBY_POLL_SECONDS
+        if self.exclusive.is_held:
+            return self.exclusive.seconds_to_renewal()
+        # All standby consumers wake at the same moment, so that one statement asks for their leases.
+        return STANDBY_POLL_SECONDS - self._parts.loop.time() % STANDBY_POLL_SECONDS
 
     # Exclusive queues
 

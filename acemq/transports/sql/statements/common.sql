@@ -189,8 +189,8 @@ SELECT holder, token, until_at - {now} FROM {t}exclusive WHERE queue_id = :queue
 -- exclusive_exists
 SELECT 1 FROM {t}exclusive WHERE queue_id = :queue
 
--- exclusive_holder
-SELECT holder FROM {t}exclusive WHERE queue_id = :queue AND until_at > {now}
+-- exclusive_holders
+SELECT queue_id, holder FROM {t}exclusive WHERE queue_id IN :queues AND until_at > {now}
 
 -- insert_exclusive
 INSERT INTO {t}exclusive (queue_id, holder, token, until_at) VALUES (:queue, :holder, 1, {now} + :lease)
