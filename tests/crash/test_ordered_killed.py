@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import asyncio
 import random
 from collections import defaultdict
 from collections.abc import AsyncIterator
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
 
+import acemq
 from acemq import AceMQ, OrderedQueue
 from tests.crash.conftest import remove
 from tests.crash.process import Worker, Workers
@@ -187,3 +190,39 @@ async def test_ten_kills_at_random_moments_lose_nothing_and_keep_the_order_of_fi
     for worker in running:
         worker.kill()
     await remove(mq, *ledger.queues)
+
+
+@pytest.mark.full
+@pytest.mark.timeout(900)
+async def test_64_shared_partitions_lose_and_reorder_nothing_through_ten_kills_and_a_restart_of_the_broker(
+    start_rabbitmq, workers
+):
+    server = await asyncio.to_thread(start_rabbitmq)
+    recorder, keys = workers.recorder, [f"k{number}" for number in range(256)]
+    plan, dice = Ledger("ledger", partitions=64, counts_processes=True), random.Random(5)
+    mishaps, per_round = [*["kill"] * 5, "restart", *["kill"] * 5], 3
+    async with acemq.connect(server.url) as mq:
+        ledger = await ordered(mq, plan).declare()
+        running = [workers.start(server.url, ledger=plan) for _ in range(4)]
+        for turn, mishap in enumerate(mishaps):
+            for worker in running:
+                await worker.ready(within=120)
+            numbers_now = range(turn * per_round + 1, (turn + 1) * per_round + 1)
+            seen = len(recorder.lines("began"))
+            batch = [Entry(key, number, 0.3) for number in numbers_now for key in keys]
+            await ledger.send_many(batch, timeout=timedelta(minutes=2))
+            await until(lambda seen=seen: len(recorder.lines("began")) > seen + len(keys), within=120)
+            if mishap == "restart":
+                await asyncio.to_thread(server.restart)
+                await until(lambda: mq.state.phase == "connected", within=120)
+                continue
+            busy = {line.pid for line in recorder.lines("began")[seen:]}
+            victim = dice.choice([each for each in running if each.pid in busy] or running)
+            kill(victim, recorder)
+            running[running.index(victim)] = workers.start(server.url, ledger=plan)
+        most = len(mishaps) * per_round
+        await until(lambda: len(set(recorder.ids("ended"))) == len(keys) * most, within=240)
+        for worker in running:
+            worker.kill()
+    for key in keys:
+        assert list(dict.fromkeys(numbers(recorder, "ended", key))) == list(range(1, most + 1)), key
