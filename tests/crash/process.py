@@ -94,13 +94,13 @@ class Workers:
         self.record = str(folder / "record")
         self.recorder = Recorder(self.record)
 
-    def start(self, url: str, **plan: Any) -> Worker:
+    def start(self, url: str, *, own_session: bool = False, **plan: Any) -> Worker:
         """A new one; `plan` as in `Plan`."""
-        return self.run("tests.crash.worker", Plan(url=url, record=self.record, **plan))
+        return self.run("tests.crash.worker", Plan(url=url, record=self.record, **plan), own_session=own_session)
 
-    def run(self, module: str, plan: Any) -> Worker:
+    def run(self, module: str, plan: Any, *, own_session: bool = False) -> Worker:
         """Another program, which ends with its standard input and notes in `plan.record`."""
-        worker = Worker(module, plan, self._output)
+        worker = Worker(module, plan, self._output, own_session=own_session)
         self._all.callback(worker.bury)
         return worker
 

@@ -203,7 +203,7 @@ async def test_64_shared_partitions_lose_and_reorder_nothing_through_ten_kills_a
     mishaps, per_round = [*["kill"] * 5, "restart", *["kill"] * 5], 3
     async with acemq.connect(server.url) as mq:
         ledger = await ordered(mq, plan).declare()
-        running = [workers.start(server.url, ledger=plan) for _ in range(4)]
+        running = [workers.start(server.url, own_session=True, ledger=plan) for _ in range(4)]
         for turn, mishap in enumerate(mishaps):
             for worker in running:
                 await worker.ready(within=120)
@@ -219,7 +219,7 @@ async def test_64_shared_partitions_lose_and_reorder_nothing_through_ten_kills_a
             busy = {line.pid for line in recorder.lines("began")[seen:]}
             victim = dice.choice([each for each in running if each.pid in busy] or running)
             kill(victim, recorder)
-            running[running.index(victim)] = workers.start(server.url, ledger=plan)
+            running[running.index(victim)] = workers.start(server.url, own_session=True, ledger=plan)
         most = len(mishaps) * per_round
         await until(lambda: len(set(recorder.ids("ended"))) == len(keys) * most, within=240)
         for worker in running:

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 import acemq
+from acemq.transports.rabbitmq.exclusive import MarkerWatch
 from tests.released import THIS_VERSION
 from tests.waiting import until
 
@@ -58,3 +59,26 @@ async def test_encrypted_keys_keep_their_order_in_both_versions(released, rabbit
         for sender, numbers in ((released, "1"), (THIS_VERSION, "23"), (released, "4")):
             await run(sender, rabbit_url, name, *numbers, program=program)
         assert await run(consumer, rabbit_url, name, program=program) == "[1, 1, 2, 2, 3, 3, 4, 4]\n"
+
+
+async def test_a_standby_looks_at_the_marker_of_a_released_holder_and_takes_over(
+    released, ledger, rabbit_url, name, monkeypatch
+):
+    async def note_look(watch, connection):
+        looks.append(await has_consumer(watch, connection))
+        return looks[-1]
+
+    has_consumer, looks, handled = MarkerWatch._has_consumer, [], []
+    monkeypatch.setattr(MarkerWatch, "_has_consumer", note_look)
+    for number in range(3):
+        await ledger.send(number, key="a")
+    command = [sys.executable, "-c", Path(__file__).with_name("holding.py").read_text(), rabbit_url, name]
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+    with await asyncio.to_thread(subprocess.Popen, command, cwd=released, **pipes) as holder:
+        assert await asyncio.to_thread(holder.stdout.readline) == b"0\n"
+        async with ledger.consume(lambda message: handled.append(message.payload)):
+            await until(lambda: looks[-2:] == [True, True])
+            assert not handled
+            holder.kill()
+            await until(lambda: len(handled) == 3)
+    assert handled == [0, 1, 2]
