@@ -13,7 +13,8 @@ from typing import Any
 import pytest
 from sqlalchemy import event, text
 from sqlalchemy.exc import DBAPIError
-from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_async_engine
+from sqlalchemy.orm import Session
 
 from acemq import (
     AceMQ,
@@ -512,3 +513,19 @@ async def test_a_responder_sends_no_reply_for_work_that_once_has_undone(place, m
     async with mq.respond("bookings", str, once):
         with pytest.raises(ResponderError, match="returned str, expected Ack or None"):
             await mq.request("", "bookings", "o-1", str)
+
+
+async def awaited_with_plain_session(order: int, session: Session): ...
+async def awaited_with_async_session(order: int, session: AsyncSession): ...
+def plain_with_plain_session(order: int, session: Session): ...
+def plain_with_async_session(order: int, session: AsyncSession): ...
+
+
+@pytest.mark.parametrize(
+    "handler",
+    [awaited_with_plain_session, awaited_with_async_session, plain_with_plain_session, plain_with_async_session],
+)
+def test_a_session_without_depends_is_refused_at_the_declaration(handler, tmp_path):
+    app = App("memory://", database=create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/shop.db"))
+    with pytest.raises(HandlerTypeError, match=r"nothing supplies parameter 'session' .*mark it with Depends\(\)"):
+        app.consume("orders", int)(app.once()(handler))
