@@ -116,7 +116,10 @@ def may_be_busy(connection: object) -> bool:
 
 
 def is_empty_session(value: Any) -> bool:
-    """Loaded objects may be stale or expired in a retry. A bare connection may be lost, and does not reconnect."""
+    """Whether a retry can safely use this session again: it has no transaction, objects, `info` or fixed connection.
+
+    Loaded objects may be stale or expired in a retry. A fixed connection may be lost, and does not reconnect.
+    """
     if not _kind_of(value).endswith("Session") or is_connection(getattr(value, "bind", None)):
         return False
     return not (value.in_transaction() or value.identity_map or value.info)

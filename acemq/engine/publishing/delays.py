@@ -69,8 +69,8 @@ def check_max_delay(delay: timedelta) -> None:
     """Refuse a delay with which a message would stay in the scheduler for years."""
     if delay > MAX_DELAY:
         raise ConfigurationError(
-            f"a message cannot be delayed by {delay.days} days; the limit is {MAX_DELAY.days} days. Let a job of "
-            "your own schedule it when it is nearer"
+            f"a message cannot be delayed by more than {MAX_DELAY.days} days. Let a job of your own "
+            "schedule it when it is nearer"
         )
 
 

@@ -204,7 +204,10 @@ def _latest_record(visit: QueueVisit) -> MessageRow | None:
 
 
 def _is_later(claim: StoredClaim, record: MessageRow) -> bool:
-    """Two clocks have given these times. If they differ, the answer errs towards "not known to be this message"."""
+    """Whether the claim was made after the record was written.
+
+    The times come from two clocks, so a doubtful case counts as another message.
+    """
     return record.written_at is None or claim.at >= record.written_at
 
 

@@ -234,7 +234,10 @@ class StoreEngine:
 
 
 class _Translating(msgspec.Struct):
-    """It surrounds each claim and fetch, and `contextmanager` would take three times as long."""
+    """Turns an error about a missing or outdated table into `TopologyError`.
+
+    It is a class, because it surrounds each claim and fetch, and `contextmanager` would take three times as long.
+    """
 
     engine: StoreEngine
     table: Table

@@ -71,7 +71,7 @@ def test_without_high_ones_the_low_ones_have_every_tenth_start_beside_the_normal
     assert [taken(buffer).split()[0] for _ in range(100)].count("low") == 10
 
 
-def test_a_turn_of_one_s_own() -> None:
+def test_lower_lane_every_sets_the_share_of_low_messages() -> None:
     buffer = LaneBuffer(PriorityLanes("q", 12, lower_lane_every=2))
     buffer.extend([*of("high", range(10)), *of("low", range(10))])
     assert [taken(buffer).split()[0] for _ in range(4)] == ["high", "low", "high", "low"]
