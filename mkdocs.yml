@@ -17,6 +17,7 @@ nav:
   - Start:
       - Overview: index.md
       - start/concepts.md
+      - start/how-it-works.md
       - start/install.md
       - guarantees/index.md
       - start/comparison.md
@@ -161,6 +162,7 @@ nav:
           - reference/message-format.md
           - reference/glossary.md
           - reference/job-queues.md
+          - reference/upgrading.md
           - reference/old-data.md
           - reference/extending.md
       - Evidence:

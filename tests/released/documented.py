@@ -130,7 +130,7 @@ def missing(lines):
 
 def code_of_manual():
     """Yield each block and each inline piece of code. Of a generated table, only the first column counts."""
-    for file in {file for pattern in MANUAL for file in ROOT.glob(pattern)} - {ROOT / "docs/operations/upgrading.md"}:
+    for file in {file for pattern in MANUAL for file in ROOT.glob(pattern)} - set(ROOT.glob("docs/*/upgrading.md")):
         text = GENERATED_TABLE.sub(lambda table: " ".join(re.findall(r"(?m)^\|([^|]*)", table[1])), file.read_text())
         yield from (block or inline for block, inline in CODE.findall(text)) if file.suffix == ".md" else [text]
 
