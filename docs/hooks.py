@@ -1,13 +1,15 @@
 """Hooks of mkdocs, which add what only the site shows.
 
 A mark such as `<!-- site: command-list -->` becomes that table of `docs.tables`. Each name of the API gets a page with
-its signature and docstrings, except for the errors, which share one.
+its signature and docstrings, except for the errors, which share one. The search gets the glossary's other names
+of each guide.
 """
 
 from __future__ import annotations
 
 import json
 import re
+from pathlib import Path
 from typing import Any
 
 from mkdocs.config.defaults import MkDocsConfig
@@ -27,6 +29,8 @@ INTERNAL = {
     "halted orphaned_handlers running_tasks is_prefetch_exhausted start within workers_ended exclude_current_task "
     "wait_for_others waits hold_handlers_until held_reading registry_problem",
     "DbIdempotencyStore": "read_claims check_same purge_source upgrade_on",
+    "DbOffsetStore": "upgrade_on",
+    "DbSchemaRegistry": "upgrade_on",
     "DbOutboxStore": "upgrade_on check_same body_of body_of_sync add_on position_of position_after position_before "
     "find_linked",
     "Draft": "given delay written_headers differs_from complete options options_without_envelope",
@@ -61,6 +65,8 @@ CELL = re.compile(r"<td.*?</td>")
 SOURCE = re.compile(r"\[`([\w.]+)`\]\(\S+?\.py\)")
 FIRST_NAME = re.compile(r"\[`(\w+)`\]\(\S+?\.py\) \| `(acemq[\w.]*)`")
 """A name and its module on the first page of the reference. The site links it to its signature."""
+OTHER_NAMES = re.compile(r"^\| ([^|]+) \| \[[^|]+\]\(\.\./(\S+?)(?:/index)?\.md(#\S+)?\) \|$", re.MULTILINE)
+"""A row of "Other names" in the glossary: the names, the page and its section."""
 
 
 def on_config(config: MkDocsConfig) -> None:
@@ -83,6 +89,19 @@ def on_page_content(html: str, **_: Any) -> str:
     """Leave out what docstrings say of the contract, which the site does not have."""
     html = CELL.sub(lambda cell: cell[0].replace(r"\|", "|"), html)  # only GitHub needs this escape within code
     return re.sub(r" \(fixtures/wire/CONTRACT\.md[^)]*\)", "", html)
+
+
+def on_post_build(config: MkDocsConfig) -> None:
+    """Let the search find each guide by its other names, which it shows as the tags of a result."""
+    file = Path(config.site_dir, "search/search_index.json")
+    index = json.loads(file.read_text(encoding="utf-8"))
+    entries = {entry["location"]: entry for entry in index["docs"]}
+    glossary = (ROOT / "docs/reference/glossary.md").read_text(encoding="utf-8")
+    for names, page, section in OTHER_NAMES.findall(glossary):
+        entries[f"{page}/{section}"]["tags"] = names.split(", ")
+    fields = index["config"]["fields"]
+    fields["tags"] = fields["title"]  # With the theme's weight, one common word of a tag would beat each heading.
+    file.write_text(json.dumps(index), encoding="utf-8")
 
 
 def _table(mark: re.Match[str]) -> str:

@@ -4,6 +4,10 @@
 const SMALL = /(?<![\w.+-])(?:a|an|and|are|can|do|does|for|from|how|i|in|is|it|my|of|on|or|the|to|what|when|with)(?![\w.+-])/gi;
 const withoutSmall = (query) => query.replace(SMALL, " ").trim() || query;
 
+/** The theme finds all words that begin with a term, so "scheduling" without its ending also finds "schedule". */
+const ENDING = /(?<![\w.+-])([A-Z]?[a-z]{5,}?)(?:ations?|ions?|ized|ing|ies|ed|es|s|e|y)(?![\w.+-])/g;
+const withoutEndings = (query) => query.replace(ENDING, "$1");
+
 /** Pages that explain a subject come before those that list names, texts and figures. */
 const LISTS = /^(reference|guarantees|listings|operations\/command-line|start\/comparison)\//;
 const weighed = (doc) => (LISTS.test(doc.location) ? { ...doc, boost: 0.3 } : doc);
@@ -14,6 +18,6 @@ const post = Worker.prototype.postMessage;
 Worker.prototype.postMessage = function (message, ...others) {
   const { type, data } = message;
   if (type === SETUP) message = { type, data: { ...data, docs: data.docs.map(weighed) } };
-  if (type === QUERY && data.trim()) message = { type, data: withoutSmall(data) };
+  if (type === QUERY && data.trim()) message = { type, data: withoutEndings(withoutSmall(data)) };
   return post.call(this, message, ...others);
 };

@@ -45,11 +45,11 @@ async def get_session() -> AsyncIterator[AsyncSession]:
         yield session
 
 
-Session = Annotated[AsyncSession, Depends(get_session, scope="function")]  # commits before the response
+Transaction = Annotated[AsyncSession, Depends(get_session, scope="function")]  # commits before the response
 
 
 @web.post("/payments", status_code=202)
-async def pay(payment: Payment, session: Session) -> None:
+async def pay(payment: Payment, session: Transaction) -> None:
     session.add(Booking(**payment.model_dump()))
     await outbox.bind(session).send(ledger, payment)
     await outbox.bind(session).send(review, payment)
@@ -58,7 +58,7 @@ async def pay(payment: Payment, session: Session) -> None:
 
 @ledger.consume()  # one payment of an account at a time, so its balance needs no lock
 @app.once()
-async def book(payment: Payment, session: Session) -> acemq.Ack | None:
+async def book(payment: Payment, session: Transaction) -> acemq.Ack | None:
     booked = select(func.sum(Booking.cents)).where(Booking.account == payment.account, Booking.balance.is_not(None))
     balance = (await session.scalar(booked) or 0) + payment.cents
     if balance < 0:
@@ -73,7 +73,7 @@ def rate(payment: Payment) -> tuple[str, str]:
 
 
 @app.once()  # While the database is away, a message then waits and uses no attempt.
-async def record(rating: tuple[str, str], session: Session) -> None:
+async def record(rating: tuple[str, str], session: Transaction) -> None:
     await session.execute(update(Booking).filter_by(id=rating[0]).values(risk=rating[1]))
 
 
@@ -82,7 +82,7 @@ review = app.pipeline("review", Payment).step("rate", rate).step("record", recor
 
 @app.consume("reminders", Payment)
 @app.once()
-async def remind(payment: Payment, session: Session) -> None:
+async def remind(payment: Payment, session: Transaction) -> None:
     if (await session.get_one(Booking, payment.id)).balance is None:
         await notify.enqueue_in(session, payment.id, "overdue")
 

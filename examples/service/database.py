@@ -20,7 +20,7 @@ async def get_session() -> AsyncIterator[AsyncSession]:
         yield session
 
 
-Session = Annotated[AsyncSession, Depends(get_session, scope="function")]  # commits before the response
+Transaction = Annotated[AsyncSession, Depends(get_session, scope="function")]  # commits before the response
 
 
 class Base(DeclarativeBase):

@@ -7,7 +7,7 @@ from uuid import uuid4
 
 from fastapi import Body, FastAPI, HTTPException
 
-from database import Order, Session, engine
+from database import Order, Transaction, engine
 from messages import ORDERS, OrderPlaced, outbox
 
 
@@ -21,7 +21,7 @@ web = FastAPI(lifespan=lifespan)
 
 
 @web.post("/orders", status_code=201)
-async def place(session: Session, item: str = Body(embed=True)) -> dict[str, str]:
+async def place(session: Transaction, item: str = Body(embed=True)) -> dict[str, str]:
     order = str(uuid4())
     session.add(Order(id=order, item=item))
     await outbox.bind(session).send(ORDERS, OrderPlaced(order))  # committed together with the order
@@ -29,7 +29,7 @@ async def place(session: Session, item: str = Body(embed=True)) -> dict[str, str
 
 
 @web.get("/orders/{order}")
-async def show(order: str, session: Session) -> dict[str, Any]:
+async def show(order: str, session: Transaction) -> dict[str, Any]:
     found = await session.get(Order, order)
     if found is None:
         raise HTTPException(404, "no such order")

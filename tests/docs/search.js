@@ -36,7 +36,8 @@ async function main() {
   await ask({ type: 0, data: { ...JSON.parse(read("search", "search_index.json")), options: {} } });
   for (const query of JSON.parse(fs.readFileSync(0, "utf8"))) {
     const pages = (await ask({ type: 2, data: query })).data.items;
-    console.log(pages.length ? pages[0].find(({ location }) => location.includes("#"))?.location : "");
+    const [found = []] = pages;
+    console.log((found.find(({ location }) => location.includes("#")) ?? found[0])?.location ?? "");
   }
 }
 

@@ -58,16 +58,21 @@ def stored_days_headline(folder=STORED_DAYS):
     if any(map(_is_final_check, missed)):
         outcome = "The final check of the results failed."
     payments = sum(day.payments for day in days)
-    late = (
-        f"\nOf {about(len(figures))} measurements, such as the time to recover, "
-        f"{len(missed)} exceeded the limit that we had set."
-    )
     return (
         f"In an [outage test](docs/reference/soak.md#the-bad-day), a service took {about(payments)} payments\n"
         f"through failovers, frozen processes and rollbacks, without an operator. {outcome}\n"
         f"Apart from the outages themselves, no account waited more than {ceil(longest)} s for its next booking."
-        f"{late if missed else ''}"
+        f"{_admission(missed, len(figures)) if missed else ''}"
     )
+
+
+def _admission(missed, checks):
+    if len(missed) > 1:
+        return f"\nOf {about(checks)} checks, {len(missed)} missed their limits."
+    (figure,) = missed
+    is_time = figure.name.endswith(", s")
+    detail = f": a recovery took {figure.value:.0f} s instead of {figure.bound:g}" if is_time else ""
+    return f"\nOne of {about(checks)} checks missed its limit{detail}."
 
 
 def stored_days_table(folder=STORED_DAYS):

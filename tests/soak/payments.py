@@ -17,7 +17,7 @@ from sqlalchemy.orm import Mapped, mapped_column, object_session
 
 from acemq import PartitionCountError, RetryPolicy
 from acemq.jobs import JobContext
-from examples.payments.app import Base, Booking, Payment, Session, app, engine, jobs, ledger, pay, sessions, web
+from examples.payments.app import Base, Booking, Payment, Transaction, app, engine, jobs, ledger, pay, sessions, web
 from tests.builds import Build
 from tests.crash.recording import Recorder
 from tests.crash.worker import end_with_stdin
@@ -86,7 +86,7 @@ async def statement(name: str) -> None:
 
 
 @web.post("/transfers", status_code=202)
-async def pay_and_transfer(payment: Payment, session: Session) -> None:
+async def pay_and_transfer(payment: Payment, session: Transaction) -> None:
     await pay(payment, session)
     await transfer.enqueue_in(session, payment.id)
 

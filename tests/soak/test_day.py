@@ -50,6 +50,7 @@ def test_the_readme_has_the_longest_standstill_and_admits_each_failure(tmp_path)
     headline = stored_days_headline(tmp_path)
     assert "once and in order" in headline
     assert "more than 8 s" in headline
-    assert "Of 2 measurements, such as the time to recover, 1 exceeded" in headline
+    assert "One of 2 checks missed its limit: a recovery took 7 s instead of 5." in headline
     day_on("PostgreSQL 15", Figure("lost effects", 1, 0)).store(tmp_path)
     assert "once and in order" not in stored_days_headline(tmp_path)
+    assert "Of 3 checks, 2 missed their limits." in stored_days_headline(tmp_path)

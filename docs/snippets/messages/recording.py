@@ -16,10 +16,10 @@ async def get_session() -> AsyncIterator[AsyncSession]:
         yield session
 
 
-Session = Annotated[AsyncSession, Depends(get_session)]
+Transaction = Annotated[AsyncSession, Depends(get_session)]
 
 
 @app.consume("orders", Order)
 @app.once()
-async def record(order: Order, session: Session) -> None:
+async def record(order: Order, session: Transaction) -> None:
     session.add(Parcel(id=order.id, address=order.address))

@@ -1,7 +1,7 @@
 from dataclasses import dataclass
 from datetime import timedelta
 
-from shop_db import Session, engine
+from shop_db import Transaction, engine
 
 from acemq import Ack, App, NotWaitingError, Topology
 from acemq.jobs import JobContext
@@ -25,7 +25,7 @@ class CreditAnswer:
 
 
 @app.once()
-async def ask(check: CreditCheck, session: Session) -> None:
+async def ask(check: CreditCheck, session: Transaction) -> None:
     await outbox.bind(session).send("credit.checks", check)
 
 

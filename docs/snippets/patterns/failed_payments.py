@@ -1,5 +1,5 @@
 from clients import credit
-from shop_db import Base, Invoice, Session, engine
+from shop_db import Base, Invoice, Transaction, engine
 from shop_types import Order
 from sqlalchemy.orm import Mapped, mapped_column
 
@@ -19,7 +19,7 @@ class Outcome(Base):
     state: Mapped[str]
 
 
-async def decide(order: Order, state: str, session: Session) -> bool:
+async def decide(order: Order, state: str, session: Transaction) -> bool:
     if await session.get(Outcome, order.id):
         return False
     session.add(Outcome(order=order.id, state=state))
@@ -29,7 +29,7 @@ async def decide(order: Order, state: str, session: Session) -> bool:
 
 @app.consume("orders", Order)
 @app.once(failures_to="orders.failed")
-async def bill(order: Order, session: Session) -> Ack | None:
+async def bill(order: Order, session: Transaction) -> Ack | None:
     match await credit.check(order.id):
         case "refused":
             return Ack.reject("over the credit limit")
@@ -42,6 +42,6 @@ async def bill(order: Order, session: Session) -> Ack | None:
 
 @app.consume("orders.failed", Order)
 @app.once()
-async def decline(notice: Message[Order], session: Session) -> None:
+async def decline(notice: Message[Order], session: Transaction) -> None:
     if notice.failure and notice.failure.is_final:
         await decide(notice.payload, "declined", session)

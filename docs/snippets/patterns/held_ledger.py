@@ -1,6 +1,6 @@
 from dataclasses import dataclass
 
-from shop_db import Session, engine
+from shop_db import Transaction, engine
 from sqlalchemy import text
 
 from acemq import App
@@ -26,5 +26,5 @@ ledger = (
 
 @ledger.consume()
 @app.once()
-async def book(entry: Entry, session: Session) -> None:
+async def book(entry: Entry, session: Transaction) -> None:
     await session.execute(ADD, {"account": entry.account, "cents": entry.cents})

@@ -1,4 +1,4 @@
-from shop_db import Invoice, Session, engine
+from shop_db import Invoice, Transaction, engine
 from shop_types import Order
 
 from acemq import App, Topology
@@ -10,6 +10,6 @@ outbox = app.outbox()
 
 @app.consume("orders", Order)
 @app.once()
-async def bill(order: Order, session: Session) -> None:
+async def bill(order: Order, session: Transaction) -> None:
     session.add(Invoice(order=order.id, cents=order.cents))
     await outbox.bind(session).send("invoices", order)

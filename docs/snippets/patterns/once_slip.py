@@ -1,4 +1,4 @@
-from shop_db import Payment, Session, engine
+from shop_db import Payment, Transaction, engine
 from shop_types import Order
 
 from acemq import Ack, App, Message, RoutingSlip, Topology
@@ -10,7 +10,7 @@ app.outbox()
 
 @app.consume("pay", Order)
 @app.once()
-async def pay(message: Message[Order], session: Session) -> Ack:
+async def pay(message: Message[Order], session: Transaction) -> Ack:
     if (slip := RoutingSlip.of(message)) is None:
         return Ack.park("it has no routing slip")
     session.add(Payment(account="sales", cents=message.payload.cents))

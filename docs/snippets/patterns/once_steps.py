@@ -1,4 +1,4 @@
-from shop_db import Invoice, Payment, Session, engine
+from shop_db import Invoice, Payment, Transaction, engine
 from shop_types import Order
 
 from acemq import App
@@ -8,13 +8,13 @@ app.outbox()
 
 
 @app.once()
-async def bill(order: Order, session: Session) -> Order | None:
+async def bill(order: Order, session: Transaction) -> Order | None:
     session.add(Invoice(order=order.id, cents=order.cents))
     return order if order.cents > 0 else None
 
 
 @app.once()
-async def collect(order: Order, session: Session) -> None:
+async def collect(order: Order, session: Transaction) -> None:
     session.add(Payment(account="sales", cents=order.cents))
 
 

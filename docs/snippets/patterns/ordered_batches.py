@@ -1,5 +1,5 @@
 from ordered_ledger import Entry
-from shop_db import Payment, Session, engine
+from shop_db import Payment, Transaction, engine
 
 from acemq import App
 
@@ -8,12 +8,12 @@ ledger = app.ordered("ledger", Entry).keyed_by(lambda entry: entry.account)
 
 
 # [loop]
-async def book(entry: Entry, session: Session) -> None:
+async def book(entry: Entry, session: Transaction) -> None:
     session.add(Payment(account=entry.account, cents=entry.cents))
 
 
 @ledger.consume_batches(most=32)
 @app.once()
-async def book_each(entries: list[Entry], session: Session) -> None:
+async def book_each(entries: list[Entry], session: Transaction) -> None:
     for entry in entries:
         await book(entry, session)

@@ -1,5 +1,5 @@
 from ordered_ledger import Entry
-from shop_db import Payment, Session, engine
+from shop_db import Payment, Transaction, engine
 
 from acemq import App, RetryPolicy
 
@@ -10,5 +10,5 @@ ledger = app.ordered("ledger", Entry).keyed_by(lambda entry: entry.account)
 # [consume]
 @ledger.consume(concurrency=16, retry=RetryPolicy.exponential(5, first=1))
 @app.once()
-async def book(entry: Entry, session: Session) -> None:
+async def book(entry: Entry, session: Transaction) -> None:
     session.add(Payment(account=entry.account, cents=entry.cents))

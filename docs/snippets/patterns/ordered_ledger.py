@@ -1,6 +1,6 @@
 from dataclasses import dataclass
 
-from shop_db import Payment, Session, engine
+from shop_db import Payment, Transaction, engine
 
 from acemq import App
 
@@ -21,7 +21,7 @@ ledger = (
 
 @ledger.consume()
 @app.once()
-async def book(entry: Entry, session: Session) -> None:
+async def book(entry: Entry, session: Transaction) -> None:
     session.add(Payment(account=entry.account, cents=entry.cents))
 
 

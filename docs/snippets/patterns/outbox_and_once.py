@@ -1,7 +1,11 @@
-from shop_db import Invoice, Payment, Session, engine, sessions
-from shop_types import Order
+from collections.abc import AsyncIterator
+from typing import Annotated
 
-from acemq import App, Topology
+from shop_db import Invoice, Payment, engine, sessions
+from shop_types import Order
+from sqlalchemy.ext.asyncio import AsyncSession
+
+from acemq import App, Depends, Topology
 
 # [service]
 app = App(name="shop", database=engine)
@@ -15,7 +19,15 @@ async def pay(account: str, order: Order) -> None:
         await outbox.bind(session).send("paid", order)
 
 
+async def get_session() -> AsyncIterator[AsyncSession]:
+    async with sessions.begin() as session:
+        yield session
+
+
+Transaction = Annotated[AsyncSession, Depends(get_session)]
+
+
 @app.consume("paid", Order)
 @app.once()  # a duplicate makes no second invoice
-async def bill(order: Order, session: Session) -> None:
+async def bill(order: Order, session: Transaction) -> None:
     session.add(Invoice(order=order.id, cents=order.cents))

@@ -20,7 +20,7 @@ async def get_session() -> AsyncIterator[AsyncSession]:
         yield session
 
 
-Session = Annotated[AsyncSession, Depends(get_session)]
+Transaction = Annotated[AsyncSession, Depends(get_session)]
 
 
 class Base(DeclarativeBase):

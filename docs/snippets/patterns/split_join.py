@@ -1,6 +1,6 @@
 from dataclasses import dataclass
 
-from shop_db import Base, Session, engine
+from shop_db import Base, Transaction, engine
 from sqlalchemy.orm import Mapped, mapped_column
 
 from acemq import App, Message, Topology
@@ -49,7 +49,7 @@ class Part(Base):
 # [join]
 @app.consume("baskets", Basket)
 @app.once()
-async def split(basket: Basket, session: Session) -> None:
+async def split(basket: Basket, session: Transaction) -> None:
     if not basket.skus:
         await outbox.bind(session).send("totals", (basket.id, 0, 0))
         return
@@ -60,7 +60,7 @@ async def split(basket: Basket, session: Session) -> None:
     await outbox.bind(session).send_many("lines", lines)
 
 
-async def count(line: Line, cents: int | None, session: Session) -> None:
+async def count(line: Line, cents: int | None, session: Transaction) -> None:
     join = await session.get(Join, line.basket, with_for_update=True)
     key = (line.basket, line.number)
     part = await session.get(Part, key, with_for_update=True)
@@ -78,12 +78,12 @@ async def count(line: Line, cents: int | None, session: Session) -> None:
 
 @app.consume("lines", Line, concurrency=8)
 @app.once(failures_to="lines.failed")
-async def price(line: Line, session: Session) -> None:
+async def price(line: Line, session: Transaction) -> None:
     await count(line, await price_of(line.sku), session)
 
 
 @app.consume("lines.failed", Line)
 @app.once()
-async def give_up(notice: Message[Line], session: Session) -> None:
+async def give_up(notice: Message[Line], session: Transaction) -> None:
     if notice.failure and notice.failure.is_final:
         await count(notice.payload, None, session)

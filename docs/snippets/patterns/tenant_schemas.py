@@ -23,12 +23,12 @@ async def get_session(message: Message[str]) -> AsyncIterator[AsyncSession]:
         yield session
 
 
-Session = Annotated[AsyncSession, Depends(get_session)]
+Transaction = Annotated[AsyncSession, Depends(get_session)]
 
 
 @app.consume("orders", str)
 @app.once()
-async def bill(order: Message[str], session: Session) -> None:
+async def bill(order: Message[str], session: Transaction) -> None:
     session.add(Invoice(order=order.payload, cents=100))
     await outbox.bind(session).send(
         "invoices", order.payload, headers=order.headers

@@ -70,7 +70,7 @@ ledger = (
 # [once]
 @ledger.consume()
 @app.once()
-async def book(entry: Entry, session: database.Session) -> Ack | None:
+async def book(entry: Entry, session: database.Transaction) -> Ack | None:
     account = await session.get(database.Account, entry.customer)
     cents = (account.cents if account else 0) + entry.cents
     if cents < 0:

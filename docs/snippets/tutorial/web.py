@@ -4,13 +4,13 @@ from dataclasses import asdict
 from fastapi import FastAPI
 
 import shop
-from database import Session, StoredOrder
+from database import StoredOrder, Transaction
 
 web = FastAPI()
 
 
 @web.post("/orders", status_code=201)
-async def place(order: shop.Order, session: Session) -> None:
+async def place(order: shop.Order, session: Transaction) -> None:
     session.add(StoredOrder(**asdict(order)))
     await shop.outbox.bind(session).send("confirmations", order)
     await shop.outbox.bind(session).send("shipments", order)
@@ -18,7 +18,7 @@ async def place(order: shop.Order, session: Session) -> None:
 
 # [ordered]
 @web.post("/entries", status_code=202)
-async def enter(entry: shop.Entry, session: Session) -> None:
+async def enter(entry: shop.Entry, session: Transaction) -> None:
     await shop.outbox.bind(session).send(shop.ledger, entry)
 
 
@@ -27,6 +27,6 @@ from datetime import timedelta
 
 
 @web.post("/orders/{order_id}/delivered", status_code=202)
-async def delivered(order_id: str, session: Session) -> None:
+async def delivered(order_id: str, session: Transaction) -> None:
     in_a_week = shop.ask_for_review.options(delay=timedelta(days=7))
     await in_a_week.enqueue_in(session, order_id)

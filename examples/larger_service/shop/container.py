@@ -7,7 +7,7 @@ from sqlalchemy.ext.asyncio import AsyncSession
 from acemq import Depends
 
 from shop.billing import Billing
-from shop.database import Session
+from shop.database import Transaction
 from shop.settings import Settings, get_settings
 
 # [container]
@@ -18,7 +18,7 @@ provider.provide(Billing)
 container = make_async_container(provider)
 
 
-async def get_scope(session: Session) -> AsyncIterator[AsyncContainer]:
+async def get_scope(session: Transaction) -> AsyncIterator[AsyncContainer]:
     async with container({AsyncSession: session}) as scope:
         yield scope
 

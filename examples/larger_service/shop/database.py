@@ -24,4 +24,4 @@ async def get_session() -> AsyncIterator[AsyncSession]:
         yield session
 
 
-Session = Annotated[AsyncSession, Depends(get_session)]
+Transaction = Annotated[AsyncSession, Depends(get_session)]

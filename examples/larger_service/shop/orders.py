@@ -1,13 +1,13 @@
 from acemq import Message
 
 from shop.app import app
-from shop.database import Session
+from shop.database import Transaction
 from shop.models import Order, Payment
 
 
 @app.consume("payments.failed", Payment)
 @app.once()
-async def cancel(notice: Message[Payment], session: Session) -> None:
+async def cancel(notice: Message[Payment], session: Transaction) -> None:
     if not (notice.failure and notice.failure.is_final):
         return
     id = notice.payload.order
