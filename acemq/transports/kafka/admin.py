@@ -238,12 +238,6 @@ class Admin:
         )
         return [each.group_id for each in found["cluster"].valid]
 
-    async def has_offsets(self, group: str, topic: Topic) -> bool:
-        """Ask about another program's group, for which no client stays open."""
-        asked = [TopicPartition(*each) for each in topic.partitions]
-        found = await self._ask("describe group", lambda _, limit: {group: self._commits.ask_once(group, asked, limit)})
-        return any(each.offset >= 0 for each in found[group])
-
     async def count_members(self, group: str) -> int:
         found = await self._ask(
             "describe group",

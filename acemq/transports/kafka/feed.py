@@ -59,6 +59,7 @@ class FeedReader(Protocol):
     def advance(self, feed: Feed, /) -> None: ...
     def fetched(self, feed: Feed, messages: list[Message], position: int, /) -> None: ...
     def jumped(self, feed: Feed, missing: int, earliest: int, /) -> None: ...
+    def suspect_leaders(self) -> None: ...
     def update(self) -> None: ...
 
 
@@ -113,6 +114,9 @@ class Feed(FetchCursor):
     def fail(self, reason: str, /) -> None:
         self.problem = reason
         self.reader.update()
+
+    def suspect(self) -> None:
+        self.reader.suspect_leaders()
 
     # Arriving
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 from typing import cast
 
@@ -12,16 +12,19 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Message, Topic
 
 from .admin import Partition
 from .clients import POLL_SECONDS, Clients, ClientThread, is_denied, log
+from .entries import TOPOLOGY_TOPIC
 from .gaps import RecordGap
 
 MAX_BUFFERED_BYTES = 4 * 2**20
 """Memory for the records of one partition that wait in this process. Its fetching goes on when half of it is free."""
 MAX_TOTAL_BYTES = 64 * 2**20
-"""Many partitions share this memory, so that each gets less."""
+"""The partitions that have a backlog share this memory, whichever queues they belong to."""
+MIN_BUFFERED_BYTES = 256 * 1024
+"""Each partition may use this much, so that no backlog of the others can stop it."""
 RECORD_OVERHEAD_BYTES = 1_000
 """Memory that a record takes besides its value."""
 _BATCH_SIZE = 500
-_FETCH_BYTES = 256 * 1024
+_FETCH_BYTES = 2**20
 _SETTINGS = {
     "enable.auto.commit": False,
     "enable.auto.offset.store": False,
@@ -57,6 +60,10 @@ class FetchCursor(ABC):
         self.freed_bytes = 0
         """Only the event loop changes this."""
 
+    @property
+    def buffered_bytes(self) -> int:
+        return self.fetched_bytes - self.freed_bytes
+
     @abstractmethod
     def receive(self, messages: list[Message], position: int, /) -> None:
         """Take the next records. No other lies before `position`: offsets have gaps."""
@@ -69,29 +76,42 @@ class FetchCursor(ABC):
     def fail(self, reason: str, /) -> None:
         """Note why the partition cannot be read. The fetcher goes on trying."""
 
+    @abstractmethod
+    def suspect(self) -> None:
+        """Note an error of the client, which may mean that the leader of the partition does not answer."""
+
+
+def _share_among(cursors: Iterable[FetchCursor]) -> int:
+    """Return the memory for one partition. Idle ones do not count, or they would slow down a busy one."""
+    backlogs = sum(each.buffered_bytes > MIN_BUFFERED_BYTES // 2 for each in cursors)
+    return min(max(MAX_TOTAL_BYTES // (backlogs or 1), MIN_BUFFERED_BYTES), MAX_BUFFERED_BYTES)
+
 
 class Fetcher(ClientThread[Consumer]):
     """A partition whose buffer is full is taken from the client, and not paused: a pause outlasts an assignment."""
 
-    def __init__(self, clients: Clients, group: str, on_error: Callable[[], None] = lambda: None) -> None:
-        """The client demands a `group`, although it neither joins nor commits."""
-        self._report_error = on_error
-        self._wanted: dict[Partition, FetchCursor] = {}
+    def __init__(self, clients: Clients, others: Callable[[], Iterable[FetchCursor]] | None = None) -> None:
+        """`others` returns all cursors that share the memory, if there are more than those of this fetcher."""
+        self.cursors: dict[Partition, FetchCursor] = {}
+        """Only the event loop changes this."""
+        self._sharing = others or (lambda: self._followed.values())
+        self._followed: dict[Partition, FetchCursor] = {}
+        """The thread's copy of `cursors`."""
         self._assigned: dict[Partition, FetchCursor] = {}
-        self._topics: set[str] = set()
-        super().__init__(clients, Consumer, f"fetches {group}", {**_SETTINGS, "group.id": group})
+        group = clients.options.prefix + TOPOLOGY_TOPIC  # The client demands one, but neither joins nor commits.
+        super().__init__(clients, Consumer, "fetches from Kafka", {**_SETTINGS, "group.id": group})
 
     def add(self, cursor: FetchCursor) -> None:
-        self._wanted[cursor.partition] = cursor
+        self.cursors[cursor.partition] = cursor
         self._has_work.set()
 
     def remove(self, cursor: FetchCursor) -> None:
-        if self._wanted.get(cursor.partition) is cursor:
-            del self._wanted[cursor.partition]
+        if self.cursors.get(cursor.partition) is cursor:
+            del self.cursors[cursor.partition]
 
     def _step(self) -> None:
         self._update_assignment()
-        seconds = POLL_SECONDS if len(self._assigned) == len(self._wanted) else POLL_SECONDS / 4
+        seconds = POLL_SECONDS if len(self._assigned) == len(self._followed) else POLL_SECONDS / 4
         if not self._assigned:
             self._wait_for_work(seconds)
             seconds = 0
@@ -100,24 +120,27 @@ class Fetcher(ClientThread[Consumer]):
             self._pass_on([first, *self.client.consume(_BATCH_SIZE, 0)])
 
     def _update_assignment(self) -> None:
-        wanted = self._wanted.copy()
-        most = min(max(MAX_TOTAL_BYTES // (len(wanted) or 1), _FETCH_BYTES), MAX_BUFFERED_BYTES)
+        wanted = self.cursors.copy()
+        if wanted == self._assigned == self._followed:
+            return
         for partition, cursor in list(self._assigned.items()):
-            if wanted.get(partition) is not cursor or cursor.fetched_bytes - cursor.freed_bytes > most:
+            if wanted.get(partition) is not cursor:
                 self._unassign(partition)
+        new_topics = {each.partition[0] for each in wanted.values() if self._followed.get(each.partition) is not each}
+        self._followed = wanted
+        most = _share_among(self._sharing())
         added = {
             partition: cursor
             for partition, cursor in wanted.items()
-            if partition not in self._assigned and cursor.fetched_bytes - cursor.freed_bytes <= most // 2
+            if partition not in self._assigned and cursor.buffered_bytes <= most // 2
         }
         if added:
             self.client.incremental_assign([TopicPartition(*each.partition, each.fetch_at) for each in added.values()])
             self._assigned |= added
-            self._find_leaders({topic for topic, _ in added} - self._topics)
+            self._find_leaders(new_topics)
 
     def _find_leaders(self, new_topics: set[str]) -> None:
         """Ask for the leaders of new topics now, because the client would wait up to a second to do so."""
-        self._topics |= new_topics
         with suppress(KafkaException):
             for topic in new_topics:
                 self.client.list_topics(topic, timeout=POLL_SECONDS)
@@ -129,6 +152,7 @@ class Fetcher(ClientThread[Consumer]):
     def _pass_on(self, messages: list[Message]) -> None:
         batches: defaultdict[FetchCursor, list[Message]] = defaultdict(list)
         errors: dict[FetchCursor, KafkaError] = {}
+        most = _share_among(self._sharing())
         for message in messages:
             cursor = self._assigned.get(cast("Partition", (message.topic(), message.partition())))
             if cursor is None:
@@ -138,13 +162,15 @@ class Fetcher(ClientThread[Consumer]):
                 if (offset := offset_of(message)) >= cursor.fetch_at:
                     batches[cursor].append(message)
                     cursor.fetch_at = offset + 1
+                    cursor.fetched_bytes += len(message) + RECORD_OVERHEAD_BYTES
+                    if cursor.buffered_bytes > most:
+                        self._unassign(cursor.partition)
             elif error.name() == "_PARTITION_EOF":
                 batches.setdefault(cursor, [])
                 cursor.fetch_at = max(cursor.fetch_at, offset_of(message))
             else:
                 errors[cursor] = error
         for cursor, batch in batches.items():
-            cursor.fetched_bytes += weight_of(batch)
             self._post(cursor.receive, batch, cursor.fetch_at)
         for cursor, error in errors.items():
             self._handle(cursor, error)
@@ -158,11 +184,16 @@ class Fetcher(ClientThread[Consumer]):
         elif error.name() in _UNREADABLE:
             self._post(cursor.fail, f"partition {number} of topic {topic!r} cannot be read: {error.str()}")
         else:
-            self._on_error(error)
+            super()._on_error(error)
+            self._post(cursor.suspect)
 
     def _on_error(self, error: KafkaError) -> None:
         super()._on_error(error)
-        self._post(self._report_error)
+        self._post(self._suspect_all)
+
+    def _suspect_all(self) -> None:
+        for cursor in self.cursors.values():
+            cursor.suspect()
 
     def _go_on_at_earliest(self, cursor: FetchCursor) -> None:
         self._unassign(cursor.partition)
@@ -177,8 +208,43 @@ class Fetcher(ClientThread[Consumer]):
 
     def _start_anew(self) -> None:
         self._assigned.clear()
-        self._topics.clear()
+        self._followed = {}
         super()._start_anew()
 
     def _close(self) -> None:
         self.client.close()
+
+
+class Fetchers:
+    """The fetchers that all queues of a transport share.
+
+    A client reads a partition at one offset. So only a second reader of a partition needs a second fetcher.
+    """
+
+    def __init__(self, clients: Clients) -> None:
+        self._clients = clients
+        self._running: list[Fetcher] = []
+
+    def add(self, cursors: Collection[FetchCursor]) -> None:
+        """Add all of the cursors, or none if no client can be made."""
+        if not cursors:
+            return
+        partitions = {each.partition for each in cursors}
+        fetcher = next((each for each in self._running if partitions.isdisjoint(each.cursors)), None)
+        if fetcher is None:
+            fetcher = Fetcher(self._clients, self._all_cursors)
+            self._running.append(fetcher)
+        for cursor in cursors:
+            fetcher.add(cursor)
+
+    def remove(self, cursors: Collection[FetchCursor]) -> None:
+        for fetcher in self._running.copy():
+            for cursor in cursors:
+                fetcher.remove(cursor)
+            if not fetcher.cursors:
+                self._running.remove(fetcher)
+                fetcher.stop()
+
+    def _all_cursors(self) -> list[FetchCursor]:
+        """The threads call this, and so it reads copies."""
+        return [cursor for fetcher in self._running.copy() for cursor in fetcher.cursors.copy().values()]

@@ -7,22 +7,20 @@ import asyncio
 from acemq.errors import AcemqError
 
 from .admin import Admin, Topic
-
-_GROUPS_AT_ONCE = 16
-"""Each question takes a client of its own."""
+from .commits import MAX_CLIENTS
 
 
 async def has_any_group(admin: Admin, topic: Topic) -> bool:
     """Whether a group that the user may see has offsets in the topic."""
     groups = await admin.groups()
-    for at in range(0, len(groups), _GROUPS_AT_ONCE):
-        if any(await asyncio.gather(*(_has_offsets(admin, each, topic) for each in groups[at : at + _GROUPS_AT_ONCE]))):
+    for at in range(0, len(groups), MAX_CLIENTS):
+        if any(await asyncio.gather(*(_has_offsets(admin, each, topic) for each in groups[at : at + MAX_CLIENTS]))):
             return True
     return False
 
 
 async def _has_offsets(admin: Admin, group: str, topic: Topic) -> bool:
     try:
-        return await admin.has_offsets(group, topic)
+        return bool(await admin.commits(group, topic.partitions))
     except AcemqError:
         return False

@@ -17,6 +17,7 @@ from .clients import Clients, log
 from .cluster import Cluster
 from .commits import CommitReader
 from .declarations import Declarations
+from .fetcher import Fetchers
 from .options import KafkaAddress, KafkaOptions
 from .positions import Positions
 from .producer import RecordWriter
@@ -54,6 +55,7 @@ class KafkaParts:
             declarations=self.declarations,
             writer=self.writer,
         )
+        self.fetchers = Fetchers(self.clients)
         self.readers = Readers(self)
         self.stuck_delays = StuckDelays(
             self.admin, self.registry, self.tables, own_names=(self.declarations.names, self.publisher.delayed_to)

@@ -29,7 +29,6 @@ from .admin import Partition
 from .clients import log
 from .entries import QueueEntry
 from .feed import Feed, RecordReceipt
-from .fetcher import Fetcher
 from .intake import Intake
 from .leaders import LeaderWatch
 from .member import Assignment, GroupMember
@@ -78,7 +77,6 @@ class QueueReader:
         self._is_outdated = TimedEvent()
         self._intake = Intake(entry, parts.registry, parts.tables, parts.unmatched, self.advance)
         self.leaders = LeaderWatch(entry.name, parts.admin, self.feeds.keys)
-        self._fetcher = Fetcher(parts.clients, entry.group, self.leaders.suspected.set)
         self._member: GroupMember | None = None
         if entry.kind == "private":
             self.assigned([Assignment(0)])
@@ -244,6 +242,9 @@ class QueueReader:
                 feed.add_gap(missing, earliest, text + doubt)
         self.fetched(feed, [], earliest)
 
+    def suspect_leaders(self) -> None:
+        self.leaders.suspected.set()
+
     # Partitions that come
 
     def _join(self) -> GroupMember:
@@ -330,9 +331,9 @@ class QueueReader:
             for each, owner in owners.items()
             if self._owner_of(each) is owner
         ]
+        self._parts.fetchers.add(feeds)
         for feed in feeds:
             self.feeds[feed.partition] = feed
-            self._fetcher.add(feed)
             if entry.is_split and entry.kind == "work" and feed.number >= entry.partitions:
                 _warn_of_added_partition(entry, feed)
         # Only with this commit can a successor tell that this process has crashed.
@@ -390,9 +391,9 @@ class QueueReader:
                     await asyncio.sleep(COMMIT_SECONDS)
 
     def _stop(self, feeds: Collection[Feed]) -> None:
+        self._parts.fetchers.remove(feeds)
         for feed in feeds:
             feed.is_leaving = True
-            self._fetcher.remove(feed)
             with suppress(ValueError):
                 self._turns[feed.queue].remove(feed)
 
@@ -416,7 +417,6 @@ class QueueReader:
             task.cancel()
         feeds = list(self.feeds.values())
         self._stop(feeds)
-        self._fetcher.stop()
         try:
             await self._commit_release(feeds, is_counted=True)
         finally:

@@ -11,7 +11,6 @@ from acemq.transports.base.events import Condition
 
 from .admin import CALL_SECONDS, Admin, Partition, Topic
 from .clients import Clients
-from .entries import TOPOLOGY_TOPIC
 from .fetcher import FetchCursor, Fetcher, offset_of, weight_of
 
 
@@ -51,6 +50,9 @@ class Table(FetchCursor):
         self._problem = reason
         self._moved.notify_all()
 
+    def suspect(self) -> None:
+        """`wait_for` has a time limit of its own."""
+
 
 class LetterIndex(Table):
     """The dead letters that a partition still has.
@@ -78,7 +80,7 @@ class LetterIndex(Table):
 
 
 class Tables:
-    """The tables of a transport. They share one fetcher."""
+    """The tables of a transport. They share a fetcher of their own, so that no backlog of a queue delays them."""
 
     def __init__(self, clients: Clients, admin: Admin) -> None:
         self._clients, self._admin = clients, admin
@@ -87,7 +89,7 @@ class Tables:
 
     def follow(self, table: Table) -> None:
         if self._fetcher is None:
-            self._fetcher = Fetcher(self._clients, self._clients.options.prefix + TOPOLOGY_TOPIC)
+            self._fetcher = Fetcher(self._clients)
         self._fetcher.add(table)
 
     async def end_of(self, table: Table) -> int:
