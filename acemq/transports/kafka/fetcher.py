@@ -24,7 +24,8 @@ MIN_BUFFERED_BYTES = 256 * 1024
 RECORD_OVERHEAD_BYTES = 1_000
 """Memory that a record takes besides its value."""
 _BATCH_SIZE = 500
-_FETCH_BYTES = 2**20
+_FETCH_BYTES = 256 * 1024
+"""A full partition drops what the client has fetched ahead, so a larger fetch would waste more."""
 _SETTINGS = {
     "enable.auto.commit": False,
     "enable.auto.offset.store": False,
