@@ -11,8 +11,8 @@ from tests.waiting import LIMIT, until
 pytestmark = [pytest.mark.full, pytest.mark.timeout(1_200)]
 
 KILLS = 10
-ROUND = 20
-"""Messages for each queue between two faults."""
+ROUND = 10
+"""Messages that each queue gets at once."""
 PATIENCE_SECONDS = 240
 
 
@@ -36,23 +36,27 @@ async def test_fifty_queues_lose_and_reorder_nothing_through_kills_and_a_restart
     service = Service(url, tmp_path / "handled", 50)
     sent = 0
 
-    async def send_round():
-        """Return while the service is at work on the new messages."""
+    async def send_round(begun):
+        """Return when that many queues have begun with the new messages."""
         nonlocal sent
         async with acemq.connect(url) as mq:
             await send_to_each(mq, 50, range(sent, sent + ROUND))
         sent += ROUND
-        await until(lambda: service.count_queues_with(sent - ROUND) >= 25, within=PATIENCE_SECONDS)
+        await until(lambda: service.count_queues_with(sent - ROUND) >= begun, within=PATIENCE_SECONDS)
+
+    async def get_busy():
+        await send_round(begun=50)
+        await send_round(begun=1)
 
     async with acemq.connect(url) as mq:
         await mq.declare(topology_of(50))
     for _ in range(KILLS):
         with service:
-            await send_round()
+            await get_busy()
     with service:
-        await send_round()
+        await get_busy()
         await asyncio.to_thread(kafka.restart)
-        await send_round()
+        await send_round(begun=50)
         await until(lambda: service.count_queues_with(sent - 1) == 50, within=PATIENCE_SECONDS)
         handled = service.handled
 
